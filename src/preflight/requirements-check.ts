@@ -199,13 +199,14 @@ function missing(
   }
 }
 
-function remedy({ service, place }: Wanted, path: string): string {
+function remedy({ kind, service, place }: Wanted, path: string): string {
+  const provide = kind === 'folder' ? 'create it' : 'install it';
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
     return `most programs now run under systemd; use <systemd name="${script}"/>, also in place of a script ref="${script}"`;
   if (service === undefined)
-    return `${place.path.includes('/notify') ? 'install it on every node' : 'install it on this host'}, or correct the path`;
-  return `install it on this host, or keep ${service} off the host with a restricted failoverdomain`;
+    return `${provide} on ${place.path.includes('/notify') ? 'every node' : 'this host'}, or correct the path`;
+  return `${provide} on this host, or keep ${service} off the host with a restricted failoverdomain`;
 }
 
 /** A bare name is looked up in PATH, where most programs are in /usr/bin. */

@@ -1,4 +1,4 @@
-/** A guest is written into cluster.xml, and nothing else of the file changes. */
+/** Adding a guest to cluster.xml leaves the rest of the file unchanged. */
 import { expect, test } from 'vitest';
 import { addGuest, type NewGuest } from '#src/config/add-guest.ts';
 
@@ -22,13 +22,13 @@ const FILE = `<?xml version="1.0"?>
 </cluster>
 `;
 
-test('behind the last service, in its own line and with its indent', () => {
+test('adds the guest after the last service, on its own line and with the same indentation', () => {
   expect(added(FILE)).toBe(
     FILE.replace("'41'", "'42'").replace('<!-- behind a -->', '<!-- behind a -->\n    <vm name="web1"/>'),
   );
 });
 
-test('with DRBD: a service with the resources and the guest side by side; values are escaped', () => {
+test('with DRBD, adds a service with the resources and the guest as siblings, and escapes values', () => {
   const guest = { name: 'web0', domain: 'a "b" & <c>', drbd: ['r0', 'r1'] };
   expect(added(FILE, guest)).toContain(`
     <service name="web0" domain="a &quot;b&quot; &amp; &lt;c>">
@@ -69,7 +69,7 @@ test.each([
   expect(added(before)).toBe(after);
 });
 
-test('the difference names the lines, and has no others', () => {
+test('the diff contains only the changed lines', () => {
   const result = addGuest(FILE, WEB);
   expect('diff' in result && result.diff).toEqual([
     'line 3:',
@@ -80,7 +80,7 @@ test('the difference names the lines, and has no others', () => {
   ]);
 });
 
-test('a file without a version is left alone', () => {
+test('a file without a version is not changed', () => {
   expect(addGuest('<cluster><rm/></cluster>', WEB)).toEqual({
     problem: 'its <cluster> has no config_version="NUMBER"',
   });

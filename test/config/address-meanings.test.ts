@@ -1,4 +1,4 @@
-/** Addresses that have two meanings, or can't reach each other: errors in a new file, warnings in one that is in force. */
+/** Conflicting or mutually unreachable addresses are errors in a new file and warnings in an active one. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -29,48 +29,42 @@ function about(text: string): readonly string[] {
   return problems.filter(({ severity }) => severity === 'error').map(formatProblem);
 }
 
-test('a file in which each address has one meaning is fine', () => {
+test('accepts a file without address conflicts', () => {
   expect(about(FILE)).toEqual([]);
 });
 
 test.each([
-  ['nested, a node', '10.0.0.81', '10.0.0.2/24', '16:', 'the address of node "n2" on link "a" in line 6'],
+  ['nested, a node', '10.0.0.81', '10.0.0.2/24', '16:', 'the address of node "n2" on link "a" on line 6'],
   [
     'a node, IPv6 in another spelling',
     '10.0.0.81',
     'FD00:0:0::0001/64',
     '16:',
-    'of node "n1" on link "b" in line 4',
+    'of node "n1" on link "b" on line 4',
   ],
-  ['IPv4 written as IPv6', '10.0.0.81', '::ffff:10.0.0.1', '16:', 'of node "n1" on link "a" in line 4'],
-  ['by an OCF agent', '10.0.0.82', '10.0.0.1', '17:', 'of node "n1" on link "a" in line 4'],
-  [
-    'a management controller',
-    '10.0.0.81',
-    '10.0.9.1',
-    '16:',
-    'the address of fence device "bmc1" in line 11',
-  ],
-  ['a power switch', '10.0.0.81', '10.0.9.3', '16:', 'the address of fence device "pdu" in line 12'],
-  ['the witness', '10.0.0.81', '10.0.0.9', '16:', 'the address of the witness in line 9'],
-  ['a ping target', '10.0.0.81', '10.0.0.254', '16:', 'a ping target in line 2'],
+  ['IPv4 written as IPv6', '10.0.0.81', '::ffff:10.0.0.1', '16:', 'of node "n1" on link "a" on line 4'],
+  ['by an OCF agent', '10.0.0.82', '10.0.0.1', '17:', 'of node "n1" on link "a" on line 4'],
+  ['a BMC', '10.0.0.81', '10.0.9.1', '16:', 'the address of fence device "bmc1" on line 11'],
+  ['a power switch', '10.0.0.81', '10.0.9.3', '16:', 'the address of fence device "pdu" on line 12'],
+  ['the witness', '10.0.0.81', '10.0.0.9', '16:', 'the address of the witness on line 9'],
+  ['a ping target', '10.0.0.81', '10.0.0.254', '16:', 'a ping target on line 2'],
 ])('a service may not have the address of %s', (_, from, to, line, words) => {
   const text = FILE.replace(from, to);
   expect(about(text)).toEqual([expect.stringContaining(words)]);
   expect(about(text)[0]).toMatch(new RegExp(`^f:${line}\\d+: error: `));
-  // The released version took it: a cluster that runs with it goes on.
+  // The released version accepted this file, so a cluster that uses it must keep running.
   expect(loadConfig(text, 'f', agents).config).toBeDefined();
 });
 
-test('a referenced resource is told where it is defined; one that nobody uses takes nothing', () => {
+test('a referenced resource is reported at its definition, and an unused one causes no conflict', () => {
   const text = FILE.replaceAll('10.0.0.80/24', '10.0.0.2/24');
-  expect(about(text)).toEqual([expect.stringMatching(/^f:15:\d+: error: 10.0.0.2 can't be .*line 6/)]);
+  expect(about(text)).toEqual([expect.stringMatching(/^f:15:\d+: error: 10.0.0.2 cannot be .*line 6/)]);
   expect(about(text.replace('<ip ref="10.0.0.2/24"/>', ''))).toEqual([]);
 });
 
 test.each([
   [
-    'two families',
+    'mixed address families',
     '"10.0.0.2"',
     '"fd00::9"',
     /^f:6:\d+: error: link "a": fd00::9 of node "n2" and 10.0.0.1 .*line 4/,
@@ -82,7 +76,7 @@ test.each([
     /^f:4:\d+: error: link "a": 127.0.1.1 of node "n1" .*line 6/,
   ],
   [
-    'a controller at a node',
+    'a BMC with the address of a node',
     '"10.0.9.1"',
     '"10.0.0.1"',
     /^f:11:\d+: error: fence device "bmc1": 10.0.0.1 is .*line 4/,
@@ -91,7 +85,7 @@ test.each([
   expect(about(FILE.replace(from, to))).toEqual([expect.stringMatching(words)]);
 });
 
-test('all on loopback, as in a demonstration, and a witness on a ping target are fine', () => {
+test('accepts an all-loopback demo cluster, and a witness on a ping target', () => {
   const local = FILE.replace('"10.0.0.1"', '"127.0.0.1"').replace('"10.0.0.2"', '"127.0.0.2"');
   expect(about(local.replaceAll('10.0.9.', '127.0.0.').replace('"10.0.0.81"', '"127.0.0.1"'))).toEqual([]);
   expect(about(FILE.replace('"10.0.0.9"', '"10.0.0.254"'))).toEqual([]);

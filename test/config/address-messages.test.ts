@@ -1,4 +1,4 @@
-/** What it takes to give an existing cluster.conf the addresses that it lacks, and what is said about mistakes in that. */
+/** Adding the missing addresses to an existing cluster.conf, and the messages for mistakes in them. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -22,7 +22,7 @@ function judge(heartbeat: string): {
 }
 
 describe('an existing cluster.conf', () => {
-  it('needs one line more, with the addresses', () => {
+  it('needs one additional line with the addresses', () => {
     const given = 'addresses="vm01.example.net=10.20.0.1 vm02.example.net=10.20.0.2"';
     expect(judge(`<heartbeat ${given}/>`)).toEqual({
       errors: [],
@@ -30,9 +30,9 @@ describe('an existing cluster.conf', () => {
     });
   });
 
-  it('says which line that is', () => {
+  it('gets a hint with that line', () => {
     const hint =
-      'add address="IP" to each node, or addresses="vm01.example.net=IP vm02.example.net=IP" to <heartbeat>; names are not looked up';
+      'add address="IP" to each node, or addresses="vm01.example.net=IP vm02.example.net=IP" to <heartbeat>; host names are not resolved';
     expect(judge('').errors).toEqual([
       `cluster.conf:15:5: error: node "vm01.example.net" has no address (${hint})`,
       `cluster.conf:32:5: error: node "vm02.example.net" has no address (${hint})`,
@@ -50,28 +50,28 @@ describe('an existing cluster.conf', () => {
 
   it.each([
     {
-      title: 'a node that is not there',
+      title: 'an unknown node',
       given: 'vm01.example.net=10.20.0.1 vm02.example.net=10.20.0.2 vm03.example.net=10.20.0.3',
       said: [
-        '4:25: error: addresses: there is no node "vm03.example.net" (did you mean "vm01.example.net" or "vm02.example.net"?)',
+        '4:25: error: addresses: unknown node "vm03.example.net" (did you mean "vm01.example.net" or "vm02.example.net"?)',
       ],
     },
     {
-      title: 'a name for an address',
+      title: 'a host name instead of an address',
       given: 'vm01.example.net=vm01 vm02.example.net=10.20.0.2',
       said: [
-        '4:25: error: <heartbeat>: "vm01" of node "vm01.example.net" is not an IP address (names are not looked up)',
+        '4:25: error: <heartbeat>: "vm01" of node "vm01.example.net" is not an IP address (host names are not resolved)',
       ],
     },
     {
       title: 'an address without its node',
       given: '10.20.0.1 vm02.example.net=10.20.0.2',
       said: [
-        '4:25: error: <heartbeat>: addresses must be NODE=IP each, not "10.20.0.1" (e.g. node1=10.0.0.1)',
+        '4:25: error: <heartbeat>: each entry in addresses must be NODE=IP, not "10.20.0.1" (e.g. node1=10.0.0.1)',
       ],
     },
     {
-      title: 'a node twice',
+      title: 'a duplicate node',
       given: 'vm01.example.net=10.20.0.1 vm02.example.net=10.20.0.2 vm01.example.net=10.20.0.3',
       said: ['4:25: error: node "vm01.example.net": two addresses for link "default"'],
     },
@@ -80,12 +80,12 @@ describe('an existing cluster.conf', () => {
     expect(errors).toEqual(expect.arrayContaining(said.map((line) => `cluster.conf:${line}`)));
   });
 
-  it('is refused where the addresses could be of either link', () => {
+  it('is rejected if the addresses could belong to either link', () => {
     const { errors } = judge(
       '<heartbeat addresses="vm01.example.net=10.20.0.1"><link name="a"/><link name="b"/></heartbeat>',
     );
     expect(errors[0]).toBe(
-      'cluster.conf:4:25: error: <heartbeat>: addresses does not say which link it is for (move it to a <link>)',
+      'cluster.conf:4:25: error: <heartbeat>: addresses is ambiguous when links are defined (move it to a <link>)',
     );
   });
 });

@@ -1,4 +1,4 @@
-/** A file that Windows saved, or an editor of another time, means the same as the clean one. */
+/** A file saved on Windows or in a legacy encoding is equivalent to the plain UTF-8 file. */
 import { expect, it, test } from 'vitest';
 import { formatProblems } from '#src/config/report.ts';
 import { decodeText } from '#src/config/xml/decode.ts';
@@ -20,7 +20,7 @@ test.each<readonly [saved: string, bytes: Buffer]>([
   expect(load(decodeText(bytes)).config).toEqual(load(SAMPLE).config);
 });
 
-it('keeps the mark of UTF-8, since the digest of a cluster.xml in force counts it', () => {
+it('keeps the UTF-8 byte order mark, because the digest of an active cluster.xml includes it', () => {
   expect(decodeText(Buffer.from(`\uFEFF${SAMPLE}`))).toBe(`\uFEFF${SAMPLE}`);
   expect(load(`\uFEFF${SAMPLE}`).config).toEqual(load(SAMPLE).config);
 });
@@ -28,21 +28,20 @@ it('keeps the mark of UTF-8, since the digest of a cluster.xml in force counts i
 const old = '<a path="/b\u00FCro \u20AC"/>';
 const bytesOf = (text: string): Buffer => Buffer.from(text.replace('\u20AC', '\x80'), 'latin1');
 
-test.each(['ISO-8859-1', 'iso8859-1', 'latin1', 'windows-1252'])(
-  '%s is read as it is declared',
-  (encoding) => {
-    const text = (name: string): string => `<?xml version='1.0' encoding='${name}'?>\n${old}`;
-    expect(decodeText(bytesOf(text(encoding)))).toBe(text('UTF-8'));
-  },
-);
+test.each(['ISO-8859-1', 'iso8859-1', 'latin1', 'windows-1252'])('%s is decoded as declared', (encoding) => {
+  const text = (name: string): string => `<?xml version='1.0' encoding='${name}'?>\n${old}`;
+  expect(decodeText(bytesOf(text(encoding)))).toBe(text('UTF-8'));
+});
 
-test('a declaration that is not so does no harm: what is UTF-8 is read as such', () => {
+test('valid UTF-8 is read as UTF-8 despite a wrong declaration', () => {
   const text = `<?xml version="1.0" encoding="ISO-8859-1"?>\n${old}`;
   expect(decodeText(Buffer.from(text))).toBe(text);
 });
 
-test('without a declaration nobody guesses: the value is refused', () => {
+test('without a declaration, the encoding is not guessed and the value is rejected', () => {
   const text = SAMPLE.replace('name="web"', 'name="w\u00E4b"');
   const [first = ''] = formatProblems(load(decodeText(Buffer.from(text, 'latin1'))).problems);
-  expect(first).toMatch(/^cluster\.xml:\d+:\d+: error: <service>: the value of name is not UTF-8 \(iconv /);
+  expect(first).toMatch(
+    /^cluster\.xml:\d+:\d+: error: <service>: the value of name is not valid UTF-8 \(convert the file with iconv /,
+  );
 });

@@ -1,4 +1,4 @@
-/** What a change of cluster.xml stops and starts, in words and for random changes. */
+/** The resources that a change to cluster.xml stops and starts, for examples and for random changes. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRegistry } from '#src/agents/registry.ts';
@@ -13,7 +13,7 @@ const agents = createRegistry([
   agent('fs', [
     attribute('device'),
     attribute('options', { default: 'rw' }),
-    attribute('quick_status', { ignored: 'the look is quick' }),
+    attribute('quick_status', { ignored: 'the monitor is always quick' }),
     attribute('status_program', { reconfigurable: true }),
   ]),
 ]);
@@ -38,12 +38,12 @@ function words(found: ServiceDelta | undefined): readonly string[] {
 const web = [resource('ip:a'), resource('fs:data', resource('script:db'), resource('script:app'))];
 
 describe('a changed service', () => {
-  it('goes on untouched when only the order of its siblings changed', () => {
+  it('keeps running when only the order of its siblings changed', () => {
     const turned = [resource('fs:data', resource('script:app'), resource('script:db')), resource('ip:a')];
     expect(delta(web, turned)).toBeUndefined();
   });
 
-  it('restarts a resource with a changed value, and all that is inside it, in order', () => {
+  it('restarts a changed resource and its children in order', () => {
     const found = delta(web, [
       resource('ip:a'),
       withAttributes(web[1] ?? resource('fs:x'), { device: '/dev/sdb' }),
@@ -57,7 +57,7 @@ describe('a changed service', () => {
     expect(found?.start[0]?.attributes).toEqual({ device: '/dev/sdb' });
   });
 
-  it('does not care whether a default is written down, nor for what has no effect', () => {
+  it('ignores explicit defaults and attributes without effect', () => {
     const bare = resource('fs:data');
     expect(delta([bare], [withAttributes(bare, { options: 'rw', quick_status: '1' })])).toBeUndefined();
     expect(words(delta([bare], [withAttributes(bare, { options: 'ro' })]))).toEqual([
@@ -66,7 +66,7 @@ describe('a changed service', () => {
     ]);
   });
 
-  it('gives a running resource what it can take while it runs', () => {
+  it('applies reloadable attributes to a running resource', () => {
     const bare = resource('fs:data', resource('script:s'));
     const found = delta([bare], [withAttributes(bare, { status_program: '/bin/look' })]);
     expect(words(found)).toEqual(['reconfigure fs:data']);
@@ -74,14 +74,14 @@ describe('a changed service', () => {
     expect(words(more)).toEqual(['stop script:s', 'stop fs:data', 'start fs:data', 'start script:s']);
   });
 
-  it('restarts nothing for another interval, timeout or way to recover', () => {
+  it('restarts nothing for a changed interval, timeout or recovery policy', () => {
     const bare = resource('script:s');
     const action = { name: 'monitor', depth: 0, interval: 5_000, timeout: undefined } as const;
     expect(words(delta([bare], [{ ...bare, actions: [action] }]))).toEqual(['reconfigure script:s']);
     expect(words(delta([bare], [{ ...bare, independent: 'restart' }]))).toEqual(['reconfigure script:s']);
   });
 
-  it('moves a resource under another parent by a stop there and a start here', () => {
+  it('stops and starts a resource that moves to another parent', () => {
     const moved = [resource('ip:a', resource('script:app')), resource('fs:data', resource('script:db'))];
     const found = delta(web, moved);
     expect(words(found)).toEqual(['stop script:app', 'start script:app']);
@@ -89,7 +89,7 @@ describe('a changed service', () => {
     expect(found?.moved).toEqual(['script:app']);
   });
 
-  it('starts what is new and stops what is gone', () => {
+  it('starts added resources and stops removed ones', () => {
     const found = delta(web, [resource('fs:data', resource('script:db'), resource('script:new'))]);
     expect(words(found)).toEqual(['stop ip:a', 'stop script:app', 'start script:new']);
     expect([found?.added, found?.removed]).toEqual([['script:new'], ['ip:a', 'script:app']]);
@@ -111,11 +111,11 @@ describe('a whole configuration', () => {
   const two = service({ id: 'service:two', name: 'two', resources: [resource('ip:b')] });
   const guest = service({ id: 'vm:g', kind: 'vm', name: 'g', resources: [resource('vm:g')] });
 
-  it('tells nothing of services that are the same', () => {
+  it('reports nothing for unchanged services', () => {
     expect(configDelta([one, two], [two, one], agents)).toEqual([]);
   });
 
-  it('stops what is removed in order, before it starts what is added', () => {
+  it('stops removed services in order before it starts added ones', () => {
     const found = configDelta([one], [two], agents);
     expect(found.map(({ service: id, change }) => `${id} ${change}`)).toEqual([
       'service:one removed',
@@ -124,7 +124,7 @@ describe('a whole configuration', () => {
     expect(found.map(words)).toEqual([['stop ip:a', 'stop fs:data'], ['start ip:b']]);
   });
 
-  it('leaves a guest alone that it no longer knows, unless a service takes it over', () => {
+  it('leaves a removed guest running, unless a service takes it over', () => {
     const [left] = configDelta([guest], [], agents);
     expect([left?.leftAlone, words(left)]).toEqual([true, []]);
     const around = service({ id: 'service:g', name: 'g', resources: [resource('drbd:d'), resource('vm:g')] });
@@ -136,7 +136,7 @@ describe('a whole configuration', () => {
   });
 });
 
-/** A random change of a tree: numbers choose what happens to each resource. */
+/** Changes a tree at random. The numbers from `next` select the change to each resource. */
 function mutate(resources: readonly ResourceConfig[], next: () => number): readonly ResourceConfig[] {
   const spare: ResourceConfig[] = [];
   const pass = (siblings: readonly ResourceConfig[]): readonly ResourceConfig[] => {
@@ -181,7 +181,7 @@ function changed([tree, dice]: readonly [Parameters<typeof toService>[0], readon
   return { before, after: { ...before, resources: mutate(before.resources, next) } };
 }
 
-/** Each resource that is ever started, with all it stands on: the same text means the same thing running. */
+/** Describes each startable resource with its ancestors. Equal descriptions mean the same running resource. */
 function running(config: ServiceConfig): ReadonlyMap<string, string> {
   const all = new Set(startOrder(config));
   const found = new Map<string, string>();
@@ -197,7 +197,7 @@ function running(config: ServiceConfig): ReadonlyMap<string, string> {
 }
 
 describe('500 random changes', () => {
-  it('lead to what a start from scratch leads to, and touch nothing else', () => {
+  it('give the same result as a fresh start, and touch nothing else', () => {
     fc.assert(
       fc.property(changes, (change) => {
         const { before, after } = changed(change);
@@ -212,7 +212,7 @@ describe('500 random changes', () => {
     );
   });
 
-  it('never stop a resource under another, never start one before what it stands on, nothing twice', () => {
+  it('never stop a parent before its child, start a child before its parent, or repeat a step', () => {
     fc.assert(
       fc.property(changes, (change) => {
         const { before, after } = changed(change);

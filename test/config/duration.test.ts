@@ -1,8 +1,8 @@
-/** Times as Heartbeat and rgmanager write them. */
+/** Durations in the notations of Heartbeat and rgmanager. */
 import { describe, expect, it } from 'vitest';
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 
-describe('times of Picket', () => {
+describe('Picket durations', () => {
   it.each([
     ['10', 10_000],
     ['0', 0],
@@ -17,14 +17,14 @@ describe('times of Picket', () => {
   });
 
   it.each(['', '5m', '1h30m', '-1', '1e3', 'ten', '5 parsec', '.5', '0x10', '1,5s', '٣s'])(
-    'not "%s"',
+    'rejects "%s"',
     (text) => {
       expect(parseDuration(text, 'plain')).toBeUndefined();
     },
   );
 });
 
-describe('times of rgmanager', () => {
+describe('rgmanager durations', () => {
   it.each([
     ['30', 30_000],
     ['5m', 300_000],
@@ -36,13 +36,13 @@ describe('times of rgmanager', () => {
     expect(parseDuration(text, 'rgmanager')).toBe(duration);
   });
 
-  it.each(['', '1h30', '-5', '5x', 'm', '1h m'])('not "%s"', (text) => {
+  it.each(['', '1h30', '-5', '5x', 'm', '1h m'])('rejects "%s"', (text) => {
     expect(parseDuration(text, 'rgmanager')).toBeUndefined();
   });
 });
 
 it.each([0, 50, 250, 500, 1000, 1500, 60_000, 90_000, 3_600_000])(
-  '%i ms written and read back is the same',
+  '%i ms survives formatting and parsing',
   (duration) => {
     expect(parseDuration(formatDuration(duration), 'plain')).toBe(duration);
   },

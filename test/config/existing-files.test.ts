@@ -1,4 +1,4 @@
-/** What becomes of a cluster.conf as administrators of RHEL 5 and 6 wrote it, with the agents that are shipped. */
+/** Loads typical RHEL 5 and 6 cluster.conf files with the shipped agents. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -15,8 +15,8 @@ function config(text: string): ClusterConfig {
   return found;
 }
 
-/** What is said of one service, or of all `<rm>`, in an otherwise empty cluster. */
-function said(rm: string): readonly string[] {
+/** The messages for one service, or a whole `<rm>`, in an otherwise empty cluster. */
+function messagesFor(rm: string): readonly string[] {
   const text = `<cluster name="c" config_version="1"><clusternodes><clusternode name="10.0.0.1" nodeid="1"/></clusternodes>
 <fence_daemon allow_none="1"/><rm>
 ${rm}
@@ -32,7 +32,7 @@ function tree(service: string, text: string = EXISTING): readonly ResourceConfig
 }
 
 describe('an existing cluster.conf', () => {
-  it('has no error, and each thing that has no effect is named with the reason', () => {
+  it('has no errors, and each ignored setting is reported with a reason', () => {
     const { problems } = loadConfig(EXISTING, 'f', agents);
     expect(problems.filter(({ severity }) => severity === 'error')).toEqual([]);
     const ignored = formatProblems(problems).flatMap(
@@ -44,13 +44,13 @@ describe('an existing cluster.conf', () => {
     ]);
   });
 
-  it('shows what the wait for a token is called now', () => {
+  it('gets a hint with the replacement for the token timeout', () => {
     expect(formatProblems(loadConfig(EXISTING, 'f', agents).problems)).toContain(
-      'f:8:47: warning: <totem>: token="21000" is not used: that wait is deadtime of <heartbeat> (the same is deadtime="21s"; 10s when it says none)',
+      'f:8:47: warning: <totem>: token="21000" is ignored: set deadtime on <heartbeat> instead (the equivalent is deadtime="21s"; the default is 10s)',
     );
   });
 
-  it('keeps its services, with rgmanager times, attempts and dependences', () => {
+  it("keeps its services, with rgmanager's durations, restart limits and dependencies", () => {
     const { services, statusPollInterval } = config(EXISTING);
     expect(statusPollInterval).toBe(15_000);
     expect(services.map(({ id }) => id)).toEqual([
@@ -75,7 +75,7 @@ describe('an existing cluster.conf', () => {
     expect(tree('service:storage_n02').map(({ id }) => id)).toEqual(['script:clvmd', 'clusterfs:sharedfs']);
   });
 
-  it('hands attributes on to what stands inside, and keeps names with blanks', () => {
+  it('passes attributes on to child resources, and keeps names with spaces', () => {
     const [fs, exports, group] = tree('service:www');
     expect(fs).toMatchObject({
       id: 'fs:www data',
@@ -89,8 +89,8 @@ describe('an existing cluster.conf', () => {
   });
 });
 
-describe('what cluster.conf did not have', () => {
-  it('makes one service of each instance, on the nodes of its restricted domain', () => {
+describe('additions to the cluster.conf format', () => {
+  it('creates one service per instance, on the nodes of its restricted domain', () => {
     expect(
       config(ADDITIONS).services.map(({ id, only, instanceOf }) => `${id} ${only} ${instanceOf}`),
     ).toEqual([
@@ -103,7 +103,7 @@ describe('what cluster.conf did not have', () => {
     ]);
   });
 
-  it('makes one on every node without a domain', () => {
+  it('creates an instance on every node if there is no domain', () => {
     const text = ADDITIONS.replace('instances="all" domain="two"', 'instances="all"');
     expect(
       config(text)
@@ -112,7 +112,7 @@ describe('what cluster.conf did not have', () => {
     ).toEqual([1, 2, 3, undefined]);
   });
 
-  it('reads what services say of each other and of nodes', () => {
+  it('reads service dependencies and placement constraints', () => {
     const [, , web, mail, spam, guest] = config(ADDITIONS).services;
     expect(web).toMatchObject({
       depend: ['service:storage'],
@@ -126,7 +126,7 @@ describe('what cluster.conf did not have', () => {
     expect(guest).toMatchObject({ exclusive: 1 });
   });
 
-  it('gives what nodes are looked at for', () => {
+  it('reads the node health checks', () => {
     const { health, maxParallel } = config(ADDITIONS);
     expect(maxParallel).toBe(4);
     expect(health).toEqual([
@@ -136,7 +136,7 @@ describe('what cluster.conf did not have', () => {
     ]);
   });
 
-  it('lets defaults reach definitions and services, and what is written wins', () => {
+  it('applies defaults to definitions and services, unless the attribute is set', () => {
     const [storage] = tree('service:storage@n1', ADDITIONS);
     expect(storage).toMatchObject({ attributes: { command: 'run-shared', stop_timeout: '5s' } });
     expect(storage).toMatchObject({
@@ -157,7 +157,7 @@ describe('what cluster.conf did not have', () => {
     expect(tree('service:storage@n1', own)[0]?.attributes['stop_timeout']).toBe('9s');
   });
 
-  it('lets what stands at a reference win over the definition', () => {
+  it('lets attributes of a reference override the definition', () => {
     const [shared] = tree(
       'service:storage@n1',
       ADDITIONS.replace('__independent_subtree="non-critical"', '__max_failures="7"'),
@@ -166,63 +166,65 @@ describe('what cluster.conf did not have', () => {
   });
 });
 
-describe('where rgmanager left something out with nothing but a line in a log', () => {
+describe('resources that rgmanager skipped with only a log message', () => {
   it.each([
     {
-      title: 'an attribute that is missing, after which it dropped all that followed',
+      title: 'a missing attribute, after which rgmanager dropped all following resources',
       rm: '<service name="a"><fs name="f" mountpoint="/m"/></service>',
       said: ['f:3:19: error: fs "f": attribute "device" is missing'],
     },
     {
-      title: 'an attribute that nothing around it has',
+      title: 'an attribute that cannot be inherited from any parent',
       rm: '<service name="a"><nfsexport name="e"/></service>',
       said: [
-        'f:3:19: error: nfsexport "e": attribute "path" is missing (write it here, or put this inside a resource with mountpoint)',
+        'f:3:19: error: nfsexport "e": attribute "path" is missing (set it here, or nest this resource in one that has mountpoint)',
       ],
     },
     {
-      title: 'an inheritance that only reaches the direct parent',
+      title: 'an attribute that is inherited only from the direct parent',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"><script name="s" file="/s"><nfsexport name="e"/></script></fs></service>',
       said: [
-        'f:3:91: error: nfsexport "e": attribute "path" is missing (write it here, or put this inside a resource with mountpoint)',
+        'f:3:91: error: nfsexport "e": attribute "path" is missing (set it here, or nest this resource in one that has mountpoint)',
       ],
     },
     {
       title: 'an address that two services have',
       rm: '<service name="a"><ip address="10.1.1.1"/></service>\n<service name="b"><ip address="10.1.1.1"/></service>',
-      said: ['f:4:32: error: ip "10.1.1.1": the name is taken by the ip in line 3 (give this one its own)'],
+      said: [
+        'f:4:32: error: ip "10.1.1.1": the name is already used by the ip on line 3 (choose a unique name)',
+      ],
     },
     {
       title: 'a mount point that two resources have',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"/><fs name="g" device="/dev/y" mountpoint="/m"/></service>',
-      said: ['f:3:106: error: fs "g": mountpoint "/m" is taken by fs "f" in line 3'],
+      said: ['f:3:106: error: fs "g": mountpoint "/m" is already used by fs "f" on line 3'],
     },
     {
       title: 'an export inside an address',
       rm: '<service name="a"><ip address="10.1.1.1"><nfsexport name="e" path="/m"/></ip></service>',
       said: [
-        "f:3:42: error: <nfsexport> can't stand inside <ip>: rgmanager left it out without a word (put it beside <ip>, or inside the file system that it exports)",
+        'f:3:42: error: <nfsexport> is not allowed inside <ip>; rgmanager silently ignored it (put it next to <ip>, or inside the file system that it exports)',
       ],
     },
     {
       title: 'an export inside a mount of another server',
       rm: '<service name="a"><netfs name="n" host="h" export="/x" mountpoint="/m"><nfsexport name="e"/></netfs></service>',
       said: [
-        "f:3:72: error: <nfsexport> can't stand inside <netfs>: rgmanager left it out without a word (put it beside <netfs>, or inside the file system that it exports)",
+        'f:3:72: error: <nfsexport> is not allowed inside <netfs>; rgmanager silently ignored it (put it next to <netfs>, or inside the file system that it exports)',
       ],
     },
     {
       title: 'an export inside an NFS server',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"><nfsserver name="n"><nfsexport name="e" path="/m"/></nfsserver></fs></service>',
       said: [
-        "f:3:84: error: <nfsexport> can't stand inside <nfsserver>: rgmanager left it out without a word (one <nfsserver> with its <nfsclient>s directly inside is what rgmanager started)",
+        'f:3:84: error: <nfsexport> is not allowed inside <nfsserver>; rgmanager silently ignored it (use one <nfsserver> with its <nfsclient> elements directly inside, which is what rgmanager started)',
       ],
     },
     {
-      title: 'a second use of what belongs to one service',
+      title: 'a second use of a resource that belongs to one service',
       rm: '<resources><ip address="10.1.1.1"/></resources><service name="a"><ip ref="10.1.1.1"/></service>\n<service name="b"><ip ref="10.1.1.1"/></service>',
       said: [
-        'f:4:28: error: ip ref "10.1.1.1": it is used by service "a" in line 3 already (a resource belongs to one service, else it could run on two nodes at once)',
+        'f:4:28: error: ip ref "10.1.1.1": the resource is already used by service "a" on line 3 (a resource can belong to only one service, because it could otherwise run on two nodes)',
       ],
     },
     {
@@ -231,14 +233,14 @@ describe('where rgmanager left something out with nothing but a line in a log', 
       said: ['f:3:1: error: service "": attribute "name" is missing'],
     },
   ])('the file is refused for $title', ({ rm, said: lines }) => {
-    expect(said(rm).filter((line) => line.includes(' error: '))).toEqual(lines);
+    expect(messagesFor(rm).filter((line) => line.includes(' error: '))).toEqual(lines);
   });
 
-  it('takes nothing for an error that it let pass: clients of several exports in one service', () => {
+  it('accepts clients of several exports in one service, as rgmanager did', () => {
     const client = '<nfsclient ref="c"/>';
     const fs = (name: string): string =>
       `<fs name="${name}" device="/dev/${name}" mountpoint="/${name}"><nfsexport name="${name}">${client}</nfsexport></fs>`;
     const rm = `<resources><nfsclient name="c" target="*"/></resources><service name="a">${fs('f')}${fs('g')}</service>`;
-    expect(said(rm)).toEqual([]);
+    expect(messagesFor(rm)).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** What `picket check` says of resources as files of rgmanager have them, with the agents of this version. */
+/** The messages of `picket check` for resources from rgmanager files, with the current agents. */
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadServices } from '#src/config/load-services.ts';
@@ -13,7 +13,7 @@ const load = (resources: string, service: string) =>
   );
 
 /** `line severity: message (hint)`; lines of the service's content begin with 3. */
-const said = (service: string, resources = ''): readonly string[] =>
+const messagesFor = (service: string, resources = ''): readonly string[] =>
   load(resources, service).problems.map(
     ({ line, severity, message, hint }) =>
       `${line} ${severity}: ${message}${hint === undefined ? '' : ` (${hint})`}`,
@@ -39,55 +39,57 @@ describe('a resource of an existing file', () => {
     '<SAPInstance InstanceName="P01_DVEBMGS00_h" AUTOMATIC_RECOVER="TRUE"/>',
     '<SAPDatabase SID="P01" DBTYPE="ORA"/>',
   ])('%s passes', (resource) => {
-    expect(said(resource)).toEqual([]);
+    expect(messagesFor(resource)).toEqual([]);
   });
 
-  it('that can’t be done today is refused with its line, the reason and the nearest way', () => {
+  it('is rejected with its line, the reason and an alternative if it is no longer supported', () => {
     expect(
-      said(`<clusterfs name="g" device="/dev/g" mountpoint="/g" fstype="gfs"/>
+      messagesFor(`<clusterfs name="g" device="/dev/g" mountpoint="/g" fstype="gfs"/>
 <oralistener name="L" user="oracle" home="/o"/>
 <tomcat-5 name="t" config_file="/srv/tomcat.conf"/>
 <named name="n" named_sdb="ldap"/>
 <lvm name="l" vg_name="vg0" vg_access_mode="clvmd"/>`),
     ).toEqual([
-      '3 error: clusterfs "g": no kernel of today has gfs (convert it to gfs2 and write fstype="gfs2")',
-      '4 error: oralistener "L": attribute "sid" is missing (write the SID of the database that the listener serves)',
-      '5 error: tomcat-5 "t": config_file can\'t be honoured: the settings of the installed Tomcat are another version’s (write what it sets as catalina_home, catalina_base, java_home, catalina_options and tomcat_user)',
-      '6 error: named "n": named_sdb can\'t be honoured: BIND has no SDB drivers any more (configure the database as a DLZ in config_file)',
-      '7 error: lvm "l": clvmd needs cman or corosync (change the group to lvmlockd: vgchange --lock-type dlm)',
+      '3 error: clusterfs "g": current kernels do not support gfs (convert the file system to gfs2 and set fstype="gfs2")',
+      '4 error: oralistener "L": attribute "sid" is missing (specify the SID of the database that the listener serves)',
+      '5 error: tomcat-5 "t": config_file is not supported: the installed Tomcat uses the settings of a different version (move its settings to catalina_home, catalina_base, java_home, catalina_options and tomcat_user)',
+      '6 error: named "n": named_sdb is not supported: BIND no longer supports SDB drivers (configure the database as a DLZ in config_file)',
+      '7 error: lvm "l": clvmd requires cman or corosync (convert the volume group to lvmlockd with vgchange --lock-type dlm)',
     ]);
   });
 
-  it('that names the settings of its distribution, as the tools wrote it, is no reason to refuse it', () => {
-    expect(said('<tomcat-6 name="t" config_file="/etc/tomcat6/tomcat6.conf"/>')).toEqual([
-      '3 warning: tomcat-6 "t": /etc/tomcat6/tomcat6.conf does not count here (write what it sets as catalina_home, catalina_base, java_home, catalina_options and tomcat_user)',
+  it('is accepted if it refers to the default settings file of its distribution', () => {
+    expect(messagesFor('<tomcat-6 name="t" config_file="/etc/tomcat6/tomcat6.conf"/>')).toEqual([
+      '3 warning: tomcat-6 "t": /etc/tomcat6/tomcat6.conf is ignored (move its settings to catalina_home, catalina_base, java_home, catalina_options and tomcat_user)',
     ]);
   });
 
-  it('warns about what is asked for in vain', () => {
-    expect(said('<fs name="f" device="/dev/a" mountpoint="/a" self_fence="1" quick_status="1"/>')).toEqual([
-      '3 warning: fs "f": self_fence is ignored: a service whose stop fails is failed and starts nowhere until its node is fenced or an operator has cleaned up',
-      '3 warning: fs "f": quick_status is ignored: the check is a look into the list of mounts anyway',
-    ]);
-  });
-
-  it('shares no device, mount point or address with another, however it is written', () => {
+  it('gets warnings for ignored attributes', () => {
     expect(
-      said(`<fs name="a" device="/dev/a" mountpoint="/a"/>
+      messagesFor('<fs name="f" device="/dev/a" mountpoint="/a" self_fence="1" quick_status="1"/>'),
+    ).toEqual([
+      '3 warning: fs "f": self_fence is ignored: after a failed stop, the service stays failed until its node is fenced or an operator has cleaned up',
+      '3 warning: fs "f": quick_status is ignored: the monitor only reads the mount table',
+    ]);
+  });
+
+  it('cannot share a device, mount point or address with another resource, in any spelling', () => {
+    expect(
+      messagesFor(`<fs name="a" device="/dev/a" mountpoint="/a"/>
 <fs name="b" device="/dev/a" mountpoint="/b"/>
 <netfs name="n" host="h" export="/x" mountpoint="/a/"/>
 <ip address="10.0.0.5/24"/>
 <ip address="10.0.0.5"/>`),
     ).toEqual([
-      '4 error: fs "b": device "/dev/a" is taken by fs "a" in line 3',
-      '5 error: netfs "n": mountpoint "/a/" is taken by fs "a" in line 3',
-      '7 error: ip "10.0.0.5": address "10.0.0.5" is taken by ip "10.0.0.5/24" in line 6',
+      '4 error: fs "b": device "/dev/a" is already used by fs "a" on line 3',
+      '5 error: netfs "n": mountpoint "/a/" is already used by fs "a" on line 3',
+      '7 error: ip "10.0.0.5": address "10.0.0.5" is already used by ip "10.0.0.5/24" on line 6',
     ]);
   });
 });
 
-describe('what several services may share', () => {
-  it('and two of them define is refused, with the way to share it', () => {
+describe('a shareable resource', () => {
+  it('is rejected if two services define it, with a hint on how to share it', () => {
     const { problems } = loadServices(
       `<cluster name="c" config_version="1"><rm>
 <service name="a"><script name="web" file="/etc/init.d/httpd"/></service>
@@ -96,28 +98,28 @@ describe('what several services may share', () => {
       'f',
       agents,
     );
-    const hint = 'define it once under <resources>, and use it by <script ref="..."/>';
+    const hint = 'define it once in <resources>, and refer to it with <script ref="..."/>';
     expect(problems.map(({ line, message }) => `${line} ${message}`)).toEqual([
-      '3 script "web": the name is taken by the script in line 2',
-      '3 script "web": file "/etc/init.d/httpd" is taken by script "web" in line 2',
-      '4 script "other": file "/etc/init.d/httpd" is taken by script "web" in line 2',
+      '3 script "web": the name is already used by the script on line 2',
+      '3 script "web": file "/etc/init.d/httpd" is already used by script "web" on line 2',
+      '4 script "other": file "/etc/init.d/httpd" is already used by script "web" on line 2',
     ]);
     expect(new Set(problems.map((problem) => problem.hint))).toEqual(new Set([hint]));
   });
 });
 
-describe('a device by label or number of its file system', () => {
+describe('a device specified by file system label or UUID', () => {
   it('is the same as its link under /dev/disk', () => {
     expect(
-      said(`<fs name="a" device="LABEL=data" mountpoint="/a"/>
+      messagesFor(`<fs name="a" device="LABEL=data" mountpoint="/a"/>
 <fs name="b" device="-L data" mountpoint="/b"/>
 <fs name="c" device="/dev/disk/by-label/data" mountpoint="/c"/>
 <fs name="d" device="UUID=12-34" mountpoint="/d"/>
 <fs name="e" device="--uuid=12-34" mountpoint="/e"/>`),
     ).toEqual([
-      '4 error: fs "b": device "-L data" is taken by fs "a" in line 3',
-      '5 error: fs "c": device "/dev/disk/by-label/data" is taken by fs "a" in line 3',
-      '7 error: fs "e": device "--uuid=12-34" is taken by fs "d" in line 6',
+      '4 error: fs "b": device "-L data" is already used by fs "a" on line 3',
+      '5 error: fs "c": device "/dev/disk/by-label/data" is already used by fs "a" on line 3',
+      '7 error: fs "e": device "--uuid=12-34" is already used by fs "d" on line 6',
     ]);
   });
 });
@@ -126,7 +128,7 @@ describe('an export', () => {
   const definitions =
     '<nfsexport name="exports"/><nfsclient name="User group" target="@users" options="rw"/>';
 
-  it('takes path and number over from what is around it', () => {
+  it('inherits its path and fsid from its parent', () => {
     const { services, problems } = load(
       definitions,
       `<fs name="f" device="/dev/a" mountpoint="/srv" fsid="77">
@@ -141,7 +143,7 @@ describe('an export', () => {
     expect(attributesOf(exported?.children[0])).toMatchObject({ path: '/srv', fsid: '77', target: '@users' });
   });
 
-  it('stands directly in an NFS server as well, whose address comes last', () => {
+  it('can be a direct child of an NFS server, whose address starts last', () => {
     const { services, problems } = load(
       definitions,
       `<fs name="f" device="/dev/a" mountpoint="/srv" fsid="77">
@@ -158,17 +160,17 @@ describe('an export', () => {
     ]);
   });
 
-  it('may ask for the cache that rgmanager had', () => {
+  it("accepts rgmanager's use_cache with a warning", () => {
     expect(
-      said(
+      messagesFor(
         '<fs name="f" device="/dev/a" mountpoint="/a"><nfsexport name="e"><nfsclient name="c" target="*" use_cache="1"/></nfsexport></fs>',
       ),
-    ).toEqual(['3 warning: nfsclient "c": use_cache is ignored: each check reads the list of exports again']);
+    ).toEqual(['3 warning: nfsclient "c": use_cache is ignored: the monitor always rereads the export list']);
   });
 
-  it('without anything around it is told what is missing', () => {
-    expect(said('<nfsexport ref="exports"/>', definitions)).toEqual([
-      '3 error: nfsexport "exports": attribute "path" is missing (write it here, or put this inside a resource with mountpoint)',
+  it('is reported as incomplete without a parent', () => {
+    expect(messagesFor('<nfsexport ref="exports"/>', definitions)).toEqual([
+      '3 error: nfsexport "exports": attribute "path" is missing (set it here, or nest this resource in one that has mountpoint)',
     ]);
   });
 });

@@ -1,4 +1,4 @@
-/** cman and rgmanager asked for each thing by its path, so a file might have its elements in two parts. */
+/** cman and rgmanager looked up each setting by path, so a file can contain the same element twice. */
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -23,8 +23,8 @@ const TWO_PARTS = `<cluster name="c" config_version="1">
 <rm><service name="y" domain="two"><script ref="t"/></service></rm>
 </cluster>`;
 
-describe('what stands in two parts', () => {
-  it('is taken together', () => {
+describe('a repeated element', () => {
+  it('is merged', () => {
     const { config, problems } = loadConfig(TWO_PARTS, 'f', agents);
     expect(formatProblems(problems.filter(({ severity }) => severity === 'error'))).toEqual([]);
     expect(config?.nodes.map(({ id }) => id)).toEqual([1, 2]);
@@ -38,7 +38,7 @@ describe('what stands in two parts', () => {
     ]);
   });
 
-  it('contradicts itself neither in what is ignored nor in two words for yes', () => {
+  it('does not conflict over ignored attributes or different spellings of yes', () => {
     const text = TWO_PARTS.replace('<cman two_node="1"/>', '<cman two_node="yes" port="1"/>')
       .replace('expected_votes="1"/>', 'expected_votes="1" port="2"/>')
       .replace('<rm><fail', '<rm log_level="5"><fail')
@@ -51,19 +51,19 @@ describe('what stands in two parts', () => {
     [
       'clean_start="0" post_join_delay="20"',
       'post_fail_delay="7"',
-      'f:7:83: error: <fence_daemon>: post_fail_delay="7" contradicts "5" in line 7 (keep one of them)',
+      'f:7:83: error: <fence_daemon>: post_fail_delay="7" conflicts with "5" on line 7 (keep one of them)',
     ],
     [
       'agent="fence_apc" ip="10.0.9.3"/></fencedevices>\n<fence_daemon',
       'agent="fence_apc" ip="10.0.9.4"/></fencedevices>\n<fence_daemon',
-      'f:6:90: error: fencedevice "p": the name is taken by the fencedevice in line 5 (give this one its own, also in <device name="...">)',
+      'f:6:90: error: fencedevice "p": the name is already used by the fencedevice on line 5 (rename this device, here and in <device name="...">)',
     ],
     [
       '<method name="b">',
       '<method name="a">',
-      'f:3:122: error: node "10.0.0.1": two fence methods are called "a" (methods are tried in the order of the file: call this one "a-2")',
+      'f:3:122: error: node "10.0.0.1": two fence methods are named "a" (rename this one to "a-2"; methods are tried in file order)',
     ],
-  ])('and contradicts itself is refused, with both lines: %s', (from, to, message) => {
+  ])('is rejected with both lines if it conflicts: %s', (from, to, message) => {
     const { problems } = loadConfig(TWO_PARTS.replace(from, to), 'f', agents);
     expect(formatProblems(problems.filter(({ severity }) => severity === 'error'))).toEqual([message]);
   });

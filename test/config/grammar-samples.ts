@@ -1,4 +1,4 @@
-/** Files made of the grammar itself: each attribute of each element once, with a value that its rule allows. */
+/** Files generated from the grammar. Each attribute of each element appears once, with a valid value. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { CLUSTER } from '#src/config/grammar/cluster.ts';
 import { guestRule, resourceNames, resourceRule } from '#src/config/grammar/resource-rules.ts';
@@ -31,7 +31,7 @@ function everywhere(name: string, rule: ElementRule, wrap: Wrap, agents: AgentRe
   return [...variants(name, own, wrap), ...inner];
 }
 
-/** With what is required alone, and with each other attribute. */
+/** One variant with only the required attributes, and one for each optional attribute. */
 function variants(name: string, rule: ElementRule, wrap: Wrap): readonly Mutation[] {
   const content = required(rule);
   const optional = Object.entries(rule.attributes).filter(([, each]) => !each.required);
@@ -62,7 +62,7 @@ function open(name: string, { attributes }: ElementRule, content: string, more =
   return `<${name}${given.join('')}${more}>${content}</${name}>`;
 }
 
-/** The children that must be there, but for those called `without`. */
+/** The required children, except those named `without`. */
 function required(rule: ElementRule, without?: string): string {
   return Object.entries(rule.children)
     .filter(([child, { occurs }]) => child !== without && occurs === 'some')

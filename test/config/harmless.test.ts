@@ -1,4 +1,4 @@
-/** What agents and names hold beside text never acts on who reads it. */
+/** Control characters in agent output and names never affect the reader's terminal. */
 import { expect, test } from 'vitest';
 import { harmless, oneLine } from '#src/config/harmless.ts';
 
@@ -22,6 +22,6 @@ test('JSON keeps its meaning', () => {
   expect(JSON.parse(text)).toEqual(value);
 });
 
-test('in one line there is a blank for each run', () => {
+test('single-line output replaces each run of control characters with a space', () => {
   expect(oneLine('a\r\n\u001bb\u202ec')).toBe('a b c');
 });

@@ -1,36 +1,36 @@
-/** What an administrator reads about mistakes in <cluster>, <heartbeat> and <cman>. */
+/** Messages for mistakes in <cluster>, <heartbeat> and <cman>. */
 import { describe, expect, it } from 'vitest';
 import { broken } from './sample.ts';
 
 const CASES = [
   {
-    title: 'a misspelt attribute gets a suggestion',
+    title: 'a misspelled attribute gets a suggestion',
     from: ' deadtime="5"',
     to: ' deadtme="5"',
     said: ['2:46: error: <heartbeat>: unknown attribute "deadtme" (did you mean "deadtime"?)'],
   },
   {
-    title: 'a time with an unknown unit',
+    title: 'a duration with an unknown unit',
     from: 'warntime="2s"',
     to: 'warntime="2 lightyears"',
     said: [
-      '2:42: error: <heartbeat>: warntime must be a time, not "2 lightyears" (write a number with ms, s, min or h, such as "500ms" or "10s"; a bare number means seconds)',
+      '2:42: error: <heartbeat>: warntime must be a duration, not "2 lightyears" (use a number with ms, s, min or h, such as "500ms" or "10s"; a number without a unit means seconds)',
     ],
   },
   {
-    title: 'a time in "m", which could mean two things',
+    title: 'a duration with the ambiguous unit "m"',
     from: 'initdead="1min"',
     to: 'initdead="1m"',
     said: [
-      '2:69: error: <heartbeat>: initdead must be a time, not "1m" (write "min" for minutes or "ms" for milliseconds)',
+      '2:69: error: <heartbeat>: initdead must be a duration, not "1m" (use "min" for minutes or "ms" for milliseconds)',
     ],
   },
   {
-    title: 'a negative time',
+    title: 'a negative duration',
     from: 'post_fail_delay="3"',
     to: 'post_fail_delay="-5s"',
     said: [
-      '24:34: error: <fence_daemon>: post_fail_delay must be a time, not "-5s" (a time is never negative)',
+      '24:34: error: <fence_daemon>: post_fail_delay must be a duration, not "-5s" (a duration cannot be negative)',
     ],
   },
   {
@@ -38,7 +38,7 @@ const CASES = [
     from: 'warntime="2s"',
     to: 'warntime="6s"',
     said: [
-      '2:42: error: <heartbeat>: warntime must be shorter than deadtime (needed: keepalive < warntime < deadtime <= initdead, here 0.5s, 6s, 5s, 1min)',
+      '2:42: error: <heartbeat>: warntime must be shorter than deadtime (required order: keepalive < warntime < deadtime <= initdead; current values: 0.5s, 6s, 5s, 1min)',
     ],
   },
   {
@@ -46,7 +46,7 @@ const CASES = [
     from: 'keepalive="500ms"',
     to: 'keepalive="9s"',
     said: [
-      '2:25: error: <heartbeat>: keepalive must be shorter than deadtime (needed: keepalive < warntime < deadtime <= initdead, here 9s, 2s, 5s, 1min)',
+      '2:25: error: <heartbeat>: keepalive must be shorter than deadtime (required order: keepalive < warntime < deadtime <= initdead; current values: 9s, 2s, 5s, 1min)',
     ],
   },
   {
@@ -54,7 +54,7 @@ const CASES = [
     from: 'warntime="2s"',
     to: 'warntime="500ms"',
     said: [
-      '2:42: error: <heartbeat>: warntime must be longer than keepalive (needed: keepalive < warntime < deadtime <= initdead, here 0.5s, 0.5s, 5s, 1min)',
+      '2:42: error: <heartbeat>: warntime must be longer than keepalive (required order: keepalive < warntime < deadtime <= initdead; current values: 0.5s, 0.5s, 5s, 1min)',
     ],
   },
   {
@@ -62,7 +62,7 @@ const CASES = [
     from: 'initdead="1min"',
     to: 'initdead="4s"',
     said: [
-      '2:69: error: <heartbeat>: initdead must not be shorter than deadtime (needed: keepalive < warntime < deadtime <= initdead, here 0.5s, 2s, 5s, 4s)',
+      '2:69: error: <heartbeat>: initdead must not be shorter than deadtime (required order: keepalive < warntime < deadtime <= initdead; current values: 0.5s, 2s, 5s, 4s)',
     ],
   },
   {
@@ -76,30 +76,30 @@ const CASES = [
     from: 'keepalive="500ms"',
     to: 'keepalive="1900ms"',
     said: [
-      '2:3: warning: <heartbeat>: deadtime is less than three keepalives: a lost packet may pass for a dead node (make keepalive shorter)',
+      '2:3: warning: <heartbeat>: deadtime is less than three times keepalive, so a lost packet can be mistaken for a dead node (reduce keepalive)',
     ],
   },
   {
     title: 'a port out of range',
     from: 'udpport="7000"',
     to: 'udpport="70000"',
-    said: ['2:84: error: <heartbeat>: udpport must be a whole number from 1 to 65535, not "70000"'],
+    said: ['2:84: error: <heartbeat>: udpport must be an integer from 1 to 65535, not "70000"'],
   },
   {
-    title: 'a key file by a relative path',
+    title: 'a key file with a relative path',
     from: '/etc/picket/key',
     to: 'authkey',
     said: [
-      '2:96: error: <heartbeat>: auth must be an absolute path, not "authkey" (the path of the key file)',
+      '2:96: error: <heartbeat>: auth must be an absolute path, not "authkey" (specify the path of the key file)',
     ],
   },
   {
-    title: 'a restart_hold and a fast_death that can not be read',
+    title: 'an invalid restart_hold and fast_death',
     from: 'udpport="7000"',
     to: 'restart_hold="2h" fast_death="maybe"',
     said: [
       '2:89: error: <heartbeat>: restart_hold must be from 0s to 1h, not "2h"',
-      '2:105: error: <heartbeat>: fast_death must be yes or no, not "maybe" (also 1, 0, true, false, on, off)',
+      '2:105: error: <heartbeat>: fast_death must be yes or no, not "maybe" (1, 0, true, false, on and off are also accepted)',
     ],
   },
   {
@@ -112,40 +112,40 @@ const CASES = [
     title: 'a link given twice',
     from: '<link name="sn"/>',
     to: '<link name="sn"/><link name="sn"/>',
-    said: ['3:53: error: <link>: link "sn" is given twice'],
+    said: ['3:53: error: <link>: link "sn" is defined twice'],
   },
   {
     title: 'the two-node rule with one node',
     from: /<clusternode name="n2"[\s\S]*?<\/clusternode>/,
     to: '',
     said: [
-      '5:19: error: <cman>: two_node needs exactly two nodes, not 1 (remove two_node)',
-      '25:79: error: failoverdomain "Prefer1": there is no node "n2" (did you mean "n1"?)',
-      '27:60: error: failoverdomain "any": there is no node "n2" (did you mean "n1"?)',
-      '18:5: warning: fencedevice "bmc2": no node uses it',
+      '5:19: error: <cman>: two_node requires exactly two nodes, not 1 (remove two_node)',
+      '25:79: error: failoverdomain "Prefer1": unknown node "n2" (did you mean "n1"?)',
+      '27:60: error: failoverdomain "any": unknown node "n2" (did you mean "n1"?)',
+      '18:5: warning: fencedevice "bmc2" is not used by any node',
     ],
   },
   {
     title: 'the two-node rule with unequal votes',
     from: ' votes="1"',
     to: ' votes="2"',
-    said: ['5:19: error: <cman>: two_node needs one vote for each node (remove votes from the nodes)'],
+    said: ['5:19: error: <cman>: two_node requires one vote per node (remove votes from the nodes)'],
   },
   {
     title: 'a warning about two nodes without the two-node rule',
     from: 'two_node="1" expected_votes="1"',
     to: 'two_node="0"',
     said: [
-      '5:19: warning: <cman>: without two_node the loss of either node stops all services (two_node="yes" is right for two nodes with fencing)',
+      '5:19: warning: <cman>: without two_node, the loss of either node stops all services (use two_node="yes" for two nodes with fencing)',
     ],
   },
   {
-    title: 'too few expected votes, which would let two halves go on',
+    title: 'too few expected votes, which would let two partitions keep running',
     from: 'two_node="1" expected_votes="1"',
     to: 'two_node="0" expected_votes="1"',
     said: [
-      "5:38: error: <cman>: expected_votes must not be less than the sum of the nodes' votes, 2 (two halves could run the same services; remove the attribute)",
-      '5:19: warning: <cman>: without two_node the loss of either node stops all services (two_node="yes" is right for two nodes with fencing)',
+      "5:38: error: <cman>: expected_votes must not be less than 2, the sum of the nodes' votes (two partitions could run the same services; remove the attribute)",
+      '5:19: warning: <cman>: without two_node, the loss of either node stops all services (use two_node="yes" for two nodes with fencing)',
     ],
   },
   {
@@ -153,8 +153,8 @@ const CASES = [
     from: 'two_node="1" expected_votes="1"',
     to: 'two_node="0" expected_votes="5"',
     said: [
-      '5:38: error: <cman>: expected_votes is so high that all nodes together (2 votes) would not be quorate (remove the attribute)',
-      '5:19: warning: <cman>: without two_node the loss of either node stops all services (two_node="yes" is right for two nodes with fencing)',
+      '5:38: error: <cman>: expected_votes is so high that all nodes together (2 votes) would not have quorum (remove the attribute)',
+      '5:19: warning: <cman>: without two_node, the loss of either node stops all services (use two_node="yes" for two nodes with fencing)',
     ],
   },
   {
@@ -162,40 +162,40 @@ const CASES = [
     from: '<cman ',
     to: '<cman quorum_dev_poll="1" ',
     said: [
-      '5:9: warning: <cman>: quorum_dev_poll is ignored: quorum disks have no vote here; a <witness> on a third host can break the tie',
+      '5:9: warning: <cman>: quorum_dev_poll is ignored: quorum disks are not supported; use a <witness> on a third host as a tiebreaker',
     ],
   },
   {
-    title: 'a two-node cluster that is not to wait, which is not honoured yet',
+    title: 'disabling wait_for_all, which is not supported yet',
     from: '<cman ',
     to: '<cman wait_for_all="no" ',
     said: [
-      '5:23: warning: <cman>: wait_for_all="no" is not honoured in this version: a node that starts without its peer waits (picket confirm-down NODE ends the wait)',
+      '5:23: warning: <cman>: wait_for_all="no" is not supported in this version; a node that starts alone still waits for its peer (run picket confirm-down NODE to end the wait)',
     ],
   },
   {
-    title: 'clean_start against startup_fencing',
+    title: 'clean_start in conflict with startup_fencing',
     from: '<cman two_node="1" expected_votes="1"/>',
     to: '<fence_daemon clean_start="1"/><cman startup_fencing="yes"/>',
     said: [
-      '5:57: error: <cman>: startup_fencing contradicts clean_start of <fence_daemon> (keep one of them)',
+      '5:57: error: <cman>: startup_fencing conflicts with clean_start on <fence_daemon> (keep one of them)',
     ],
   },
   {
-    title: 'a version that is no number',
+    title: 'a version that is not a number',
     from: 'config_version="3"',
     to: 'config_version="three"',
-    said: ['1:38: error: <cluster>: config_version must be a whole number from 1 to 4294967295, not "three"'],
+    said: ['1:38: error: <cluster>: config_version must be an integer from 1 to 4294967295, not "three"'],
   },
   {
-    title: 'elements of the old cluster stack, a misspelt one, and a second <cman> that says nothing else',
+    title: 'elements of the old cluster stack, a misspelled one, and a second <cman> without conflicts',
     from: '<fence_daemon',
     to: '<totem token="1"/><quorumd/><dlm/><heartbeet/><cman/><fence_daemon',
     said: [
-      '24:37: error: <heartbeet> is not known inside <cluster> (did you mean "heartbeat"?)',
-      '24:3: warning: <totem> is ignored: timings and links stand in <heartbeat>',
-      '24:21: warning: <quorumd> is ignored: quorum disks have no vote here; a <witness> on a third host can break the tie',
-      '24:31: warning: <dlm> is ignored: Picket does this itself',
+      '24:37: error: unknown element <heartbeet> in <cluster> (did you mean "heartbeat"?)',
+      '24:3: warning: <totem> is ignored: configure timings and links in <heartbeat>',
+      '24:21: warning: <quorumd> is ignored: quorum disks are not supported; use a <witness> on a third host as a tiebreaker',
+      '24:31: warning: <dlm> is ignored: Picket handles this automatically',
     ],
   },
 ];

@@ -1,6 +1,6 @@
 /**
- * A cluster.xml of thousands of services, with the slips that copying brings, is read in one go. Where the time grew with the
- * square of the file, each of these took minutes or all memory; the tests' own time limit shows it.
+ * A cluster.xml with thousands of services and copy-and-paste mistakes loads quickly. With quadratic algorithms,
+ * each of these cases took minutes or exhausted memory, which the test timeout detects.
  */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -23,19 +23,21 @@ function read(text: string): ReturnType<typeof loadConfig> {
   return loadConfig(text, 'cluster.xml', agents);
 }
 
-test('a group that contradicts itself is told to each service once', () => {
+test('a contradictory group is reported once per service', () => {
   const { config, problems } = read(
     file((index) => `<service name="s${index}" keep_apart="g" keep_together="g"/>`),
   );
   expect(config).toBeUndefined();
   expect(problems).toHaveLength(1_001);
-  expect(problems[0]?.message).toContain('it must be on the node of service:s1, and never on it');
-  expect(problems.at(-1)?.message).toMatch(/^and \d+ more of such problems/);
+  expect(problems[0]?.message).toContain(
+    'it must run on the same node as service:s1, but both have keep_apart',
+  );
+  expect(problems.at(-1)?.message).toMatch(/^\d+ more problems are not shown/);
 });
 
-test('services that depend on what is not there are all told, the first with what was meant', () => {
+test('all unknown dependencies are reported, the first with a suggestion', () => {
   const { problems } = read(file((index) => `<service name="s${index}" depend="service:t${index}"/>`));
-  const missing = problems.filter(({ message }) => message.includes('there is no service "service:t'));
+  const missing = problems.filter(({ message }) => message.includes('unknown service "service:t'));
   expect(missing).toHaveLength(1_000);
   expect(missing[0]?.hint).toContain('did you mean');
 });
@@ -46,26 +48,26 @@ test('text between elements, with entities, is ignored with a warning', () => {
   expect(problems.some(({ message }) => message === 'text between elements is ignored')).toBe(true);
 });
 
-test('a chain of services as long as the file is valid, and closed to a circle it is told', () => {
+test('a very long dependency chain is valid, and is reported if it forms a cycle', () => {
   const chain = (index: number): string =>
     `<service name="s${index}"${index === 0 ? '' : ` depend="service:s${index - 1}"`}/>`;
   expect(read(file(chain)).config?.services).toHaveLength(MANY);
   const circle = read(
     file((index) => (index === 0 ? `<service name="s0" depend="service:s${MANY - 1}"/>` : chain(index))),
   );
-  const told = circle.problems.filter(({ message }) => message.includes('in a circle'));
-  expect(told.map(({ message }) => message)).toEqual([
-    expect.stringMatching(/circle: service:s0 -> service:s5999 -> .* -> \.\.\. -> service:s0$/),
+  const reported = circle.problems.filter(({ message }) => message.includes('circular dependency'));
+  expect(reported.map(({ message }) => message)).toEqual([
+    expect.stringMatching(/circular dependency: service:s0 -> service:s5999 -> .* -> \.\.\. -> service:s0$/),
   ]);
 });
 
-test('a word as long as a file hides no password, and holds up nobody', () => {
+test('a very long word neither exposes a password nor stalls the check', () => {
   const word = '_'.repeat(2_000_000);
   const shown = maskSecrets(`<!-- ${word} --><a passwd="secret" ${word}/>`, secret);
   expect(shown).toContain(`passwd="${MASK}"`);
 });
 
-test('a text of nothing but beginnings of comments is read for its hidden values', () => {
+test('hidden values are restored in a text full of unclosed comments', () => {
   const text = `<cluster passwd="${MASK}">${'<!--'.repeat(500_000)}`;
   expect(unmask(text, 'cluster.xml', undefined, secret).problems).toHaveLength(1);
 });

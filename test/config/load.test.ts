@@ -1,4 +1,4 @@
-/** What the rest of Picket gets from a file without errors. */
+/** The configuration that a valid file produces. */
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { agents as realAgents } from '#src/agents/registry.ts';
@@ -13,13 +13,13 @@ function config(text: string = SAMPLE): ClusterConfig {
   return found;
 }
 
-/** A file with nothing but what must be there. */
+/** A file with only the required elements. */
 function least(nodes: readonly string[], extra = ''): string {
   const elements = nodes.map((name, index) => `<clusternode name="${name}" nodeid="${index + 1}"/>`).join('');
   return `<cluster name="a" config_version="1"><clusternodes>${elements}</clusternodes><fence_daemon allow_none="1"/>${extra}</cluster>`;
 }
 
-describe('a file with everything', () => {
+describe('a complete file', () => {
   it('has no problems', () => {
     expect(load(SAMPLE).problems).toEqual([]);
   });
@@ -50,7 +50,7 @@ describe('a file with everything', () => {
     expect(n2?.addresses[1]).toEqual({ link: 'sn', ip: 'fd00::2', port: 7001 });
   });
 
-  it('merges what a fence device says with what the node says, the node winning', () => {
+  it('merges the attributes of a fence device with those of the node, which take precedence', () => {
     const [n1, n2] = config().nodes;
     expect(n1?.fence).toEqual([
       {
@@ -79,7 +79,7 @@ describe('a file with everything', () => {
     expect(n2?.fence[0]?.devices[0]).toMatchObject({ action: 'reboot', timeout: 120_000 });
   });
 
-  it('resolves references, with the children and the timing that stand where they are used', () => {
+  it('resolves references, with the children and timing from the place of use', () => {
     const [web] = config().services;
     expect(web?.resources).toEqual([
       {
@@ -103,7 +103,7 @@ describe('a file with everything', () => {
     ]);
   });
 
-  it('lets the timing beside a reference replace that of the definition', () => {
+  it('lets the timing of a reference override that of the definition', () => {
     const text = SAMPLE.replace(
       '<process ref="db">',
       '<process ref="db"><action name="monitor" interval="7"/><action name="stop" timeout="9"/>',
@@ -114,7 +114,7 @@ describe('a file with everything', () => {
     ]);
   });
 
-  it('gives services what they say, and inherits failback from domain and rm', () => {
+  it('reads service attributes, and inherits failback from the domain and <rm>', () => {
     const [web, jobs] = config().services;
     expect(web).toMatchObject({
       id: 'service:web',
@@ -152,7 +152,7 @@ describe('a file with everything', () => {
     ]);
   });
 
-  it('gives the waits of fencing', () => {
+  it('reads the fencing delays', () => {
     expect(config().fencing).toEqual({
       postFailDelay: 3000,
       fenceDelay: 1500,
@@ -162,7 +162,7 @@ describe('a file with everything', () => {
   });
 });
 
-describe('a file with the least', () => {
+describe('a minimal file', () => {
   it('takes a node name that is an address, one link, and the defaults', () => {
     const { heartbeat, nodes, fencing, quorum } = config(least(['10.0.0.1', '10.0.0.2']));
     expect(heartbeat).toEqual({
@@ -226,7 +226,7 @@ describe('a file with the least', () => {
     expect(['0', 'no', 'false', 'off', 'FALSE'].map(autostart)).toEqual([false, false, false, false, false]);
   });
 
-  it('keeps a guest as a service of one resource that has what a service does not know', () => {
+  it('loads a guest as a single-resource service whose resource gets all non-service attributes', () => {
     const text = least(
       ['10.0.0.1'],
       '<rm><vm name="g1" recovery="disable" migrate="live" path="/srv"/></rm>',
@@ -255,7 +255,7 @@ describe('a file with the least', () => {
   });
 });
 
-it('the example that is shipped has no problems with the agents that are shipped', async () => {
+it('the shipped example has no problems with the shipped agents', async () => {
   const text = await readFile('cluster.xml.example', 'utf8');
   const result = loadConfig(text, 'cluster.xml.example', realAgents);
   expect(result.problems).toEqual([]);

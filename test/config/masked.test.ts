@@ -1,4 +1,4 @@
-/** What `picket config show` prints can be pushed: hidden values are put back where they belong, or refused. */
+/** The output of `picket config show` can be pushed: hidden values are restored, or the file is rejected. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -29,9 +29,9 @@ function opened(shown: string): string {
   return text;
 }
 
-test('what is shown becomes what it was, whatever stands in it', () => {
-  const folder = new URL('./files/', import.meta.url);
-  const files = readdirSync(folder).map((name) => readFileSync(new URL(name, folder), 'utf8'));
+test('masking and restoring returns the original text for any values', () => {
+  const directory = new URL('./files/', import.meta.url);
+  const files = readdirSync(directory).map((name) => readFileSync(new URL(name, directory), 'utf8'));
   const odd = [
     '<a pass="x"',
     '<a',
@@ -67,14 +67,14 @@ test.each([
   ['a node that is renamed', [['"n1"', '"alpha"']]],
   ['another spelling of the attribute', [[/passwd="\*\*\*"\/>\n {4}<!--/, 'password="***"/>\n    <!--']]],
   [
-    'what was commented out, back in use',
+    'an element that is uncommented',
     [
       ['<!-- <', '<'],
       ['/> once: community="***" -->', '/>'],
     ],
   ],
   [
-    'what is commented out',
+    'an element that is commented out',
     [
       ['<fencedevice name="bmc2"', '<!--<fencedevice name="bmc2"'],
       ['passwd="***"/>\n    <!--', 'passwd="***"/>-->\n    <!--'],
@@ -91,7 +91,7 @@ test.each([
   expect(text).toMatch(/ipaddr="10.0.9.2"[^>]*"b&amp;2"/);
 });
 
-test('elements that change places take theirs along', () => {
+test('reordered elements keep their hidden values', () => {
   const [first = '', second = ''] = SHOWN.match(/ +<fencedevice name="bmc.*\n/g) ?? [];
   const text = opened(SHOWN.replace(first + second, second + first));
   expect(text).toContain(`ipaddr="10.0.9.1" login="admin" passwd='a"1'`);
@@ -107,9 +107,9 @@ test.each([
     'a new element, though it looks like another one',
     '  </fencedevices>',
     '<fencedevice name="bmc3" agent="fence_ipmilan" ipaddr="10.0.9.2" login="admin" passwd="***"/></fencedevices>',
-    'the version in force has none for it',
+    'the active version has no value for it',
   ],
-  ['an attribute that it did not have', 'login="admin" ', 'snmp_priv_passwd="***" ', 'has none for it'],
+  ['an attribute that it did not have', 'login="admin" ', 'snmp_priv_passwd="***" ', 'has no value for it'],
 ])('refuses %s, with the place', (_, from, to, words) => {
   const shown = SHOWN.replace(from, to);
   const { problems } = unmask(shown, 'new.xml', TRUE, secret);
@@ -125,19 +125,19 @@ test('refuses to guess when two devices swap their names', () => {
     .replace('"x" agent', '"bmc2" agent');
   const { problems } = unmask(shown, 'new.xml', TRUE, secret);
   expect(problems.map(({ message }) => message)).toEqual([
-    expect.stringContaining('it could be that of "bmc2" or that of "bmc1"'),
-    expect.stringContaining('it could be that of "bmc1" or that of "bmc2"'),
+    expect.stringContaining('it could belong to either "bmc2" or "bmc1"'),
+    expect.stringContaining('it could belong to either "bmc1" or "bmc2"'),
   ]);
 });
 
-test('with nothing in force every hidden value is an error with the way out; one in a comment is none', () => {
+test('without an active version, each hidden value outside a comment is an error with a remedy', () => {
   const { problems, masked } = unmask(SHOWN, 'new.xml', undefined, secret);
   expect(masked).toBe(true);
   expect(problems).toHaveLength(4);
   expect(problems[0]?.hint).toContain('picket config push');
 });
 
-test('a value that really is *** in the version in force stays so', () => {
+test('a literal *** in the active version is preserved', () => {
   const text = '<a><b name="x" passwd="***"/></a>';
   expect(unmask(text, 'new.xml', text, secret)).toMatchObject({ text, problems: [] });
 });
@@ -154,7 +154,7 @@ test.each([
   ['another option behind it', '--to=x', '--to=y'],
   ['another order', 'username=u,password=fi"ve', 'password=fi"ve,username=u'],
   ['another event', 'events="*"', 'events="node.*"'],
-])('a secret within a value comes back: %s', (_, from, to) => {
+])('a secret within a value is restored: %s', (_, from, to) => {
   const edited = COMMANDS.replace(from, to);
   const shown = maskSecrets(edited, secret);
   expect(shown).not.toMatch(/one|two|three|four|fi"ve|six/);
@@ -167,5 +167,5 @@ test.each([
 ])('a secret within a value is refused: one %s', (_, from, to) => {
   const { problems } = unmask(maskSecrets(COMMANDS, secret).replace(from, to), 'new.xml', COMMANDS, secret);
   expect(problems).toEqual([expect.objectContaining({ line: expect.any(Number), severity: 'error' })]);
-  expect(problems[0]?.message).toContain('the value of command is hidden (***)');
+  expect(problems[0]?.message).toContain('the value of command is masked (***)');
 });

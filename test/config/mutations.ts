@@ -1,4 +1,4 @@
-/** Files with one slip each, for comparing two judges of the same form. */
+/** Files with one mistake each, for comparing two validators. */
 import { parseXml } from '#src/config/xml/parse.ts';
 
 interface Element {
@@ -12,7 +12,7 @@ export interface Mutation {
   readonly text: string;
 }
 
-/** Every slip of each kind, at every element and attribute of the file; `values` are given to every attribute. */
+/** Every kind of mistake at every element and attribute. Each attribute is also tried with each of `values`. */
 export function mutations(text: string, values: readonly string[] = VALUES): readonly Mutation[] {
   const root = read(text);
   return slips(root, root.name, values).map(({ title, element }) => ({ title, text: write(element) }));
@@ -74,7 +74,7 @@ function slips(element: Element, path: string, values: readonly string[]): reado
   return [...own, ...ofAttributes, ...inner];
 }
 
-/** Which of them have the shape of a sibling before them, and so nothing new to get wrong. */
+/** The indexes of siblings that have the same shape as an earlier one, and therefore add no new cases. */
 function likeEarlierOnes(siblings: readonly Element[]): ReadonlySet<number> {
   const shape = ({ name, attributes, children }: Element): string =>
     `${name} ${[...attributes.keys()].join()} ${children.map(shape).join()};`;

@@ -1,4 +1,4 @@
-/** A service that does not exist is told what it may have been meant to be. */
+/** Suggestions for an unknown service name. */
 import { expect, test } from 'vitest';
 import { noSuchService } from '#src/config/no-service.ts';
 
@@ -14,10 +14,10 @@ test.each([
   ['service:gest1', 'vm:guest1'],
   ['service:Web', 'service:web'],
   ['service:storag', 'service:storage'],
-])('%s may be %s', (id, meant) => {
-  expect(noSuchService(id, SERVICES)).toBe(`there is no ${id} in cluster.xml: did you mean ${meant}?`);
+])('%s suggests %s', (id, meant) => {
+  expect(noSuchService(id, SERVICES)).toBe(`${id} is not defined in cluster.xml; did you mean ${meant}?`);
 });
 
-test('nothing is offered where nothing is near', () => {
-  expect(noSuchService('service:mail', SERVICES)).toBe('there is no service:mail in cluster.xml');
+test('nothing is suggested if no name is similar', () => {
+  expect(noSuchService('service:mail', SERVICES)).toBe('service:mail is not defined in cluster.xml');
 });

@@ -1,4 +1,4 @@
-/** What an administrator reads about mistakes in <clusternodes>. */
+/** Messages for mistakes in <clusternodes>. */
 import { describe, expect, it } from 'vitest';
 import { broken } from './sample.ts';
 
@@ -7,27 +7,29 @@ const CASES = [
     title: 'two nodes with the same id',
     from: 'nodeid="1"',
     to: 'nodeid="2"',
-    said: ['11:36: error: node "n1": nodeid 2 is taken by node "n2" in line 7 (each node needs its own)'],
+    said: [
+      '11:36: error: node "n1": nodeid 2 is already used by node "n2" on line 7 (each node needs a unique nodeid)',
+    ],
   },
   {
     title: 'an id out of range',
     from: 'nodeid="1"',
     to: 'nodeid="0"',
-    said: ['11:36: error: node "n1": nodeid must be a whole number from 1 to 255, not "0"'],
+    said: ['11:36: error: node "n1": nodeid must be an integer from 1 to 255, not "0"'],
   },
   {
     title: 'a missing id',
     from: ' nodeid="1"',
     to: '',
-    said: ['11:5: error: node "n1": attribute "nodeid" is missing (write nodeid="1")'],
+    said: ['11:5: error: node "n1": attribute "nodeid" is missing (add nodeid="1")'],
   },
   {
     title: 'no id anywhere, as in files of RHEL 4',
     from: /nodeid="\d"/g,
     to: '',
     said: [
-      '7:5: error: node "n2": attribute "nodeid" is missing (write nodeid="1")',
-      '11:5: error: node "n1": attribute "nodeid" is missing (write nodeid="2")',
+      '7:5: error: node "n2": attribute "nodeid" is missing (add nodeid="1")',
+      '11:5: error: node "n1": attribute "nodeid" is missing (add nodeid="2")',
     ],
   },
   {
@@ -35,8 +37,8 @@ const CASES = [
     from: 'name="n1" nodeid',
     to: 'name="N2" nodeid',
     said: [
-      '11:24: error: node "N2": the name is taken in line 7',
-      '28:35: error: failoverdomain "Prefer1": there is no node "n1" (did you mean "N2" or "n2"?)',
+      '11:24: error: node "N2": the name is already used on line 7',
+      '28:35: error: failoverdomain "Prefer1": unknown node "n1" (did you mean "N2" or "n2"?)',
     ],
   },
   {
@@ -44,16 +46,16 @@ const CASES = [
     from: 'name="n1" nodeid',
     to: 'name="n 1" nodeid',
     said: [
-      '11:24: error: node "n 1": name "n 1" can\'t be used (letters, digits and . _ - + @, at most 64 characters)',
-      '28:35: error: failoverdomain "Prefer1": there is no node "n1" (did you mean "n 1" or "n2"?)',
+      '11:24: error: node "n 1": name "n 1" is invalid (use at most 64 letters, digits and . _ - + @)',
+      '28:35: error: failoverdomain "Prefer1": unknown node "n1" (did you mean "n 1" or "n2"?)',
     ],
   },
   {
-    title: 'an address that is none',
+    title: 'an invalid address',
     from: '10.20.0.1',
     to: '10.20.0.300',
     said: [
-      '12:67: error: node "n1", <address>: ip must be an IP address, not "10.20.0.300" (names are not looked up)',
+      '12:67: error: node "n1", <address>: ip must be an IP address, not "10.20.0.300" (host names are not resolved)',
     ],
   },
   {
@@ -61,7 +63,7 @@ const CASES = [
     from: '10.20.0.1',
     to: 'host1',
     said: [
-      '12:67: error: node "n1", <address>: ip must be an IP address, not "host1" (names are not looked up)',
+      '12:67: error: node "n1", <address>: ip must be an IP address, not "host1" (host names are not resolved)',
     ],
   },
   {
@@ -69,7 +71,7 @@ const CASES = [
     from: '10.20.0.1',
     to: '239.1.1.1',
     said: [
-      '12:67: error: node "n1", <address>: a node can\'t have the address 239.1.1.1: it is a multicast or reserved address',
+      '12:67: error: node "n1", <address>: a node cannot use the address 239.1.1.1: it is a multicast or reserved address',
     ],
   },
   {
@@ -77,7 +79,7 @@ const CASES = [
     from: '10.20.0.1',
     to: '10.20.0.2',
     said: [
-      '12:43: error: node "n1": address 10.20.0.2 is taken by node "n2", link "bcn" (each node needs its own on each link)',
+      '12:43: error: node "n1": address 10.20.0.2 is already used by node "n2", link "bcn" (each node needs a unique address on each link)',
     ],
   },
   {
@@ -85,7 +87,7 @@ const CASES = [
     from: 'fd00:0::1',
     to: 'fd00:0::2" port="7001',
     said: [
-      '12:7: error: node "n1": address fd00::2 is taken by node "n2", link "sn" (each node needs its own on each link)',
+      '12:7: error: node "n1": address fd00::2 is already used by node "n2", link "sn" (each node needs a unique address on each link)',
     ],
   },
   {
@@ -93,11 +95,11 @@ const CASES = [
     from: '<address link="sn" ip="fd00:0::1"/>',
     to: '',
     said: [
-      '11:5: error: node "n1" has no address for link "sn" (add <address link="sn" ip="..."/>; names are not looked up)',
+      '11:5: error: node "n1" has no address for link "sn" (add <address link="sn" ip="..."/>; host names are not resolved)',
     ],
   },
   {
-    title: 'a misspelt link',
+    title: 'a misspelled link',
     from: 'link="sn" ip="fd00:0::1"',
     to: 'link="sm" ip="fd00:0::1"',
     said: ['12:7: error: node "n1": link "sm" is not declared in <heartbeat> (did you mean "sn"?)'],
@@ -106,7 +108,7 @@ const CASES = [
     title: 'an address without its link',
     from: ' link="sn" ip="fd00:0::1"',
     to: ' ip="fd00:0::1"',
-    said: ['12:7: error: node "n1": which link is this address for? (allowed: bcn, sn)'],
+    said: ['12:7: error: node "n1": this address must specify its link (allowed: bcn, sn)'],
   },
   {
     title: 'links that are not declared',
@@ -124,7 +126,7 @@ const CASES = [
     from: '<address link="sn" ip="fd00:0::1"/>',
     to: '<address link="sn" ip="fd00:0::1"/><altname name="n1-sn"/>',
     said: [
-      '12:42: warning: <altname> is ignored: it is honoured only when each node has one with an IP address (a second <link name="..." addresses="NODE=IP NODE=IP"/> in <heartbeat> says the same)',
+      '12:42: warning: <altname> is ignored: it applies only if no <link> is declared and every node has one with an IP address (use a second <link name="..." addresses="NODE=IP NODE=IP"/> in <heartbeat> instead)',
     ],
   },
   {
@@ -134,20 +136,18 @@ const CASES = [
     said: ['9:7: warning: <unfence> of node "n2" has no device (add <device name="..."/>, or remove it)'],
   },
   {
-    title: 'unfencing that takes away',
+    title: 'unfencing with action off',
     from: '<fence><method name="ipmi"><device name="bmc2"/>',
     to: '<unfence><device name="bmc2" action="off"/></unfence><fence><method name="ipmi"><device name="bmc2"/>',
     said: [
-      '9:44: error: device "bmc2" of node "n2": action must be on, not "off" (<unfence> gives a node back what its fence took)',
+      '9:44: error: device "bmc2" of node "n2": action must be on, not "off" (<unfence> restores the access that fencing removed)',
     ],
   },
   {
-    title: 'unfencing with a device that is not there',
+    title: 'unfencing with an unknown device',
     from: '<fence><method name="ipmi"><device name="bmc2"/>',
     to: '<unfence><device name="san"/></unfence><fence><method name="ipmi"><device name="bmc2"/>',
-    said: [
-      '9:30: error: device "san" of node "n2": there is no fencedevice "san" (allowed: bmc1, bmc2, pdu)',
-    ],
+    said: ['9:30: error: device "san" of node "n2": unknown fencedevice "san" (allowed: bmc1, bmc2, pdu)'],
   },
 ];
 

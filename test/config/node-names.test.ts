@@ -1,4 +1,4 @@
-/** cman and rgmanager compared names of nodes without regard to case, so a file may write them as it likes. */
+/** cman and rgmanager compared node names case-insensitively, so a file can use any letter case. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
@@ -37,10 +37,10 @@ test('in failover domains and in lists of addresses', () => {
   ]);
 });
 
-test('a node that is named twice is told, however it is written', () => {
+test('a duplicate node is reported in any letter case', () => {
   const { problems } = loadConfig(file('PIER1'), 'f', agents);
   expect(problems.map(({ message }) => message)).toContain(
-    'failoverdomain "second": node "pier1" is named twice',
+    'failoverdomain "second": node "pier1" is listed twice',
   );
 });
 
@@ -52,7 +52,7 @@ test('in migration_mapping', () => {
   expect(mapping.get('pier1')).toBe('10.1.0.1');
 });
 
-test('the very name comes first', () => {
+test('an exact match takes precedence', () => {
   const nodes = [{ name: 'Pier1' }, { name: 'pier1' }];
   expect(findNode(nodes, 'pier1')).toBe(nodes[1]);
   expect(findNode(nodes, 'PIER1')).toBe(nodes[0]);

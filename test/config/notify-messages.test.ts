@@ -1,10 +1,10 @@
-/** What <notify> makes of the configuration, and what an administrator reads about mistakes in it. */
+/** The configuration that <notify> produces, and the messages for mistakes in it. */
 import { expect, test } from 'vitest';
 import { broken, load, SAMPLE } from './sample.ts';
 
 const CMAN = '<cman two_node="1" expected_votes="1"/>';
 
-test('programs and addresses are told in the order of the file', () => {
+test('programs and addresses are listed in file order', () => {
   const notify =
     '<notify program="/bin/page" events="fence.* node.lost"/><notify url="https://h.example/x" events="*" timeout="3s"/>';
   const { config, problems } = load(SAMPLE.replace(CMAN, `${CMAN}${notify}`));
@@ -16,14 +16,17 @@ test('programs and addresses are told in the order of the file', () => {
 });
 
 test.each([
-  ['<notify events="*"/>', 'it says nobody to tell'],
+  ['<notify events="*"/>', 'either program or url is required'],
   ['<notify program="page-me" events="*"/>', 'program must be an absolute path, not "page-me"'],
   ['<notify program="/bin/page"/>', 'attribute "events" is missing'],
-  ['<notify program="/bin/page" events="fence.*.x"/>', '"fence.*.x" is no name of an event'],
-  ['<notify program="/bin/page" url="https://h.example/" events="*"/>', 'program and url are both given'],
-  ['<notify url="h.example" events="*"/>', 'it must begin with http:// or https:// and name a host'],
-  ['<notify url="ftp://h.example/" events="*"/>', 'it must begin with http:// or https:// and name a host'],
-  ['<notify url="https://me:pw@h.example/" events="*"/>', 'a user name in it is not sent'],
+  ['<notify program="/bin/page" events="fence.*.x"/>', '"fence.*.x" is not a valid event name'],
+  ['<notify program="/bin/page" url="https://h.example/" events="*"/>', 'program and url cannot both be set'],
+  ['<notify url="h.example" events="*"/>', 'url must start with http:// or https:// and include a host'],
+  [
+    '<notify url="ftp://h.example/" events="*"/>',
+    'url must start with http:// or https:// and include a host',
+  ],
+  ['<notify url="https://me:pw@h.example/" events="*"/>', 'credentials in url are not supported'],
 ])('%s is refused', (element, said) => {
   const found = broken(CMAN, `${CMAN}${element}`);
   expect(found.join('\n')).toContain(`<notify>: ${said}`);
@@ -35,9 +38,9 @@ test.each([
   ['node.lsot', 'did you mean "node.lost"?'],
   ['fnece.*', 'did you mean "fence.*"?'],
   ['ping', 'did you mean "ping.*"?'],
-  ['witness.vanished', 'there are witness.back, witness.silent'],
-  ['disk.full', 'docs/events.md has them all'],
-])('events="%s" is a warning: nobody would ever be told', (event, hint) => {
+  ['witness.vanished', 'available: witness.back, witness.silent'],
+  ['disk.full', 'see docs/events.md for the full list'],
+])('events="%s" is a warning because it never matches', (event, hint) => {
   const notify = `<notify program="/bin/page" events="node.lost ${event}"/>`;
   const { config, problems } = load(SAMPLE.replace(CMAN, `${CMAN}${notify}`));
   expect(config?.notify?.[0]?.events).toEqual(['node.lost', event]);
@@ -45,7 +48,7 @@ test.each([
     expect.objectContaining({
       severity: 'warning',
       line: expect.any(Number),
-      message: `<notify>: no event is called "${event}": nobody will be told of it`,
+      message: `<notify>: unknown event "${event}" never triggers a notification`,
       hint: expect.stringContaining(hint),
     }),
   ]);

@@ -1,4 +1,4 @@
-/** Values as the agents of RHEL 4 to 6 took them, or as people wrote them and clusters ran. */
+/** Values that the agents of RHEL 4 to 6 accepted, or that appeared in working clusters. */
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -11,7 +11,7 @@ function read(rm: string) {
   return { services, said: formatProblems(problems).map((line) => line.replace(/^f:\d+:\d+: /, '')) };
 }
 
-describe('a word of an agent', () => {
+describe('an enumerated agent attribute', () => {
   it.each([
     ['<ip address="10.0.0.5" family="ipv4"/>', { family: 'inet' }],
     ['<ip address="10.0.0.5" family="IPv4"/>', { family: 'inet' }],
@@ -31,7 +31,7 @@ describe('a word of an agent', () => {
       '<lvm name="l" vg_name="v" vg_access_mode="LVMLOCKD" activation_mode="Shared"/>',
       { vg_access_mode: 'lvmlockd', activation_mode: 'shared' },
     ],
-  ])('%s reaches it as it knows it', (resource, attributes) => {
+  ])('%s is normalized for the agent', (resource, attributes) => {
     const { services, said } = read(`<service name="s">${resource}</service>`);
     expect(said).toEqual([]);
     expect(services[0]?.resources[0]?.attributes).toMatchObject(attributes);
@@ -50,11 +50,11 @@ describe('a word of an agent', () => {
       '<netfs name="n" host="h" export="/x" mountpoint="/m" fstype="smbfs"/>',
       'netfs "n": fstype must be nfs, nfs4 or cifs, not "smbfs"',
     ],
-  ])('that is misspelt is an error with a hint: %s', (resource, message) => {
+  ])('is an error with a hint if it is misspelled: %s', (resource, message) => {
     expect(read(`<service name="s">${resource}</service>`).said).toEqual([`error: ${message}`]);
   });
 
-  it('may stand in <resource-defaults> in the same way', () => {
+  it('is also normalized in <resource-defaults>', () => {
     const { services, said } = read(
       '<resource-defaults><vm migrate="Pause"/></resource-defaults><vm name="g"/>',
     );
@@ -63,7 +63,7 @@ describe('a word of an agent', () => {
   });
 });
 
-describe('an action of a fence device', () => {
+describe('a fence device action', () => {
   it.each([
     ['action="Reboot"', 'reboot'],
     ['option="OFF"', 'off'],
@@ -81,7 +81,7 @@ describe('an action of a fence device', () => {
   });
 });
 
-describe('a number that the old daemons did not heed', () => {
+describe('a number that the old daemons ignored', () => {
   const cluster = (daemon: string, rm: string): string =>
     `<cluster name="c" config_version="1"><clusternodes><clusternode name="10.0.0.1" nodeid="1"/></clusternodes>
 <fence_daemon allow_none="1" ${daemon}/><rm ${rm}</rm></cluster>`;
@@ -96,12 +96,12 @@ describe('a number that the old daemons did not heed', () => {
       '',
       '><service name="s"><script name="x" file="/x"><action name="start" timeout="0"/></script></service>',
     ],
-  ])('does not keep the file from being read: %s %s', (daemon, rm) => {
+  ])('does not prevent loading the file: %s %s', (daemon, rm) => {
     expect(errors(cluster(daemon, rm))).toEqual([]);
   });
 });
 
-describe('a word of a service', () => {
+describe('an enumerated service attribute', () => {
   it.each([
     ['recovery="Restart"', { recovery: 'restart' }],
     ['recovery="RELOCATE"', { recovery: 'relocate' }],
@@ -111,7 +111,7 @@ describe('a word of a service', () => {
     ['autostart="No"', { autostart: false }],
     ['autostart="OFF"', { autostart: false }],
     ['autostart="False"', { autostart: false }],
-  ])('%s is read in any case', (attribute, settings) => {
+  ])('%s is case-insensitive', (attribute, settings) => {
     const { services, said } = read(`<service name="s" ${attribute}><script name="x" file="/x"/></service>`);
     expect(said).toEqual([]);
     expect(services[0]).toMatchObject(settings);

@@ -1,4 +1,4 @@
-/** Every word of cman, rgmanager and their tools is known: taken over, or a warning says what takes its place. */
+/** Every setting of cman, rgmanager and their tools is either supported or gets a warning with its replacement. */
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -11,8 +11,8 @@ interface Parts {
   readonly rm?: string;
 }
 
-/** What is said of a file that is good but for what is put into it. */
-function said({ cman = '<cman/>', node = '', cluster = '', rm = '' }: Parts): readonly string[] {
+/** The messages for an otherwise valid file with these parts inserted. */
+function messagesFor({ cman = '<cman/>', node = '', cluster = '', rm = '' }: Parts): readonly string[] {
   const text = `<cluster name="c" config_version="1"><clusternodes><clusternode name="10.0.0.1" nodeid="1">${node}</clusternode></clusternodes>
 <fence_daemon allow_none="1"/>${cman}${cluster}<rm>${rm}</rm></cluster>`;
   return formatProblems(loadConfig(text, 'f', agents).problems)
@@ -20,7 +20,7 @@ function said({ cman = '<cman/>', node = '', cluster = '', rm = '' }: Parts): re
     .map((line) => line.replace(/^f:\d+:\d+: /, ''));
 }
 
-describe('words of cman', () => {
+describe('cman settings', () => {
   it.each([
     [{ cman: '<cman><altmulticast addr="239.192.7.2" port="5407" ttl="2"/></cman>' }, '<altmulticast>'],
     [{ cman: '<cman><multicast addr="239.192.7.1" ttl="2"/></cman>' }, '<multicast>'],
@@ -38,76 +38,78 @@ describe('words of cman', () => {
     )
       .split(' ')
       .map((name): [Parts, string] => [{ cman: `<cman ${name}="3"/>` }, name]),
-  ])('%j: a warning says what takes its place', (parts, word) => {
-    const lines = said(parts).filter((line) => line.includes(` ${word} is ignored: `));
+  ])('%j: a warning names the replacement', (parts, word) => {
+    const lines = messagesFor(parts).filter((line) => line.includes(` ${word} is ignored: `));
     expect(lines).toHaveLength(1);
-    expect(said(parts).filter((line) => line.startsWith('error'))).toEqual([]);
+    expect(messagesFor(parts).filter((line) => line.startsWith('error'))).toEqual([]);
   });
 
-  it('that are misspelt are an error with a hint', () => {
-    expect(said({ cman: '<cman hello_timr="3"><altmulticst/></cman>' })).toEqual([
+  it('are an error with a hint if they are misspelled', () => {
+    expect(messagesFor({ cman: '<cman hello_timr="3"><altmulticst/></cman>' })).toEqual([
       'error: <cman>: unknown attribute "hello_timr" (did you mean "hello_timer"?)',
-      'error: <altmulticst> is not known inside <cman> (did you mean "altmulticast"?)',
+      'error: unknown element <altmulticst> in <cman> (did you mean "altmulticast"?)',
     ]);
   });
 });
 
-describe('words of rgmanager', () => {
+describe('rgmanager settings', () => {
   it.each([
     [
       '<service name="s"><vm name="g" autostart="1" exclusive="0" recovery="restart" domain="" max_restarts="2"/></service>',
       [
-        'warning: vm "g": autostart is ignored: inside a service it has no effect; write it on the <service>',
-        'warning: vm "g": recovery is ignored: inside a service it has no effect; write it on the <service>',
-        'warning: vm "g": max_restarts is ignored: inside a service it has no effect; write it on the <service>',
+        'warning: vm "g": autostart is ignored: it has no effect on a guest inside a service; set it on the <service>',
+        'warning: vm "g": recovery is ignored: it has no effect on a guest inside a service; set it on the <service>',
+        'warning: vm "g": max_restarts is ignored: it has no effect on a guest inside a service; set it on the <service>',
       ],
     ],
     ['<vm name="g" migrate_options="--unsafe --live"/>', []],
     [
       '<vm name="g" migrate_options="--bandwidth 100 --compressed"/>',
       [
-        'warning: vm "g": --bandwidth of migrate_options is ignored (write migrate_bandwidth="...")',
-        'warning: vm "g": --compressed of migrate_options is ignored (migrations go without it)',
+        'warning: vm "g": --bandwidth in migrate_options is ignored (use migrate_bandwidth="...")',
+        'warning: vm "g": --compressed in migrate_options is ignored (migrations run without this option)',
       ],
     ],
     [
       '<vm name="g" bootloader="/usr/bin/pygrub" rootdisk_physical="/dev/a" vif="00:16:3e:00:00:01"/>',
       [
-        'warning: vm "g": bootloader is ignored: it stands in the definition of the guest in libvirt',
-        'warning: vm "g": rootdisk_physical is ignored: it stands in the definition of the guest in libvirt',
-        'warning: vm "g": vif is ignored: it stands in the definition of the guest in libvirt',
+        'warning: vm "g": bootloader is ignored: this is part of the guest\'s libvirt definition',
+        'warning: vm "g": rootdisk_physical is ignored: this is part of the guest\'s libvirt definition',
+        'warning: vm "g": vif is ignored: this is part of the guest\'s libvirt definition',
       ],
     ],
     [
       '<service name="s"><db2 instance="tally" dblist="a b" dbpartitionnum="0"/></service>',
       [
-        'warning: service "s": no agent for type db2 in this version: the service will not be started (<ocf name="..." agent="db2" .../> may do its job)',
+        'warning: service "s": this version has no agent for type db2, so the service will not be started (<ocf name="..." agent="db2" .../> may work as a replacement)',
       ],
     ],
     ['<service name="s"><db2/></service>', ['error: db2 "": attribute "instance" is missing']],
     [
       '<service name="s"><oradg name="guard" user="oracle" home="/opt/oracle"/></service>',
       [
-        'warning: service "s": no agent for type oradg in this version: the service will not be started (<ocf name="..." agent="oracle" .../> may do its job)',
+        'warning: service "s": this version has no agent for type oradg, so the service will not be started (<ocf name="..." agent="oracle" .../> may work as a replacement)',
       ],
     ],
     [
       '<service name="s"><named name="dns" update_source="10.0.0.9"/></service>',
       [
-        'warning: named "dns": update_source is ignored: write transfer-source and notify-source into the configuration file',
+        'warning: named "dns": update_source is ignored: set transfer-source and notify-source in the configuration file',
       ],
     ],
     ['<service name="s"><nfsserver name="n" path="/x" krbhost="nfs.example.com"/></service>', []],
     [
       '<pvevm autostart="1" vmid="101"/>',
-      ['warning: <pvevm> is ignored: it is a guest of Proxmox VE; write a <vm> when libvirt knows it'],
+      [
+        'warning: <pvevm> is ignored: it defines a Proxmox VE guest; use <vm> once the guest is defined in libvirt',
+      ],
     ],
   ])('%s', (rm, lines) => {
-    expect(said({ rm })).toEqual(lines);
+    expect(messagesFor({ rm })).toEqual(lines);
   });
 });
 
-/** Parameters of rgmanager's agents, RHEL 4 to 6, behind what a resource of the type must have. */
+/** Parameters of rgmanager's agents in RHEL 4 to 6, each after the required attributes of its resource type. */
 const PARAMETERS: readonly (readonly [resource: string, attributes: string])[] = [
   ['ip address="10.0.0.5"', 'family monitor_link nfslock sleeptime disable_rdisc prefer_interface'],
   [
@@ -178,8 +180,10 @@ const SERVICE =
 const META =
   '__independent_subtree __enforce_timeouts __max_restarts __restart_expire_time __max_failures __failure_expire_time';
 
-describe('every parameter of an agent of rgmanager is known', () => {
-  const unknown = (rm: string): readonly string[] => said({ rm }).filter((line) => line.includes('unknown'));
+describe('every rgmanager agent parameter is recognized', () => {
+  // The dummy value "1" refers to no domain or service, which is irrelevant here.
+  const unknown = (rm: string): readonly string[] =>
+    messagesFor({ rm }).filter((line) => /unknown (?!failoverdomain|service)/.test(line));
   const given = (attributes: string): string =>
     attributes
       .split(' ')
@@ -193,7 +197,7 @@ describe('every parameter of an agent of rgmanager is known', () => {
     );
   });
 
-  it('also of a service, and of a guest of its own', () => {
+  it('including those of a service and a standalone guest', () => {
     expect(unknown(`<service name="s"${given(`${SERVICE} ${META}`)}/>`)).toEqual([]);
     const guest = PARAMETERS.find(([resource]) => resource.startsWith('vm '))?.[1] ?? '';
     expect(unknown(`<vm name="g"${given(`${guest} ${META}`)}/>`)).toEqual([]);

@@ -59,7 +59,7 @@ describe('start order', () => {
     ).toEqual(['lvm:z', 'clvm:a', 'ip:2', 'ip:1', 'ocf:b', 'process:a', 'ocf:a']);
   });
 
-  it('starts a parent, then everything on top of it, before the next sibling', () => {
+  it('starts a parent and all its descendants before the next sibling', () => {
     expect(
       started(
         resource('fs:one', resource('script:s'), resource('ip:i', resource('drbd:under-ip'))),
@@ -93,7 +93,7 @@ describe('start order', () => {
     ]);
   });
 
-  it('leaves out what may not stand inside an address, with all that is in it', () => {
+  it('omits resources that are not allowed inside an address, with their children', () => {
     const tree = resource(
       'ip:i',
       resource('nfsexport:e', resource('fs:f')),
@@ -110,7 +110,7 @@ describe('start order', () => {
 });
 
 describe('stop order', () => {
-  it('is the reverse, so that nothing loses what it stands on; but clients lose the address before its server', () => {
+  it('is the reverse of the start order, except that an address stops before its server', () => {
     const tree = [
       resource('script:x'),
       resource('smb:s'),
@@ -128,7 +128,7 @@ describe('stop order', () => {
     ]);
   });
 
-  it('takes file systems side by side in a file system as rgmanager does', () => {
+  it('orders sibling file systems inside a file system as rgmanager does', () => {
     const inside = ['nfsexport:n', 'clusterfs:c1', 'fs:f1', 'clusterfs:c2', 'fs:f2', 'script:s'];
     const tree = resource('fs:top', ...inside.map((id) => resource(id)));
     expect(started(tree)).toEqual([

@@ -1,4 +1,4 @@
-/** A secret in each part of a cluster.xml full of mistakes: neither the file as it is shown nor a message has one. */
+/** A faulty cluster.xml has a secret in each part. Neither the masked file nor any message reveals one. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';

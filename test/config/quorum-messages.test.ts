@@ -1,4 +1,4 @@
-/** What <witness>, <ping> and no_quorum_* make of the configuration, and what an administrator reads about mistakes in them. */
+/** The configuration that <witness>, <ping> and no_quorum_* produce, and the messages for mistakes in them. */
 import { describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { broken, load, SAMPLE } from './sample.ts';
@@ -13,7 +13,7 @@ function loaded(from: string, to: string): ClusterConfig {
 }
 
 describe('a witness', () => {
-  it('counts one vote on port 694 unless it says otherwise, and takes the place of two_node', () => {
+  it('has one vote and port 694 by default, and replaces two_node', () => {
     expect(loaded(CMAN, '<witness address="10.0.0.9"/>').quorum).toEqual({
       twoNode: false,
       expectedVotes: 3,
@@ -32,7 +32,7 @@ describe('a witness', () => {
     {
       title: 'together with two_node',
       to: `${CMAN}<witness address="10.0.0.9"/>`,
-      said: '5:19: error: <cman>: two_node contradicts <witness>: the one lets either node go on, the other decides which (remove two_node and expected_votes, or remove <witness>)',
+      said: '5:19: error: <cman>: two_node conflicts with <witness>: two_node lets either node continue, while a witness selects one (remove two_node and expected_votes, or remove <witness>)',
     },
     {
       title: 'without an address',
@@ -40,29 +40,29 @@ describe('a witness', () => {
       said: '5:3: error: <witness>: attribute "address" is missing',
     },
     {
-      title: 'with a name for an address',
+      title: 'with a host name instead of an address',
       to: '<witness address="witness.example"/>',
-      said: '5:21: error: <witness>: "witness.example" is not an IP address (names are not looked up)',
+      said: '5:21: error: <witness>: "witness.example" is not an IP address (host names are not resolved)',
     },
     {
       title: 'on a node',
       to: '<witness address="10.20.0.2"/>',
-      said: '5:21: error: <witness>: 10.20.0.2 is an address of n2: the witness would be lost together with that node (run it on a host that is no node)',
+      said: '5:21: error: <witness>: 10.20.0.2 is an address of n2, so the witness would fail together with that node (run the witness on a host that is not a cluster node)',
     },
     {
       title: 'with too many votes',
       to: '<witness address="10.0.0.9" votes="2"/>',
-      said: '5:38: error: <witness>: with 2 votes the witness would count as much as all nodes together (one vote is enough to break a tie)',
+      said: '5:38: error: <witness>: with 2 votes, the witness would have at least as many votes as all nodes together (one vote is enough to break a tie)',
     },
     {
       title: 'and too few expected votes',
       to: '<cman expected_votes="2"/><witness address="10.0.0.9"/>',
-      said: '5:25: error: <cman>: expected_votes must not be less than the sum of the votes of nodes and witness, 3 (two halves could run the same services; remove the attribute)',
+      said: '5:25: error: <cman>: expected_votes must not be less than 3, the sum of the node and witness votes (two partitions could run the same services; remove the attribute)',
     },
     {
       title: 'given twice',
       to: '<witness address="10.0.0.9"/><witness address="10.0.0.8"/>',
-      said: '5:32: error: <witness> is given twice (the first one is in line 5)',
+      said: '5:32: error: duplicate <witness> (the first one is on line 5)',
     },
   ];
 
@@ -72,7 +72,7 @@ describe('a witness', () => {
 });
 
 describe('ping targets', () => {
-  it('are addresses, each once', () => {
+  it('are addresses, without duplicates', () => {
     const to = `${PING}<ping address="10.1.1.9"/><ping address="fd00:0::254"/>`;
     expect(loaded(PING, to).heartbeat.ping).toEqual(['10.1.1.9', 'fd00::254']);
     expect(broken(PING, to)).toEqual([]);
@@ -82,42 +82,42 @@ describe('ping targets', () => {
     {
       title: 'a name',
       to: `${PING}<ping address="router"/>`,
-      said: '3:56: error: <ping>: "router" is not an IP address (names are not looked up)',
+      said: '3:56: error: <ping>: "router" is not an IP address (host names are not resolved)',
     },
     {
       title: 'the same address twice',
       to: `${PING}<ping address="10.1.1.9"/><ping address="10.1.1.9"/>`,
-      said: '3:82: error: <ping>: 10.1.1.9 is given twice',
+      said: '3:82: error: <ping>: 10.1.1.9 is listed twice',
     },
     {
       title: 'a multicast address',
       to: `${PING}<ping address="224.0.0.1"/>`,
-      said: "3:56: error: <ping>: 224.0.0.1 can't be pinged: it is a multicast or reserved address",
+      said: '3:56: error: <ping>: 224.0.0.1 cannot be a ping target: it is a multicast or reserved address',
     },
     {
       title: 'a node',
       to: `${PING}<ping address="10.20.0.2"/>`,
-      said: '3:41: warning: <ping>: an address of n2 is a ping target, which says nothing about the network (a router or a switch that both nodes reach)',
+      said: '3:41: warning: <ping>: a target is an address of n2, so it does not test network connectivity (use a router or switch that both nodes can reach)',
     },
   ];
 
-  it.each(cases)('$title: told', ({ to, said }) => {
+  it.each(cases)('$title is reported', ({ to, said }) => {
     expect(broken(PING, to)).toEqual([`cluster.xml:${said}`]);
   });
 
-  it('have no say beside a witness, which is told', () => {
+  it('are ignored with a warning if there is a witness', () => {
     const text = SAMPLE.replace(PING, `${PING}<ping address="10.1.1.9"/>`).replace(
       CMAN,
       '<witness address="10.0.0.9"/>',
     );
     expect(load(text).problems.map(({ message }) => message)).toEqual([
-      '<ping> has no effect: it is for two nodes with two_node, here the witness decides',
+      '<ping> has no effect: it applies only with two_node, and in this cluster the witness decides',
     ]);
   });
 });
 
-describe('what happens without quorum', () => {
-  it('is what the file says', () => {
+describe('the no-quorum policy', () => {
+  it('is read from the file', () => {
     const to = CMAN.replace('/>', ' no_quorum_grace="30s" no_quorum_policy="stop"/>');
     expect(loaded(CMAN, to).quorum).toMatchObject({ noQuorumGrace: 30_000, noQuorumPolicy: 'stop' });
   });
@@ -126,7 +126,7 @@ describe('what happens without quorum', () => {
     {
       title: 'a policy that needs the watchdog',
       attributes: 'no_quorum_policy="self-fence"',
-      said: '5:59: error: <cman>: no_quorum_policy="self-fence" needs a watchdog (add <watchdog/>, or stop)',
+      said: '5:59: error: <cman>: no_quorum_policy="self-fence" requires a watchdog (add <watchdog/>, or use no_quorum_policy="stop")',
     },
     {
       title: 'an unknown policy',

@@ -1,4 +1,4 @@
-/** What rgmanager and Picket take for different things: a cluster.conf keeps its meaning, and no file changes it without a word. */
+/** Settings that rgmanager and Picket interpret differently. A cluster.conf keeps its meaning, and any change is reported. */
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -7,7 +7,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
 
 const ADDED = '<heartbeat addresses="a=10.0.0.1 b=10.0.0.2"/>';
-/** As the check advises for what a cluster.conf says in other places. */
+/** Additions that the check recommends for other settings of a cluster.conf. */
 const ADVISED = [
   ADDED.replace('/>', ' deadtime="30s"/>'),
   `${ADDED}<witness address="10.0.0.9"/><notify program="/bin/true" events="*"/>`,
@@ -17,10 +17,10 @@ interface Kind {
   readonly title: string;
   readonly domain?: string;
   readonly services: string;
-  /** Of the second service. */
+  /** The expected settings of the second service. */
   readonly rgmanager: Partial<ServiceConfig>;
   readonly picket: Partial<ServiceConfig>;
-  /** In the words of the check, for a file that is read as Picket's and as rgmanager's. */
+  /** The warnings when the file is read as a Picket file and as an rgmanager file. */
   readonly warnings: readonly [string, string];
 }
 
@@ -35,22 +35,22 @@ const FAILBACK = {
   rgmanager: { autoFailback: 'on' },
   picket: { autoFailback: 'off' },
   warnings: [
-    'failoverdomain "first": when a better node returns, services stay where they are; with rgmanager: move back to it',
-    'failoverdomain "first": when a better node returns, services move back to it, as with rgmanager; in a file with <heartbeat>: stay where they are',
+    'failoverdomain "first": services stay in place when a preferred node returns; in rgmanager, services move back when a preferred node returns',
+    'failoverdomain "first": services move back when a preferred node returns, as in rgmanager; in a file with <heartbeat>, services stay in place when a preferred node returns',
   ],
 } as const;
 
 const KINDS: readonly Kind[] = [
   { ...FAILBACK, title: 'an ordered domain without nofailback', domain: ORDERED },
-  { ...FAILBACK, title: 'a domain of one node that others may help out', domain: LOOSE },
+  { ...FAILBACK, title: 'an unrestricted domain with one node', domain: LOOSE },
   {
     title: 'priority of services',
     services: service('x', 'priority="3"') + service('web', 'priority="1"'),
     rgmanager: { priority: 2 },
     picket: { priority: 1 },
     warnings: [
-      'service "x": priority: what starts first is the highest number; with rgmanager: the lowest number',
-      'service "x": priority: what starts first is the lowest number, as with rgmanager; in a file with <heartbeat>: the highest number',
+      'service "x": priority: the highest number starts first; in rgmanager, the lowest number starts first',
+      'service "x": priority: the lowest number starts first, as in rgmanager; in a file with <heartbeat>, the highest number starts first',
     ],
   },
   {
@@ -59,8 +59,8 @@ const KINDS: readonly Kind[] = [
     rgmanager: { exclusive: 1 },
     picket: { exclusive: 2 },
     warnings: [
-      'service "web": exclusive: 2: rather on an empty node; with rgmanager: alone on its node',
-      'service "web": exclusive: 2: alone on its node, as with rgmanager; in a file with <heartbeat>: rather on an empty node',
+      'service "web": exclusive: 2 means that the service prefers an empty node; in rgmanager, 2 means that the service runs alone on its node',
+      'service "web": exclusive: 2 means that the service runs alone on its node, as in rgmanager; in a file with <heartbeat>, 2 means that the service prefers an empty node',
     ],
   },
   {
@@ -69,8 +69,8 @@ const KINDS: readonly Kind[] = [
     rgmanager: { dependMode: 'soft' },
     picket: { dependMode: 'hard' },
     warnings: [
-      'service "web": depend: what it needs must run on the same node; with rgmanager: may run on any node',
-      'service "web": depend: what it needs may run on any node, as with rgmanager; in a file with <heartbeat>: must run on the same node',
+      'service "web": depend: dependencies must run on the same node; in rgmanager, dependencies may run on any node',
+      'service "web": depend: dependencies may run on any node, as in rgmanager; in a file with <heartbeat>, dependencies must run on the same node',
     ],
   },
 ];
@@ -92,33 +92,33 @@ ${kind.services}
   const whole = text.replace('ADDRESS1', given(1)).replace('ADDRESS2', given(2));
   const { config, problems } = loadConfig(whole, 'f', agents);
   const web = config?.services.find(({ name }) => name === 'web');
-  // The same file in the eyes of tools that show its services.
+  // Tools that only list services must read the file the same way.
   expect(loadServices(whole, 'f', agents).services.find(({ name }) => name === 'web')).toEqual(web);
   return { web, warnings: formatProblems(problems.filter(({ line }) => line > 3)) };
 }
 
 describe.each(KINDS)('$title', (kind) => {
-  it('means in a cluster.conf what it meant to rgmanager, and the check says so', () => {
+  it('keeps its rgmanager meaning in a cluster.conf, with a warning', () => {
     const { web, warnings } = read(kind, '');
     expect(web).toMatchObject(kind.rgmanager);
     expect(warnings).toHaveLength(1);
     expect(warnings[0]).toContain(`warning: ${kind.warnings[1]} (`);
   });
 
-  it.each([ADDED, ...ADVISED])('has both meanings named where %s may just have been added', (added) => {
+  it.each([ADDED, ...ADVISED])('is reported with both meanings if %s may have just been added', (added) => {
     const { web, warnings } = read(kind, added);
     expect(web).toMatchObject(kind.picket);
     expect(warnings).toHaveLength(1);
     expect(warnings[0]).toContain(`warning: ${kind.warnings[0]} (`);
   });
 
-  it('is what the file says that it is, without a warning', () => {
+  it("follows the file's explicit declaration, without a warning", () => {
     expect(read(kind, ADDED, ' read_as="rgmanager"')).toMatchObject({ web: kind.rgmanager, warnings: [] });
     expect(read(kind, '', ' read_as="Picket"')).toMatchObject({ web: kind.picket, warnings: [] });
   });
 });
 
-it('goes by the domain where that says it, in either kind of file', () => {
+it("follows the domain's explicit setting in either kind of file", () => {
   const [kind] = KINDS;
   if (kind?.domain === undefined) throw new Error('no domain');
   for (const [said, meant] of [
@@ -131,7 +131,7 @@ it('goes by the domain where that says it, in either kind of file', () => {
   }
 });
 
-it('lets failback be said alone, and a dependence that says its mode', () => {
+it('accepts an explicit failback setting and an explicit dependency mode', () => {
   const [failback] = KINDS;
   const depend = KINDS.at(-1);
   if (failback === undefined || depend === undefined) throw new Error('no kind');
@@ -142,7 +142,7 @@ it('lets failback be said alone, and a dependence that says its mode', () => {
     expect(read(hard, heartbeat)).toMatchObject({ web: { dependMode: 'hard' }, warnings: [] });
 });
 
-it('takes a file with any word that only Picket has for one of its own, and says so', () => {
+it('treats a file with any Picket-only setting as a Picket file, with a warning', () => {
   const [kind] = KINDS;
   if (kind === undefined) throw new Error('no kind');
   const { services } = kind;
@@ -155,7 +155,7 @@ it('takes a file with any word that only Picket has for one of its own, and says
   }
 });
 
-describe('a quorum disk that is left out', () => {
+describe('an ignored quorum disk', () => {
   const load = (nodes: number, cman: string): ReturnType<typeof loadConfig> => {
     const list = Array.from({ length: nodes }, (_, at) => at + 1);
     const each = list.map((id) => `<clusternode name="n${id}" nodeid="${id}" address="10.0.0.${id}"/>`);
@@ -165,17 +165,17 @@ describe('a quorum disk that is left out', () => {
     return loadConfig(text, 'f', agents);
   };
 
-  it('takes its votes with it', () => {
+  it('contributes no votes', () => {
     const { config, problems } = load(3, 'expected_votes="5"');
     expect(config?.quorum).toMatchObject({ expectedVotes: 3 });
     expect(formatProblems(problems)[0]).toBe(
-      'f:2:23: warning: <cman>: expected_votes="5" counts the votes of the quorum disk, which has none here: read as 3 (remove the attribute)',
+      'f:2:23: warning: <cman>: expected_votes="5" includes the votes of the quorum disk, which Picket ignores; it is treated as 3 (remove the attribute)',
     );
   });
 
-  it('leaves two nodes of which either may go on, as before', () => {
+  it('leaves two nodes that can each keep running alone, as before', () => {
     const { config, problems } = load(2, 'expected_votes="3" two_node="0"');
     expect(config?.quorum).toMatchObject({ twoNode: true, expectedVotes: 2 });
-    expect(formatProblems(problems).join()).toContain('two_node="0" was for the quorum disk');
+    expect(formatProblems(problems).join()).toContain('two_node="0" was required by the quorum disk');
   });
 });

@@ -1,4 +1,4 @@
-/** Which words of programs are hidden, and which are not though a password is the same. */
+/** Which parts of program output are redacted, and which are kept although they equal a password. */
 import { expect, test } from 'vitest';
 import { createRedactor, secretsOf } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
@@ -31,7 +31,7 @@ test.each([
   expect(redact(said)).toBe(shown);
 });
 
-test('a password that contains another one goes as a whole, and an earlier one is not forgotten', () => {
+test('a password that contains another is redacted completely, and earlier passwords stay redacted', () => {
   const redactor = createRedactor(['long-one']);
   redactor.learn(['long-one-and-more']);
   expect(redactor.redact('long-one-and-more long-one')).toBe('*** ***');

@@ -8,20 +8,20 @@ const AT = { file: 'cluster.xml', column: 5, path: '/cluster', hint: undefined }
 const ERROR: ConfigProblem = { ...AT, line: 9, severity: 'error', message: 'wrong', hint: 'do this' };
 const WARNING: ConfigProblem = { ...AT, line: 2, severity: 'warning', message: 'odd' };
 
-it('shows errors before warnings, with the way out', () => {
+it('shows errors before warnings, with their hints', () => {
   expect(formatProblems([WARNING, ERROR])).toEqual([
     'cluster.xml:9:5: error: wrong (do this)',
     'cluster.xml:2:5: warning: odd',
   ]);
 });
 
-it('counts', () => {
+it('counts errors and warnings', () => {
   expect(countProblems([])).toBe('no problems');
   expect(countProblems([WARNING])).toBe('1 warning');
   expect(countProblems([ERROR, WARNING, ERROR])).toBe('2 errors, 1 warning');
 });
 
-it('all mistakes of a file are shown at once, in its order', () => {
+it('all mistakes are reported together, in file order', () => {
   const text = SAMPLE.replace('"500ms"', '"fast"')
     .replace('nodeid="1"', 'nodeid="2"')
     .replace('"relocate"', '"move"');

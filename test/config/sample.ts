@@ -1,4 +1,4 @@
-/** A small file without a problem, to be broken in one place at a time. */
+/** A small valid file that tests break in one place at a time. */
 
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
@@ -65,7 +65,7 @@ export function load(text: string): LoadResult {
   return loadConfig(text, 'cluster.xml', agents);
 }
 
-/** What is said about the sample after one replacement. */
+/** The messages for the sample after one replacement. */
 export function broken(from: string | RegExp, to: string): readonly string[] {
   const text = SAMPLE.replace(from, () => to);
   if (text === SAMPLE) throw new Error(`the sample holds no ${from}`);

@@ -1,4 +1,4 @@
-/** The schema for editors says what the check says about the form of a file; both, and the reference, come from one grammar. */
+/** The schema for editors and the check agree on the structure of a file. Both derive from one grammar. */
 import { execFile } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,19 +26,19 @@ const MUTATED = [
   'test/config/files/additions.xml',
 ];
 /** Thousands of files on a machine that may be busy. */
-const PATIENCE_MS = 400_000;
+const TIMEOUT_MS = 400_000;
 /** Files for one call of xmllint. */
 const BATCH = 400;
 
-let folder = '';
+let directory = '';
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picket-schema-'));
+  directory = mkdtempSync(join(tmpdir(), 'picket-schema-'));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 /** Which of the texts the schema accepts. */
 async function valid(texts: readonly string[], agents: AgentRegistry): Promise<readonly boolean[]> {
-  const place = mkdtempSync(join(folder, 'run-'));
+  const place = mkdtempSync(join(directory, 'run-'));
   const schema = join(place, 'cluster.rng');
   writeFileSync(schema, relaxNg(agents));
   const files = texts.map((text, index) => {
@@ -68,13 +68,13 @@ function xmllint(args: readonly string[]): Promise<string> {
   });
 }
 
-/** The first error of form that the check has, if any. */
+/** The first structural error that the check reports, if any. */
 function formError(text: string, agents: AgentRegistry): string | undefined {
   const problem = loadConfig(text, 'file', agents).problems.find(({ structural }) => structural === true);
   return problem === undefined ? undefined : formatProblem(problem);
 }
 
-/** Where the two differ, in words. */
+/** Describes the files on which the schema and the check disagree. */
 async function differences(
   cases: readonly { readonly title: string; readonly text: string }[],
   agents: AgentRegistry,
@@ -101,7 +101,7 @@ describe('the schema and the check', () => {
   });
 
   it('agree about every attribute that the grammar has: both accept it', {
-    timeout: PATIENCE_MS,
+    timeout: TIMEOUT_MS,
   }, async () => {
     const cases = grammarSamples(realAgents);
     expect(cases.length).toBeGreaterThan(400);
@@ -113,24 +113,24 @@ describe('the schema and the check', () => {
     expect(await differences(cases, realAgents)).toEqual([]);
   });
 
-  it.each(MUTATED)('agree about every slip in %s', { timeout: PATIENCE_MS }, async (path) => {
+  it.each(MUTATED)('agree about every mistake in %s', { timeout: TIMEOUT_MS }, async (path) => {
     const large = path.endsWith('.conf');
     const cases = mutations(readFileSync(path, 'utf8'), large ? ['perhaps'] : undefined);
     expect(cases.length).toBeGreaterThan(200);
     expect(await differences(cases, realAgents)).toEqual([]);
   });
 
-  it('agree about every slip with another set of agents', { timeout: PATIENCE_MS }, async () => {
+  it('agree about every mistake with another set of agents', { timeout: TIMEOUT_MS }, async () => {
     expect(await differences(mutations(SAMPLE), sampleAgents)).toEqual([]);
   });
 });
 
-describe('what is made from the grammar', () => {
-  it('is up to date: the schema (npm run grammar)', () => {
+describe('the files generated from the grammar', () => {
+  it('include an up-to-date schema (npm run grammar)', () => {
     expect(readFileSync('schema/cluster.rng', 'utf8') === relaxNg(realAgents)).toBe(true);
   });
 
-  it('is up to date: the tables of the reference (npm run grammar)', () => {
+  it('include up-to-date reference tables (npm run grammar)', () => {
     const text = readFileSync('docs/cluster-xml.md', 'utf8');
     expect(withTables(text) === text).toBe(true);
     expect(TABLE_NAMES.filter((name) => !text.includes(`<!-- table: ${name} -->`))).toEqual([]);

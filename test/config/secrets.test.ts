@@ -1,4 +1,4 @@
-/** cluster.xml can be shown to people: no password of it is. */
+/** Passwords are masked when cluster.xml is shown. */
 import { expect, test } from 'vitest';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { agent, attribute } from './sample.ts';
@@ -50,18 +50,18 @@ test.each([
   ],
   ['in an address', '<a check="curl http://me:x@host/a"/>', '<a check="curl http://me:***@host/a"/>'],
   [
-    'what a comment tells',
+    'a secret in a comment',
     '<!-- old password: x, the token is y -->',
     '<!-- old password: ***, the token is *** -->',
   ],
   [
-    'no secret: options that point at one',
+    'no secret: options that refer to one',
     '<a command="x --password-file /a -p 1"/>',
     '<a command="x --password-file /a -p 1"/>',
   ],
   ['a name with dashes', '<a command="x --api-key y"/>', '<a command="x --api-key ***"/>'],
-  ['no secret: a wait of Corosync', '<totem token="21000"/>', '<totem token="21000"/>'],
-  ['what an agent calls secret', '<a hidden="x" other="y"/>', '<a hidden="***" other="y"/>'],
+  ['no secret: the Corosync token timeout', '<totem token="21000"/>', '<totem token="21000"/>'],
+  ['an attribute that an agent declares secret', '<a hidden="x" other="y"/>', '<a hidden="***" other="y"/>'],
 ])('%s', (_, text, shown) => {
   expect(maskSecrets(text, secret)).toBe(shown);
 });

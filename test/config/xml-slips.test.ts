@@ -1,4 +1,4 @@
-/** The slips that people make in XML by hand: each is told where it is, with its cause, and without a piece of any value. */
+/** Typical mistakes in hand-written XML. Each is reported with its position and cause, without revealing any value. */
 import fc from 'fast-check';
 import { SaxesParser } from 'saxes';
 import { expect, it } from 'vitest';
@@ -8,12 +8,12 @@ import { SAMPLE } from './sample.ts';
 
 interface Case {
   readonly title: string;
-  /** `¦` is where the slip is. */
+  /** `¦` marks the position of the mistake. */
   readonly text: string;
   readonly cause: string;
-  /** What to write. */
+  /** The expected hint. */
   readonly out?: string;
-  /** The rest of the file is checked all the same. */
+  /** The rest of the file is still checked. */
   readonly goesOn?: true;
 }
 
@@ -22,49 +22,49 @@ const CASES: readonly Case[] = [
   {
     title: 'a plain &',
     text: '<a>\n <b p="x¦&hunter2"/>\n</a>',
-    cause: 'plain & stands in the value of p',
+    cause: 'unescaped & in the value of p',
     out: '&amp;',
     goesOn: true,
   },
   {
     title: 'a plain & with a ; later',
     text: '<a p="x¦&hunter2" q="r;"/>',
-    cause: 'plain & stands in the value of p',
+    cause: 'unescaped & in the value of p',
     out: '&amp;',
     goesOn: true,
   },
   {
     title: 'a plain & before a ;',
     text: '<a p="x¦&hunter2;"/>',
-    cause: 'plain & stands in the value of p',
+    cause: 'unescaped & in the value of p',
     out: '&amp;',
     goesOn: true,
   },
   {
-    title: 'an entity of HTML',
+    title: 'an HTML entity',
     text: '<a p="x¦&nbsp;y"/>',
-    cause: 'plain & stands in the value of p',
+    cause: 'unescaped & in the value of p',
     out: '&#number;',
     goesOn: true,
   },
   {
     title: 'an entity without its ;',
     text: '<a p="x¦&amp y"/>',
-    cause: '&amp in the value of p has no ;',
+    cause: 'missing ; after &amp in the value of p',
     out: '&amp;',
     goesOn: true,
   },
   {
     title: 'a < in a value',
     text: '<a p="x ¦< hunter2"/>',
-    cause: 'a < stands in the value of p',
+    cause: 'unescaped < in the value of p',
     out: '&lt;',
     goesOn: true,
   },
   {
     title: 'a " in a value',
     text: '<a p="x ¦"hunter2" y"/>',
-    cause: 'the value of p has a " inside',
+    cause: 'the value of p contains a "',
     out: '&quot;',
   },
   // Quotes
@@ -72,7 +72,7 @@ const CASES: readonly Case[] = [
     title: 'no closing quote',
     text: '<a p=¦"hunter2>\n<b q="2"/>\n</a>',
     cause: 'the value of p has no closing quote',
-    out: 'write "',
+    out: 'add " at its end',
   },
   {
     title: 'no closing quote before another value',
@@ -93,7 +93,7 @@ const CASES: readonly Case[] = [
     title: 'no opening quote',
     text: '<a p=¦hunter2 x" q="2"/>',
     cause: 'the value of p has no opening quote',
-    out: 'write "',
+    out: 'add " at its end',
   },
   {
     title: 'no quotes',
@@ -110,28 +110,28 @@ const CASES: readonly Case[] = [
     goesOn: true,
   },
   {
-    title: 'another quote at the end',
+    title: 'a mismatched closing quote',
     text: '<a p=¦"hunter2\' q="2"/>',
     cause: 'the value of p has no closing quote',
   },
   {
     title: 'curly quotes',
     text: '<a p=¦“hunter2” q="2"/>',
-    cause: 'a curly quote (U+201C) begins the value of p',
+    cause: 'the value of p starts with a curly quote (U+201C)',
     out: 'plain "',
     goesOn: true,
   },
   {
     title: 'a curly quote at the end',
     text: '<a p="hunter2¦” q="2"/>',
-    cause: 'a curly quote (U+201D) ends the value of p',
+    cause: 'the value of p ends with a curly quote (U+201D)',
     out: 'plain "',
     goesOn: true,
   },
   {
-    title: 'a quote too many',
+    title: 'an extra quote',
     text: '<a p="hunter2"¦"/>',
-    cause: 'a quote too many stands after the value of p',
+    cause: 'extra quote after the value of p',
     goesOn: true,
   },
   // Between values
@@ -142,24 +142,30 @@ const CASES: readonly Case[] = [
     out: 'name="value"',
     goesOn: true,
   },
-  { title: 'no =', text: '<a p ¦"hunter2"/>', cause: 'a = is missing', out: 'name="value"', goesOn: true },
+  {
+    title: 'no =',
+    text: '<a p ¦"hunter2"/>',
+    cause: 'missing = before this quote in <a>',
+    out: 'name="value"',
+    goesOn: true,
+  },
   {
     title: 'no space',
     text: '<a p="1"¦q="2"/>',
-    cause: 'a space is missing between two attributes',
+    cause: 'missing space between two attributes',
     goesOn: true,
   },
-  { title: 'a comma', text: '<a p="1"¦, q="2"/>', cause: 'a "," stands between attributes', goesOn: true },
+  { title: 'a comma', text: '<a p="1"¦, q="2"/>', cause: 'unexpected "," between attributes', goesOn: true },
   {
     title: 'an attribute twice',
     text: '<a p="1" ¦p="2"/>',
-    cause: 'attribute "p" is given twice',
+    cause: '<a>: duplicate attribute "p"',
     goesOn: true,
   },
   {
     title: 'a non-breaking space',
     text: '<a p="1"¦\u00A0q="2"/>',
-    cause: 'a non-breaking space (U+00A0) stands inside of a tag',
+    cause: 'a tag contains a non-breaking space (U+00A0)',
     out: 'plain space',
     goesOn: true,
   },
@@ -178,219 +184,235 @@ const CASES: readonly Case[] = [
   {
     title: 'a long dash in a name',
     text: '<a fail¦\u2013over="1"/>',
-    cause: 'a long dash (U+2013) stands in the name',
-    out: 'write -',
+    cause: 'an attribute name contains a long dash (U+2013)',
+    out: 'replace it with -',
     goesOn: true,
   },
   // Tags
   {
     title: 'no > before the next tag',
     text: '<a>\n¦<b p="2"\n<c/></a>',
-    cause: '<b> is not ended before the next tag begins in line 3',
+    cause: '<b> is not terminated before the next tag on line 3',
     out: '>',
   },
-  { title: 'no > up to the end', text: '<a>\n¦<b p="2"\n', cause: '<b> never ends', out: '>' },
-  { title: 'no > of an end tag', text: '<a>\n<b>¦</b\n</a>', cause: '</b has no >', out: '</b>' },
+  { title: 'no > up to the end', text: '<a>\n¦<b p="2"\n', cause: 'unterminated <b> tag', out: '>' },
+  { title: 'no > of an end tag', text: '<a>\n<b>¦</b\n</a>', cause: 'missing > after </b', out: '</b>' },
   {
     title: 'no < of a start tag',
     text: '<a>\n <c/>\n ¦b p="2"><c/></b>\n</a>',
-    cause: 'a < is missing before b',
+    cause: 'missing < before b',
     out: '<b',
     goesOn: true,
   },
   {
     title: 'no < of an end tag',
     text: '<a>\n <b><c/>\n ¦/b>\n</a>',
-    cause: 'a < is missing before /b',
+    cause: 'missing < before /b',
     out: '</b',
     goesOn: true,
   },
   {
-    title: 'no / of a tag that holds nothing',
+    title: 'no / in an empty tag',
     text: '<a>\n¦<b p="2">\n<c/>\n</a>',
-    cause: '<b> is not ended before </a> in line 4',
+    cause: '<b> is not closed before </a> on line 4',
     out: '<b .../>',
   },
-  { title: 'a space after <', text: '<a>¦< b p="1"/></a>', cause: 'a space stands after <', goesOn: true },
+  { title: 'a space after <', text: '<a>¦< b p="1"/></a>', cause: 'unexpected space after <', goesOn: true },
   {
     title: 'a space after </',
     text: '<a>¦</ a>',
-    cause: 'a space stands between </ and a',
+    cause: 'unexpected space between </ and a',
     out: '</a>',
     goesOn: true,
   },
   {
     title: 'a > that is missing after /',
     text: '<a><b p="1"¦/\n<c/></a>',
-    cause: 'a > is missing after this /',
+    cause: 'missing > after /',
     out: '/>',
   },
   {
     title: 'a space between / and >',
     text: '<a><b ¦/ ></a>',
-    cause: 'a space stands between / and >',
+    cause: 'unexpected space between / and >',
     out: '/>',
     goesOn: true,
   },
   {
-    title: 'a start tag for an end tag',
+    title: 'a start tag instead of an end tag',
     text: '<a>\n<b>\n<c/>\n¦<b>\n</a>',
-    cause: '<b> begins inside of the one from line 2',
+    cause: '<b> is opened again inside the one on line 2',
     out: '</b>',
   },
   {
-    title: 'a start tag for the last end tag',
+    title: 'a start tag instead of the last end tag',
     text: '<a>\n<c/>\n¦<a>\n',
-    cause: '<a> begins inside of the one from line 1',
+    cause: '<a> is opened again inside the one on line 1',
     out: '</a>',
   },
   {
-    title: 'a misspelt end tag like those within',
+    title: 'a misspelled end tag that resembles the child elements',
     text: '<a><itemset><itemse/>\n¦</itemse><b/></a>',
-    cause: '</itemse> does not end <itemset> of line 1',
+    cause: '</itemse> does not match <itemset> on line 1',
     out: '</itemset>',
   },
   {
     title: 'a tag closed by another name',
     text: '<a>\n<b>¦</bb>\n</a>',
-    cause: '</bb> does not end <b> of line 2',
+    cause: '</bb> does not match <b> on line 2',
     out: '</b>',
   },
   {
-    title: 'a tag closed in other letters',
+    title: 'a tag closed in a different letter case',
     text: '<a>¦</A>',
-    cause: '</A> does not end <a> of line 1',
+    cause: '</A> does not match <a> on line 1',
     out: '</a>',
   },
   {
-    title: 'a tag ended twice',
+    title: 'a tag closed twice',
     text: '<a>\n¦<b/>\n<c/></b></a>',
-    cause: '<b .../> has ended itself, and </b> in line 3 ends it again',
+    cause: '<b .../> is self-closing, but </b> on line 3 closes it again',
     out: 'remove the /',
   },
-  { title: 'an end tag too many', text: '<a><b/>¦</c></a>', cause: '</c> ends nothing', out: 'remove' },
-  { title: 'an end tag after the end', text: '<a/>¦</b>', cause: '</b> ends nothing', out: 'remove' },
   {
-    title: 'a < of its own',
+    title: 'an extra end tag',
+    text: '<a><b/>¦</c></a>',
+    cause: '</c> has no matching start tag',
+    out: 'remove',
+  },
+  {
+    title: 'an end tag after the end',
+    text: '<a/>¦</b>',
+    cause: '</b> has no matching start tag',
+    out: 'remove',
+  },
+  {
+    title: 'a stray <',
     text: '<a>x ¦< 5</a>',
-    cause: 'a < stands where no tag begins',
+    cause: 'unexpected < that does not start a tag',
     out: '&lt;',
     goesOn: true,
   },
-  // What never ends, and what holds what it must not
+  // Unterminated constructs and forbidden content
   {
-    title: 'a comment without end',
+    title: 'an unterminated comment',
     text: '<a>\n¦<!-- hunter2\n<b/>\n</a>',
-    cause: 'this comment has no end',
+    cause: 'unterminated comment',
     out: '-->',
   },
   {
-    title: 'a comment without end before another one',
+    title: 'an unterminated comment before another one',
     text: '<a>\n¦<!-- x ->\n<b/>\n<!-- y -->\n</a>',
-    cause: 'this comment has no end',
+    cause: 'unterminated comment',
     out: 'line 2',
   },
   {
     title: 'a comment in a comment',
     text: '<a>\n<!-- x\n¦<!-- y -->\n<b/> -->\n</a>',
-    cause: 'a comment begins inside of the one from line 2',
+    cause: 'nested comment inside the comment that starts on line 2',
     goesOn: true,
   },
   {
     title: 'dashes in a comment',
     text: '<a><!-- x ¦-- y --></a>',
-    cause: 'a comment holds "--"',
+    cause: 'a comment contains "--"',
     goesOn: true,
   },
   {
     title: 'a comment with a long dash',
     text: '<a>¦<!\u2014 x \u2014></a>',
-    cause: 'this is no beginning of a comment',
+    cause: 'malformed start of a comment',
     out: '<!--',
   },
   {
-    title: 'CDATA without end',
+    title: 'unterminated CDATA',
     text: '<a>\n¦<![CDATA[ x\n</a>',
-    cause: 'a <![CDATA[ never ends',
+    cause: 'unterminated <![CDATA[',
     out: ']]>',
   },
-  { title: 'an end of CDATA alone', text: '<a>x ¦]]></a>', cause: 'a ]]> ends nothing', goesOn: true },
+  { title: 'an end of CDATA alone', text: '<a>x ¦]]></a>', cause: 'unexpected ]]>', goesOn: true },
   {
-    title: 'a processing instruction without end',
+    title: 'an unterminated processing instruction',
     text: '¦<?xml version="1.0">\n<a/>',
-    cause: '<?xml never ends',
+    cause: 'unterminated <?xml',
     out: '?>',
   },
-  { title: 'a DOCTYPE without end', text: '¦<!DOCTYPE a [\n<a/>', cause: '<!DOCTYPE never ends' },
+  { title: 'an unterminated DOCTYPE', text: '¦<!DOCTYPE a [\n<a/>', cause: 'unterminated <!DOCTYPE' },
   {
-    title: 'an XML declaration after a line end',
+    title: 'an XML declaration after a line break',
     text: '\n¦<?xml version="1.0"?>\n<a/>',
-    cause: '<?xml ...?> must be the very first thing',
+    cause: '<?xml ...?> must be at the very start of the file',
     goesOn: true,
   },
   {
     title: 'an XML declaration with an error',
     text: '¦<?xml version=1.0?>\n<a/>',
-    cause: '<?xml ...?> is not written as it must be',
+    cause: 'malformed <?xml ...?> declaration',
     out: '<?xml version="1.0"',
     goesOn: true,
   },
   {
     title: 'two XML declarations',
     text: '<?xml version="1.0"?>\n¦<?xml version="1.0"?>\n<a/>',
-    cause: 'must be the very first thing',
+    cause: '<?xml ...?> must be at the very start of the file',
     out: 'remove this one',
     goesOn: true,
   },
   {
-    title: 'the conflict of a merge',
+    title: 'an unresolved merge conflict',
     text: '<a>\n¦<<<<<<< HEAD\n<b/>\n=======\n<c/>\n>>>>>>> x\n</a>',
-    cause: 'the conflict of a merge',
-    out: 'one of its two sides',
+    cause: 'unresolved merge conflict',
+    out: 'keep one side of the conflict',
   },
-  { title: 'a \\ for a /', text: '<a>\n<¦\\a>', cause: 'a \\ stands after <', out: '</name>', goesOn: true },
   {
-    title: 'quotes as in a program',
+    title: 'a backslash instead of a /',
+    text: '<a>\n<¦\\a>',
+    cause: 'unexpected \\ after <',
+    out: '</name>',
+    goesOn: true,
+  },
+  {
+    title: 'backslash-escaped quotes',
     text: '<a p=¦\\"1\\"/>',
-    cause: 'a \\ stands before the quote of p',
+    cause: 'unexpected \\ before the quote of p',
     out: 'remove',
   },
   {
-    title: 'a : for a =',
+    title: 'a : instead of =',
     text: '<a p¦: "1"/>',
-    cause: 'a : stands where = should',
+    cause: 'expected = instead of :',
     out: 'name="value"',
     goesOn: true,
   },
-  // The ends of the file
+  // The start and end of the file
   {
     title: 'two roots',
     text: '<a>\n</a>\n¦<b/>',
-    cause: 'a second element begins after the end of <a>',
+    cause: 'unexpected element after the end of <a>',
     out: 'one <cluster>',
   },
   {
-    title: 'a root that ends itself',
+    title: 'a self-closing root',
     text: '¦<a p="1"/>\n<b/>\n</a>',
-    cause: '<a .../> has ended itself, and more follows in line 2',
+    cause: '<a .../> is self-closing, but more elements follow on line 2',
     out: 'remove the /',
   },
   {
     title: 'text after the end',
     text: '<a>\n</a>\n ¦hunter2',
-    cause: 'text follows the end of <a>',
+    cause: 'unexpected text after the end of <a>',
     out: 'remove',
   },
   {
     title: 'text before the beginning',
     text: ' ¦cluster.conf:\n<cluster>\n</cluster>\n',
-    cause: 'text stands before the first element',
+    cause: 'unexpected text before the root element',
     out: 'remove',
   },
   {
-    title: 'a file cut off',
+    title: 'a truncated file',
     text: '<a>\n<b>\n¦',
-    cause: 'the file ends inside <b> of line 2',
+    cause: 'the file ends inside <b>, which starts on line 2',
     out: '</b></a>',
   },
 ];
@@ -412,13 +434,13 @@ it.each(CASES)('$title', ({ text: marked, cause, out = '', goesOn }) => {
   expect(root !== undefined).toBe(goesOn === true);
 });
 
-it('blanks of web pages around elements are blanks', () => {
+it('non-ASCII spaces around elements are treated as whitespace', () => {
   const { root, problems } = parseXml('\u00A0<a>\u00A0\n\u200B<b/>\u2003</a>\u00A0\n', 'f');
   expect(problems).toEqual([]);
   expect(root?.children.map(({ name }) => name)).toEqual(['b']);
 });
 
-it('all slips of a file are told at once, and each value is read as it was meant', () => {
+it('all mistakes are reported together, and each value is read as intended', () => {
   const text = '<a>\n<b p="1 & 2"/>\n<c q=“3 < 4”/>\n<d r="5" r="6"/>\n</a>';
   const { root, problems } = parseXml(text, 'f');
   expect(problems.map(({ line }) => line)).toEqual([2, 3, 3, 4]);
@@ -430,7 +452,7 @@ it('all slips of a file are told at once, and each value is read as it was meant
   expect(problems.map(({ path }) => path)).toEqual(['/a/b', '/a/c', '/a/c', '/a/d']);
 });
 
-it('what the parser refuses is always told, and nothing else', () => {
+it('a mistake is reported exactly when the parser rejects the file', () => {
   const parts = [
     '<',
     '>',
@@ -468,7 +490,7 @@ it('what the parser refuses is always told, and nothing else', () => {
   );
 });
 
-it('a value is shown nowhere, whatever is missing around it', () => {
+it('a value is never shown, regardless of what is missing around it', () => {
   const element = '<b login="admin" passwd="hunter2&hunter2" lanplus="1"/>';
   for (let at = 0; at < element.length; at += 1)
     for (const part of ['', '"', "'", '<', '>', '/', '=', ' ', ',', '\u201C']) {
@@ -480,15 +502,15 @@ it('a value is shown nowhere, whatever is missing around it', () => {
 it.each<readonly [value: string, said: string | undefined]>([
   [
     'pier1\u200B',
-    'f:2:12: warning: <b>: a zero-width space (U+200B) stands in the value of p (was it pasted? What you type is a plain space, or nothing)',
+    'f:2:12: warning: <b>: the value of p contains a zero-width space (U+200B) (if it was pasted by mistake, replace it with a plain space, or remove it)',
   ],
   [
     'a \u2013o x',
-    'f:2:9: warning: <b>: a long dash (U+2013) stands in the value of p (was it pasted? What you type is -)',
+    'f:2:9: warning: <b>: the value of p contains a long dash (U+2013) (if it was pasted by mistake, replace it with -)',
   ],
   [
     'a \u201Cb\u201D',
-    'f:2:9: warning: <b>: a curly quote (U+201C) stands in the value of p (was it pasted? What you type is ")',
+    'f:2:9: warning: <b>: the value of p contains a curly quote (U+201C) (if it was pasted by mistake, replace it with ")',
   ],
   ['&#160;', undefined],
   ['B\u00FCro `date`', undefined],

@@ -1,16 +1,16 @@
-/** XML as it comes: every mistake found, each with its place, and nothing that a file can do to the reader. */
+/** The XML reader finds every mistake with its position, and withstands hostile files. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatProblems } from '#src/config/report.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { load, SAMPLE } from './sample.ts';
 
-function said(text: string): readonly string[] {
+function messagesFor(text: string): readonly string[] {
   return formatProblems(parseXml(text, 'f').problems);
 }
 
-describe('places', () => {
-  it('are right with entities, CR LF, tabs, wide characters and a byte order mark', () => {
+describe('positions', () => {
+  it('are correct with entities, CR LF, tabs, wide characters and a byte order mark', () => {
     const text = '\uFEFF<a>\r\n <b x="&lt;&#228;&amp;" y = \'é\u{1F600}"\' z="q"/>\r<c/></a>';
     const root = parseXml(text, 'f').root;
     const [b, c] = root?.children ?? [];
@@ -36,14 +36,14 @@ describe('places', () => {
   });
 });
 
-describe('a file in the encoding of another time', () => {
+describe('a file in a legacy encoding', () => {
   const latin1 = '<a>\n<!-- B\u00FCro -->\n<b path="/b\u00FCro"/></a>';
 
-  it('is refused where a value would not reach an agent as it stands there; comments do no harm', () => {
-    expect(said(new TextDecoder().decode(Buffer.from(latin1, 'latin1')))).toEqual([
-      'f:3:10: error: <b>: the value of path is not UTF-8 (iconv -f WINDOWS-1252 -t UTF-8 converts the file)',
+  it('is rejected if a value would reach an agent altered, but not for comments', () => {
+    expect(messagesFor(new TextDecoder().decode(Buffer.from(latin1, 'latin1')))).toEqual([
+      'f:3:10: error: <b>: the value of path is not valid UTF-8 (convert the file with iconv -f WINDOWS-1252 -t UTF-8)',
     ]);
-    expect(said(latin1)).toEqual([]);
+    expect(messagesFor(latin1)).toEqual([]);
   });
 });
 
@@ -53,20 +53,20 @@ describe('malformed XML', () => {
       title: 'two wrong end tags are two errors',
       text: '<a>\n<b></bb>\n<c><d></c>\n</a>',
       lines: [
-        'f:2:4: error: </bb> does not end <b> of line 2 (write </b>)',
-        'f:3:4: error: <d> is not ended before </c> in line 3 (write <d .../>, or </d> after what it holds)',
+        'f:2:4: error: </bb> does not match <b> on line 2 (write </b>)',
+        'f:3:4: error: <d> is not closed before </c> on line 3 (write <d .../>, or add </d> after its content)',
       ],
     },
     {
       title: 'a file cut off between elements',
       text: '<a>\n<b>\n',
-      lines: ['f:3:1: error: the file ends inside <b> of line 2 (expected </b></a>)'],
+      lines: ['f:3:1: error: the file ends inside <b>, which starts on line 2 (expected </b></a>)'],
     },
     {
       title: 'a file cut off inside a tag',
       text: '<a>\n<b x="1',
       lines: [
-        'f:2:6: error: the value of x has no closing quote (write " at its end; or is the file cut off here?)',
+        'f:2:6: error: the value of x has no closing quote (add " at its end, and check whether the file is truncated)',
       ],
     },
     {
@@ -74,9 +74,9 @@ describe('malformed XML', () => {
       text: '<a x=1 y>\n<b z="1" z="2"/><c w="AT&T; "/></a>',
       lines: [
         'f:1:6: error: the value of x must be in quotes (write name="value")',
-        'f:1:8: error: an attribute of <a> has no value (write it as name="value"; or is a quote missing before, or one too many?)',
-        'f:2:10: error: <b>: attribute "z" is given twice (keep one of them)',
-        'f:2:25: error: a plain & stands in the value of w (write &amp; for a plain &; XML knows only &amp; &lt; &gt; &quot; &apos; and &#number;)',
+        'f:1:8: error: an attribute of <a> has no value (write it as name="value"; check for a missing or extra quote before this point)',
+        'f:2:10: error: <b>: duplicate attribute "z" (keep one of them)',
+        'f:2:25: error: unescaped & in the value of w (write &amp; for a literal &; XML supports only &amp; &lt; &gt; &quot; &apos; and &#number;)',
       ],
     },
     { title: 'an empty file', text: ' \n', lines: ['f:1:1: error: the file is empty'] },
@@ -92,11 +92,11 @@ describe('malformed XML', () => {
     },
   ];
   it.each(cases)('$title', ({ text, lines }) => {
-    expect(said(text)).toEqual(lines);
+    expect(messagesFor(text)).toEqual(lines);
     expect(load(text).config).toBeUndefined();
   });
 
-  it('goes on to what the elements say when they can still be told apart', () => {
+  it('is still checked for content if the elements can be distinguished', () => {
     const lines = formatProblems(
       load(SAMPLE.replace('votes="1">', 'votes=1>').replace('"relocate"', '"move"')).problems,
     );
@@ -108,24 +108,26 @@ describe('malformed XML', () => {
 describe('a hostile file', () => {
   it('expands no entities of its own and fetches nothing', () => {
     const text = '<!DOCTYPE a [<!ENTITY e SYSTEM "file:///etc/passwd">]>\n<a x="&e;"/>';
-    expect(said(text)).toContainEqual(expect.stringContaining('f:2:7: error: a plain & stands in the value'));
+    expect(messagesFor(text)).toContainEqual(
+      expect.stringContaining('f:2:7: error: unescaped & in the value'),
+    );
     expect(parseXml(text, 'f').root?.attributes.get('x')?.value).toBe('&e;');
   });
 
   it('is refused when it is too large or too deep, with one message', () => {
-    expect(said(`<a x="${'y'.repeat(16 * 1024 * 1024)}"/>`)).toEqual([
-      'f:1:1: error: the file has 16 MiB; a cluster.xml may have 7 MiB (shorten its comments, or say once in <resource-defaults> what its resources share)',
+    expect(messagesFor(`<a x="${'y'.repeat(16 * 1024 * 1024)}"/>`)).toEqual([
+      'f:1:1: error: the file is 16 MiB; the limit for cluster.xml is 7 MiB (shorten the comments, or move common resource attributes to <resource-defaults>)',
     ]);
-    expect(said('<a>'.repeat(100_000))).toEqual([
-      'f:1:193: error: elements are nested more than 64 deep (end each element before the next one begins: <x .../>)',
+    expect(messagesFor('<a>'.repeat(100_000))).toEqual([
+      'f:1:193: error: elements are nested more than 64 levels deep (close each element before the next one starts: <x .../>)',
     ]);
   });
 
   it('of garbage gives a bounded number of messages', () => {
-    expect(said(`<a>${'\u0001\n'.repeat(10_000)}</a>`).length).toBeLessThan(30);
+    expect(messagesFor(`<a>${'\u0001\n'.repeat(10_000)}</a>`).length).toBeLessThan(30);
   });
 
-  it('has names that mean something to JavaScript read as names', () => {
+  it('cannot exploit names that are special in JavaScript', () => {
     expect(parseXml('<a __proto__="1" constructor="2"/>', 'f').root?.attributes.get('__proto__')?.value).toBe(
       '1',
     );
@@ -136,7 +138,7 @@ describe('a hostile file', () => {
   });
 });
 
-it('whatever is done to a file, it is refused exactly when an error is named, inside the file', () => {
+it('any mutated file is rejected exactly when an error is reported at a position inside it', () => {
   const lines = SAMPLE.split('\n').length;
   const edit = fc.tuple(
     fc.nat(SAMPLE.length),

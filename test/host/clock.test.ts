@@ -1,4 +1,4 @@
-/** The clock that every decision in the daemon is timed by. */
+/** The clock that times every decision in the daemon. */
 import { describe, expect, it } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
 
@@ -21,7 +21,7 @@ describe('the real clock', () => {
     expect(early).toEqual([]);
   });
 
-  it('does not call back at once for a delay beyond the timer limit of 24.8 days', async () => {
+  it('does not call back immediately for a delay beyond the timer limit of 24.8 days', async () => {
     let called = false;
     const cancel = clock.after(2 ** 31 + 1000, () => {
       called = true;
@@ -31,7 +31,7 @@ describe('the real clock', () => {
     expect(called).toBe(false);
   });
 
-  it('does not call back after cancelling', async () => {
+  it('does not call back after cancellation', async () => {
     let called = false;
     const cancel = clock.after(5, () => {
       called = true;
@@ -41,7 +41,7 @@ describe('the real clock', () => {
     expect(called).toBe(false);
   });
 
-  it('takes a negative delay as now', async () => {
+  it('treats a negative delay as zero', async () => {
     await new Promise<void>((done) => clock.after(-5, done));
     expect(clock.wall()).toBeGreaterThan(Date.UTC(2024, 0));
   });

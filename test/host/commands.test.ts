@@ -1,4 +1,4 @@
-/** What fence and resource agents can rely on, and what they cannot do to the daemon. Real processes. */
+/** Guarantees for fence and resource agents, and the daemon's protection from them. Uses real processes. */
 import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,19 +10,19 @@ import { until } from '#test/host/until.ts';
 
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 const commands = createCommands();
-let folder = '';
+let directory = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picket-commands-'));
+  directory = await mkdtemp(join(tmpdir(), 'picket-commands-'));
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
 function shell(script: string, timeout = 30_000): Promise<CommandOutcome> {
   return commands.run({ file: 'sh', args: ['-c', script], env, timeout });
 }
 
 describe('running a command', () => {
-  it('tells the exit code and both outputs apart', async () => {
+  it('returns the exit code, stdout and stderr separately', async () => {
     expect(await shell('echo out; echo err >&2; exit 3')).toEqual({
       kind: 'exited',
       code: 3,
@@ -31,24 +31,24 @@ describe('running a command', () => {
     });
   });
 
-  it('gives the command its input, and no input means an empty one', async () => {
+  it('passes input to the command, which is empty by default', async () => {
     const given = await commands.run({ file: 'cat', args: [], env, input: 'passwd=x', timeout: 30_000 });
     expect(given).toMatchObject({ kind: 'exited', code: 0, stdout: 'passwd=x' });
     expect(await commands.run({ file: 'cat', args: [], env, timeout: 30_000 })).toMatchObject({ stdout: '' });
   });
 
-  it('does not mind a command that never reads its input', async () => {
+  it('tolerates a command that never reads its input', async () => {
     const input = 'x'.repeat(1_000_000);
     const ended = await commands.run({ file: 'sh', args: ['-c', 'exit 4'], env, input, timeout: 30_000 });
     expect(ended).toMatchObject({ kind: 'exited', code: 4 });
   });
 
-  it('hands over the environment it was told and nothing of its own', async () => {
+  it('passes only the specified environment', async () => {
     const outcome = await commands.run({ file: '/usr/bin/env', args: [], env: { A: '1' }, timeout: 30_000 });
     expect(outcome).toMatchObject({ stdout: 'A=1\n' });
   });
 
-  it('says which program is missing and where it looked', async () => {
+  it('reports a missing program with the search path', async () => {
     const outcome = await commands.run({ file: 'fence_nothing', args: [], env, timeout: 30_000 });
     expect(outcome).toMatchObject({ kind: 'not-started' });
     expect(outcome).toHaveProperty(
@@ -57,15 +57,15 @@ describe('running a command', () => {
     );
   });
 
-  it('says that a file may not be executed', async () => {
-    const file = join(folder, 'agent');
+  it('reports a file that is not executable', async () => {
+    const file = join(directory, 'agent');
     await writeFile(file, '#!/bin/sh\n');
     await chmod(file, 0o644);
     const outcome = await commands.run({ file, args: [], env, timeout: 30_000 });
     expect(outcome).toHaveProperty('reason', expect.stringContaining('chmod +x'));
   });
 
-  it('tells a command that was killed by somebody else', async () => {
+  it('reports a command that another process killed', async () => {
     expect(await shell('kill -KILL $$')).toMatchObject({ kind: 'signalled', signal: 'SIGKILL' });
   });
 
@@ -79,7 +79,7 @@ describe('running a command', () => {
 });
 
 describe('a command that starts a daemon', () => {
-  it('is over when the command itself ends, and the daemon lives on with the output open', async () => {
+  it('completes when the command exits, and the daemon keeps running with the output open', async () => {
     const outcome = await shell('sleep 60 & echo $!');
     if (outcome.kind !== 'exited') throw new Error(outcome.kind);
     const pid = Number(outcome.stdout);
@@ -88,8 +88,8 @@ describe('a command that starts a daemon', () => {
   });
 });
 
-describe('what a command left behind', () => {
-  it('goes on writing, and fills no memory with it', async () => {
+describe('a process that a command left behind', () => {
+  it('can keep writing without filling memory', async () => {
     const outcome = await shell('echo; (head -c 20000000 /dev/zero; exec sleep 60) & echo $! >&2');
     if (outcome.kind !== 'exited') throw new Error(outcome.kind);
     const pid = Number(outcome.stderr);
@@ -118,12 +118,12 @@ describe('a command that hangs', () => {
       },
     });
     expect(outcome).toMatchObject({ kind: 'timed-out', stdout: 'begun\n' });
-    if (group === undefined) throw new Error('never told the process group');
+    if (group === undefined) throw new Error('the process group was never reported');
     expect(commands.groupAlive(group)).toBe(false);
     expect(commands.signalGroup(group, 'SIGKILL')).toBe(false);
   });
 
-  it('is killed even if only its descendants are left when TERM ended the command', async () => {
+  it('is killed even if only its descendants survive TERM', async () => {
     let group: ProcessId | undefined;
     const args = ['-c', '(trap "" TERM; sleep 60; sleep 60) & sleep 60'];
     const started = (id: ProcessId): void => {
@@ -134,20 +134,20 @@ describe('a command that hangs', () => {
     expect(group !== undefined && commands.groupAlive(group)).toBe(false);
   });
 
-  it('ends when it is cancelled, and tells that from a timeout', async () => {
+  it('exits when it is canceled, which is distinguished from a timeout', async () => {
     const abort = new AbortController();
     const command = { file: 'sleep', args: ['60'], env, timeout: 30_000, started: () => abort.abort() };
     expect(await commands.run(command, abort.signal)).toMatchObject({ kind: 'cancelled' });
   });
 
-  it('is not even started when it was cancelled before', async () => {
-    const mark = join(folder, 'mark');
+  it('is not started if it was already canceled', async () => {
+    const mark = join(directory, 'mark');
     const command = { file: 'touch', args: [mark], env, timeout: 30_000 };
     expect(await commands.run(command, AbortSignal.abort())).toMatchObject({ kind: 'cancelled' });
     await expect(readFile(mark)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('cannot fill the memory with its output: what it wrote is cut while it runs', async () => {
+  it('cannot fill memory, because its output is truncated while it runs', async () => {
     const WRITTEN = 50_000_000;
     const abort = new AbortController();
     const kept = Promise.withResolvers<void>();
@@ -158,9 +158,9 @@ describe('a command that hangs', () => {
         env,
         timeout: 30_000,
         started: ({ pid }) => {
-          // The descriptor that this test looks through is the command's own.
+          // This opens the command's own output descriptor.
           const fd = openSync(`/proc/${pid}/fd/1`, 'r');
-          // It has written all when it has become sleep.
+          // The command has written everything once it has executed sleep.
           const isWritten = (): boolean => readFileSync(`/proc/${pid}/comm`, 'utf8') === 'sleep\n';
           until('the output was cut', () => isWritten() && fstatSync(fd).size <= WRITTEN / 10)
             .then(kept.resolve, kept.reject)
@@ -178,11 +178,11 @@ describe('a command that hangs', () => {
 });
 
 describe('a launched program', () => {
-  it('runs in its own group, writes to its log, and its end is told', async () => {
-    const log = join(folder, 'program.log');
+  it('runs in its own process group, writes to its log, and has its exit reported', async () => {
+    const log = join(directory, 'program.log');
     await writeFile(log, 'before\n');
     let how = '';
-    const spec = { file: 'sh', args: ['-c', 'echo hello; exec sleep 60'], env, cwd: folder, log };
+    const spec = { file: 'sh', args: ['-c', 'echo hello; exec sleep 60'], env, cwd: directory, log };
     const id = await commands.launch(spec, (end) => {
       how = end;
     });
@@ -192,14 +192,14 @@ describe('a launched program', () => {
     expect(commands.alive(id)).toBe(true);
     await until('the log has the line', () => readFileSync(log, 'utf8') === 'before\nhello\n');
     expect(commands.signalGroup(id, 'SIGTERM')).toBe(true);
-    await until('its end is told', () => how !== '');
+    await until('its exit is reported', () => how !== '');
     expect(how).toBe('signal SIGTERM');
     expect(commands.alive(id)).toBe(false);
   });
 
-  it('keeps its group alive when the leader ended and left a child', async () => {
+  it('keeps its process group alive if the leader exits and leaves a child', async () => {
     let how = '';
-    const spec = { file: 'sh', args: ['-c', 'sleep 60 & exit 5'], env, log: join(folder, 'left.log') };
+    const spec = { file: 'sh', args: ['-c', 'sleep 60 & exit 5'], env, log: join(directory, 'left.log') };
     const id = await commands.launch(spec, (end) => {
       how = end;
     });
@@ -211,7 +211,7 @@ describe('a launched program', () => {
   });
 
   it('that is missing is refused with the reason', async () => {
-    const launched = commands.launch({ file: '/nowhere/kvm', args: [], env, log: join(folder, 'x.log') });
+    const launched = commands.launch({ file: '/nowhere/kvm', args: [], env, log: join(directory, 'x.log') });
     await expect(launched).rejects.toBeInstanceOf(HostError);
     await expect(launched).rejects.toMatchObject({ code: 'ENOENT' });
   });

@@ -1,4 +1,4 @@
-/** Heartbeats travel as UDP: real sockets on loopback, IPv4 and IPv6. */
+/** UDP for heartbeats, with real IPv4 and IPv6 sockets on loopback. */
 import { describe, expect, it } from 'vitest';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { type Address, type DatagramSocket, HostError } from '#src/host/ports.ts';
@@ -14,7 +14,7 @@ interface Received {
   readonly from: Address;
 }
 
-/** A socket on some free port, and what it heard. */
+/** A socket on a free port, and the datagrams that it received. */
 async function listener(host: string): Promise<{ socket: DatagramSocket; at: Address; heard: Received[] }> {
   const heard: Received[] = [];
   const hear = (packet: Uint8Array, from: Address): void => {
@@ -43,7 +43,7 @@ describe('datagrams', () => {
   }
 
   for (const host of ['127.0.0.1', '::1']) {
-    it(`that nobody takes are told of, and arrive when somebody listens again (${host})`, async () => {
+    it(`are reported if the port is closed, and arrive once it is open again (${host})`, async () => {
       const one = await listener(host);
       const two = await listener(host);
       const refused: Address[] = [];
@@ -68,25 +68,25 @@ describe('datagrams', () => {
     });
   }
 
-  it('a second daemon on the same port is told so', async () => {
+  it('a port that is already in use is reported', async () => {
     const first = await listener('127.0.0.1');
     const second = datagrams.open(first.at, () => {}, noError);
-    await expect(second).rejects.toThrow(/port is in use; does another picketd/);
+    await expect(second).rejects.toThrow(/port is in use; check whether another picketd/);
     first.socket.close();
   });
 
-  it('an address that this host does not have is named', async () => {
+  it('an address that this host does not have is reported', async () => {
     const opened = datagrams.open({ host: '192.0.2.1', port: 21_000 }, () => {}, noError);
-    await expect(opened).rejects.toThrow(/192\.0\.2\.1 .*no interface of this host has that address/);
+    await expect(opened).rejects.toThrow(/192\.0\.2\.1 .*no interface on this host has that address/);
   });
 
-  it('a name instead of an address is refused: no heartbeat waits for a name server', async () => {
+  it('a host name is rejected, so that no heartbeat waits for a name server', async () => {
     await expect(datagrams.open({ host: 'localhost', port: 21_000 }, () => {}, noError)).rejects.toThrow(
       'localhost is not an IP address',
     );
   });
 
-  it('what cannot be sent is reported and the socket goes on', async () => {
+  it('a failed send is reported, and the socket keeps working', async () => {
     const errors: HostError[] = [];
     const to = await listener('127.0.0.1');
     const from = await datagrams.open(

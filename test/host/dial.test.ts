@@ -1,4 +1,4 @@
-/** Talking with services of this host at their sockets: real ones. */
+/** Connections to local services, with real sockets. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,8 +8,8 @@ import { createCommands } from '#src/host/commands.ts';
 import { until } from '#test/host/until.ts';
 
 const { dial } = createCommands();
-const folder = mkdtempSync(join(tmpdir(), 'picket-dial-'));
-const path = join(folder, 'socket');
+const directory = mkdtempSync(join(tmpdir(), 'picket-dial-'));
+const path = join(directory, 'socket');
 const callers: Socket[] = [];
 const server = createServer((socket) => {
   callers.push(socket);
@@ -18,7 +18,7 @@ const server = createServer((socket) => {
 await new Promise<void>((resolve) => server.listen(path, resolve));
 afterAll(() => {
   server.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 function talk(to = path) {
@@ -33,7 +33,7 @@ function talk(to = path) {
   return { stream, talked };
 }
 
-it('says and hears bytes, also those said before anybody listened', async () => {
+it('sends and receives bytes, including those that arrived before a listener was added', async () => {
   const { stream, talked } = talk();
   stream.send(Buffer.from('one'));
   await until('it answers', () => talked.heard === '<one>');
@@ -44,15 +44,15 @@ it('says and hears bytes, also those said before anybody listened', async () => 
   expect(talked.ends).toEqual([]);
 });
 
-it('tells once that the other side has gone, or was never there', async () => {
+it('reports once that the peer disconnected or is unreachable', async () => {
   const { stream, talked } = talk();
   stream.send(Buffer.from('one'));
   await until('it answers', () => talked.heard !== '');
   callers.at(-1)?.destroy();
   await until('it has ended', () => talked.ends.length > 0);
   stream.send(Buffer.from('two'));
-  const nobody = talk(join(folder, 'nobody'));
-  await until('that has ended', () => nobody.talked.ends.length > 0);
-  expect(talked.ends).toEqual(['it closed the connection']);
-  expect(nobody.talked.ends).toEqual([expect.stringContaining(join(folder, 'nobody'))]);
+  const missing = talk(join(directory, 'missing'));
+  await until('that has ended', () => missing.talked.ends.length > 0);
+  expect(talked.ends).toEqual(['the service closed the connection']);
+  expect(missing.talked.ends).toEqual([expect.stringContaining(join(directory, 'missing'))]);
 });

@@ -1,4 +1,4 @@
-/** What is written durably is there after a crash, or the old content is. Real files; a real full disk where root. */
+/** After a crash, a durable write leaves the new or the old content. Uses real files, and a full disk if run as root. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,33 +9,33 @@ import { HostError } from '#src/host/ports.ts';
 
 const files = createFiles();
 const bytes = (text: string): Uint8Array => Buffer.from(text);
-let folder = '';
+let directory = '';
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picket-files-'));
+  directory = mkdtempSync(join(tmpdir(), 'picket-files-'));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 describe('writing durably', () => {
-  it('replaces the content and leaves nothing else in the folder', async () => {
-    await files.makeDirectory(join(folder, 'a/b'), 0o700);
-    const path = join(folder, 'a/b/ledger');
+  it('replaces the content and leaves nothing else in the directory', async () => {
+    await files.makeDirectory(join(directory, 'a/b'), 0o700);
+    const path = join(directory, 'a/b/ledger');
     await files.writeDurably(path, bytes('old'));
     await files.writeDurably(path, bytes('new'));
     expect(readFileSync(path, 'utf8')).toBe('new');
-    expect(await files.list(join(folder, 'a/b'))).toEqual(['ledger']);
+    expect(await files.list(join(directory, 'a/b'))).toEqual(['ledger']);
   });
 
-  it('gives the file the mode that was asked for, whatever the umask', async () => {
-    const path = join(folder, 'mode');
+  it('sets the requested mode regardless of the umask', async () => {
+    const path = join(directory, 'mode');
     await files.writeDurably(path, bytes(''));
     expect(statSync(path).mode & 0o777).toBe(0o600);
     await files.writeDurably(path, bytes(''), 0o666);
     expect(await files.stat(path)).toMatchObject({ mode: 0o666, kind: 'file', size: 0 });
   });
 
-  it('never shows a reader half of it', async () => {
-    const path = join(folder, 'torn');
+  it('never exposes partial content to a reader', async () => {
+    const path = join(directory, 'torn');
     const content = (letter: string): Uint8Array => Buffer.alloc(3_000_000, letter);
     await files.writeDurably(path, content('a'));
     const seen = new Set<string>();
@@ -54,7 +54,7 @@ describe('writing durably', () => {
   });
 
   it('keeps the order of the calls: the last one wins', async () => {
-    const path = join(folder, 'order');
+    const path = join(directory, 'order');
     await Promise.all(
       Array.from({ length: 20 }, (_, index) =>
         files.writeDurably(path, bytes(`${index}`.repeat(20_000 * (20 - index)))),
@@ -63,23 +63,23 @@ describe('writing durably', () => {
     expect(readFileSync(path, 'utf8').startsWith('1919')).toBe(true);
   });
 
-  it('goes well also when another process replaces the same file', async () => {
-    const path = join(folder, 'shared');
+  it('succeeds while another process replaces the same file', async () => {
+    const path = join(directory, 'shared');
     const others = [createFiles(), createFiles()];
     for (let round = 0; round < 20; round++)
       await Promise.all(others.map((each) => each.writeDurably(path, bytes('the same'))));
     expect(readFileSync(path, 'utf8')).toBe('the same');
   });
 
-  it('takes over what a crash left half-written', async () => {
-    const path = join(folder, 'crashed');
+  it('replaces a temporary file that a crash left behind', async () => {
+    const path = join(directory, 'crashed');
     writeFileSync(`${path}.tmp`, 'half of something much longer than the new content');
     await files.writeDurably(path, bytes('whole'));
     expect(readFileSync(path, 'utf8')).toBe('whole');
   });
 
-  it('fails in words when the folder is missing', async () => {
-    const written = files.writeDurably(join(folder, 'none/x'), bytes('x'));
+  it('fails with a clear message if the directory is missing', async () => {
+    const written = files.writeDurably(join(directory, 'none/x'), bytes('x'));
     await expect(written).rejects.toBeInstanceOf(HostError);
     await expect(written).rejects.toThrow(/^cannot write .*none\/x: no such file or directory \(ENOENT\)$/);
   });
@@ -110,8 +110,8 @@ describe('writing durably', () => {
 });
 
 describe('rotating', () => {
-  it('moves what is beyond the limit, of much more the last lines, and leaves less alone', async () => {
-    const path = join(folder, 'program.log');
+  it('rotates a file over the limit, keeps only the last lines of a huge one, and skips a small one', async () => {
+    const path = join(directory, 'program.log');
     expect(await files.rotate(path, 10)).toBe(false);
     writeFileSync(path, '123456789\n');
     expect(await files.rotate(path, 10)).toBe(false);
@@ -126,50 +126,50 @@ describe('rotating', () => {
 
 describe('other files', () => {
   it('that are absent read as undefined, have no stat, and can be removed', async () => {
-    const path = join(folder, 'absent');
+    const path = join(directory, 'absent');
     expect(await files.read(path)).toBeUndefined();
     expect(await files.stat(path)).toBeUndefined();
     await files.remove(path);
   });
 
   it('grow by appending', async () => {
-    const path = join(folder, 'journal');
+    const path = join(directory, 'journal');
     await files.append(path, bytes('one\n'), { sync: true });
     await files.append(path, bytes('two\n'), { sync: false });
     expect(readFileSync(path, 'utf8')).toBe('one\ntwo\n');
   });
 
-  it('can be put aside', async () => {
-    const path = join(folder, 'corrupt');
+  it('can be renamed', async () => {
+    const path = join(directory, 'corrupt');
     writeFileSync(path, 'x');
     await files.rename(path, `${path}.1`);
     expect(await files.read(path)).toBeUndefined();
     expect(await files.read(`${path}.1`)).toEqual(Buffer.from('x'));
   });
 
-  it('that cannot be read say why', async () => {
-    await expect(files.read(folder)).rejects.toThrow(
+  it('report why they cannot be read', async () => {
+    await expect(files.read(directory)).rejects.toThrow(
       /cannot read .*: illegal operation on a directory \(EISDIR\)/,
     );
-    await expect(files.list(join(folder, 'none'))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(files.list(join(directory, 'none'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('are read only where that ends: no device, no named pipe, no socket, nothing endless', async () => {
-    const pipe = join(folder, 'pipe');
+  it('are read only if they are finite, which excludes devices, named pipes and sockets', async () => {
+    const pipe = join(directory, 'pipe');
     execFileSync('mkfifo', [pipe]);
     await expect(files.read(pipe)).rejects.toThrow(`cannot read ${pipe}: it is a named pipe, no file`);
     await expect(files.read('/dev/zero')).rejects.toThrow('cannot read /dev/zero: it is a device, no file');
-    const long = join(folder, 'long');
+    const long = join(directory, 'long');
     writeFileSync(long, '');
     truncateSync(long, 64 * 1024 * 1024 + 1);
-    await expect(files.read(long)).rejects.toThrow(`cannot read ${long}: it has more than 64 MiB`);
+    await expect(files.read(long)).rejects.toThrow(`cannot read ${long}: it is larger than 64 MiB`);
     truncateSync(long, 64 * 1024 * 1024);
     expect((await files.read(long))?.length).toBe(64 * 1024 * 1024);
     expect((await files.read('/proc/self/stat'))?.length).toBeGreaterThan(20);
   });
 
-  it('tell folders and devices apart', async () => {
-    expect(await files.stat(folder)).toMatchObject({ kind: 'folder', uid: process.getuid?.() });
+  it('distinguish directories and devices', async () => {
+    expect(await files.stat(directory)).toMatchObject({ kind: 'folder', uid: process.getuid?.() });
     expect(await files.stat('/dev/null')).toMatchObject({ kind: 'other' });
   });
 });

@@ -1,4 +1,4 @@
-/** Programs that go on telling: what is heard of them, and that they never outlive who listens. Real processes. */
+/** Following the output of long-running programs, which never outlive their reader. Uses real processes. */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,14 +10,14 @@ import { until } from '#test/host/until.ts';
 
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 const commands = createCommands();
-const folder = mkdtempSync(join(tmpdir(), 'picket-follow-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'picket-follow-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function shell(script: string) {
   const lines: string[] = [];
   const ends: string[] = [];
   const stop = commands.follow(
-    { file: 'sh', args: ['-c', script, 'sh', folder], env },
+    { file: 'sh', args: ['-c', script, 'sh', directory], env },
     (text) => lines.push(text),
     (how) => ends.push(how),
   );
@@ -26,7 +26,7 @@ function shell(script: string) {
 
 const alive = (pid: number): boolean => !['Z', 'X', undefined].includes(readProcess(pid)?.state);
 
-it('hands on whole lines, as they come, and tells how it ended', async () => {
+it('delivers complete lines as they arrive, and reports the exit status', async () => {
   const { lines, ends } = shell('printf "one\\ntw"; sleep 0.1; printf "o\\nrest"; echo why >&2; exit 3');
   expect(ends).toEqual([]);
   await until('it has ended', () => ends.length > 0);
@@ -41,7 +41,7 @@ it('keeps the beginning of a line that is too long, however it comes', async () 
   expect(lines.map((line) => `${line[0]}${line.length}${line.at(-1)}`)).toEqual(['a8192a', 'd8192d']);
 });
 
-it('says that it can not start', async () => {
+it('reports a program that cannot start', async () => {
   const ends: string[] = [];
   const program = { file: 'virsh-of-nowhere', args: [], env };
   commands.follow(
@@ -53,24 +53,24 @@ it('says that it can not start', async () => {
   expect(ends).toEqual([expect.stringMatching(/^exit code 127: .*virsh-of-nowhere: not found$/)]);
 });
 
-it('is killed with all that it started, and nothing more is heard of it', async () => {
+it('is killed with all its descendants, and delivers no further output', async () => {
   const { lines, ends, stop } = shell('sleep 60 & echo $!; echo $$; wait');
-  await until('it has told its pids', () => lines.length === 2);
+  await until('it has printed its PIDs', () => lines.length === 2);
   stop();
   await until('both are gone', () => !lines.some((pid) => alive(Number(pid))));
   expect(ends).toEqual([]);
 });
 
-it('does not begin when it was ended at once', async () => {
+it('does not start if it is stopped immediately', async () => {
   const { stop } = shell('sleep 0.2; echo begun > "$1/begun"');
   stop();
   const other = shell('sleep 0.4');
   await until('later ones have ended', () => other.ends.length > 0);
-  expect(existsSync(join(folder, 'begun'))).toBe(false);
+  expect(existsSync(join(directory, 'begun'))).toBe(false);
 });
 
-it('ends with whoever listens, also when that one is killed', async () => {
-  const pidFile = join(folder, 'pid');
+it('exits with its reader, even if the reader is killed', async () => {
+  const pidFile = join(directory, 'pid');
   const listener = `
     import { createCommands } from '#src/host/commands.ts';
     createCommands().follow(

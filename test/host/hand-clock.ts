@@ -1,8 +1,8 @@
-/** A clock that stands still until a test winds it. */
+/** A clock that advances only when a test advances it. */
 import type { Clock, Millis } from '#src/host/ports.ts';
 
 export interface HandClock extends Clock {
-  /** Runs everything that becomes due, in order, also what that arms. */
+  /** Runs all timers that become due, in order, including those that they set. */
   advance(by: Millis): void;
 }
 

@@ -1,4 +1,4 @@
-/** Storage that hangs, for real: a file system whose server never answers. Needs root. */
+/** Real hung storage: a file system whose server never responds. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,59 +9,59 @@ import { createFiles } from '#src/host/files.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
 
-/** When the server ends, all access fails: a test that was held up goes on, and fails. */
+/** When the server exits, all access fails, so a blocked test resumes and fails. */
 const SERVER = `exec 3<>/dev/fuse
 mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none "$0" && echo mounted && exec sleep 20`;
 const ENV = { PATH: '/usr/bin:/bin' };
 
-let folder = '';
+let directory = '';
 let server: ChildProcess;
 beforeEach(async () => {
-  folder = mkdtempSync('/mnt/picket-hung-');
-  server = spawn('sh', ['-c', SERVER, folder], { stdio: ['ignore', 'pipe', 'inherit'] });
+  directory = mkdtempSync('/mnt/picket-hung-');
+  server = spawn('sh', ['-c', SERVER, directory], { stdio: ['ignore', 'pipe', 'inherit'] });
   if (server.stdout !== null) await once(server.stdout, 'data');
 });
 afterEach(async () => {
   server.kill('SIGKILL');
   await once(server, 'exit');
-  execFileSync('umount', ['--lazy', folder]);
-  rmSync(folder, { recursive: true });
-  rmSync(`${folder}.log`, { force: true });
+  execFileSync('umount', ['--lazy', directory]);
+  rmSync(directory, { recursive: true });
+  rmSync(`${directory}.log`, { force: true });
 });
 
-/** The daemon's other work goes on: this would come after the end of the server. */
-async function nobodyIsHeldUp(): Promise<void> {
+/** Verifies that other work proceeds. If it were blocked, it would complete only after the server exits. */
+async function expectNotBlocked(): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, 1));
   expect(server.exitCode).toBeNull();
 }
 
-it('a program on it holds nobody up, and is given up at its deadline', async () => {
+it('a program on hung storage blocks nothing, and is abandoned at its deadline', async () => {
   const outcome = createCommands().run({
-    file: join(folder, 'app'),
+    file: join(directory, 'app'),
     args: ['status'],
     env: ENV,
     timeout: 300,
   });
-  await nobodyIsHeldUp();
+  await expectNotBlocked();
   expect(await outcome).toMatchObject({ kind: 'timed-out' });
 });
 
-it('a program that is to work there holds nobody up', async () => {
+it('a program with its working directory on hung storage blocks nothing', async () => {
   const commands = createCommands();
   const process = await commands.launch({
     file: 'true',
     args: [],
     env: ENV,
-    cwd: folder,
-    log: `${folder}.log`,
+    cwd: directory,
+    log: `${directory}.log`,
   });
-  await nobodyIsHeldUp();
+  await expectNotBlocked();
   expect(commands.alive(process)).toBe(true);
   commands.signalGroup(process, 'SIGKILL');
 });
 
-it('a pipe that is named by mistake is refused at once, and nobody opens it', async () => {
-  const pipe = `${folder}.pipe`;
+it('a named pipe is rejected immediately, without being opened', async () => {
+  const pipe = `${directory}.pipe`;
   execFileSync('mkfifo', [pipe]);
   const reading = probedFiles(createFiles(), createCommands()).read(pipe);
   await expect(reading)
@@ -69,11 +69,11 @@ it('a pipe that is named by mistake is refused at once, and nobody opens it', as
     .finally(() => rmSync(pipe));
 });
 
-it('a file on it is not touched by the daemon itself', async () => {
+it('the daemon does not access a file on hung storage directly', async () => {
   const files = probedFiles(createFiles(), createCommands(), 300);
-  const looks = Array.from({ length: 8 }, () => files.stat(join(folder, 'app')).catch(errorCode));
-  expect(await Promise.all([...looks, files.read(join(folder, 'app')).catch(errorCode)])).toEqual(
+  const looks = Array.from({ length: 8 }, () => files.stat(join(directory, 'app')).catch(errorCode));
+  expect(await Promise.all([...looks, files.read(join(directory, 'app')).catch(errorCode)])).toEqual(
     Array.from({ length: 9 }, () => 'ETIMEDOUT'),
   );
-  await nobodyIsHeldUp();
+  await expectNotBlocked();
 });

@@ -1,4 +1,4 @@
-/** What the kernel says of this host: its boot, its cables. A real pair of virtual cables where root. */
+/** The boot ID and carrier state from the kernel. Uses a real veth pair if run as root. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -8,41 +8,41 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createKernel } from '#src/host/kernel.ts';
 
 describe('the boot id', () => {
-  it('is the same at every look', () => {
+  it('is the same on every read', () => {
     const kernel = createKernel();
     expect(kernel.bootId()).toMatch(/^[0-9a-f]{32}$/);
     expect(createKernel().bootId()).toBe(kernel.bootId());
   });
 
   it('comes from a file of its own when nodes share a kernel', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'picket-boot-'));
-    const bootIdFile = join(folder, 'boot_id');
+    const directory = mkdtempSync(join(tmpdir(), 'picket-boot-'));
+    const bootIdFile = join(directory, 'boot_id');
     writeFileSync(bootIdFile, '01234567-89AB-cdef-0123-456789abcdef\n');
     const kernel = createKernel({ bootIdFile });
     expect(kernel.bootId()).toBe('0123456789abcdef0123456789abcdef');
     writeFileSync(bootIdFile, 'short');
-    expect(() => kernel.bootId()).toThrow(`${bootIdFile} does not hold a boot id`);
-    rmSync(folder, { recursive: true });
+    expect(() => kernel.bootId()).toThrow(`${bootIdFile} does not contain a boot ID`);
+    rmSync(directory, { recursive: true });
     expect(() => kernel.bootId()).toThrow(`cannot read the boot id from ${bootIdFile}`);
   });
 });
 
 describe('the carrier', () => {
-  it('of an address that no interface holds is not known', () => {
+  it('is unknown for an address that no interface has', () => {
     expect(createKernel().carrier('192.0.2.1')).toBeUndefined();
   });
 
-  it('of loopback is there', () => {
+  it('is present on loopback', () => {
     expect(createKernel().carrier('127.0.0.1')).toBe(true);
   });
 
-  it('is not known, or as last seen, while the system does not tell of interfaces', () => {
+  it('is unknown, or keeps its last value, while the interfaces cannot be listed', () => {
     const known = createKernel();
-    const look = vi.spyOn(os, 'networkInterfaces').mockImplementation(() => {
+    const check = vi.spyOn(os, 'networkInterfaces').mockImplementation(() => {
       throw Object.assign(new Error('uv_interface_addresses'), { code: 'ERR_SYSTEM_ERROR' });
     });
     onTestFinished(() => {
-      look.mockRestore();
+      check.mockRestore();
       syncBuiltinESMExports();
     });
     syncBuiltinESMExports();
@@ -50,7 +50,7 @@ describe('the carrier', () => {
     expect(known.carrier('127.0.0.1')).toBe(true);
   });
 
-  it.runIf(canUnshare())('goes with the other end of the cable, and with the interface switched off', () => {
+  it.runIf(canUnshare())('is lost when either end of the link goes down', () => {
     const script = `
       mount -t sysfs sysfs /sys
       ip link add a0 type veth peer name b0

@@ -1,11 +1,11 @@
-/** What the kernel's lock manager says, as `udevadm monitor --property` prints it, and what it takes. */
+/** The kernel lock manager's events, as `udevadm monitor --property` prints them, and its input formats. */
 import { appendFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { addressOf, createEventReader, createLockManager } from '#src/host/lock-manager.ts';
 import type { Commands, LockspaceEvent } from '#src/host/ports.ts';
 import { tempFolder } from '#test/api/serve.ts';
 
-describe('an event of the kernel', () => {
+describe('a kernel event', () => {
   const read = (text: string): readonly LockspaceEvent[] => {
     const found: LockspaceEvent[] = [];
     const hear = createEventReader((event) => found.push(event));
@@ -23,7 +23,7 @@ SEQNUM=${number}
 
 `;
 
-  it('tells who joins and who leaves; all else is passed over', () => {
+  it('is reported for joins and leaves, and otherwise ignored', () => {
     const head = 'monitor will print the received events for:\nKERNEL - the kernel uevent\n\n';
     const text = head + block('online', 1187) + block('change', 1190) + block('offline', 1201);
     expect(read(text)).toEqual([
@@ -41,7 +41,7 @@ SEQNUM=${number}
     ]);
   });
 
-  it('that is not complete yet waits for its end', () => {
+  it('is buffered until it is complete', () => {
     expect(read('ACTION=online\nLOCKSPACE=images\nSEQNUM=7')).toEqual([]);
   });
 });
@@ -49,11 +49,11 @@ SEQNUM=${number}
 describe('the program that holds the lockspaces', () => {
   const HEAD = 'monitor will print the received events for:\nKERNEL - the kernel uevent\n\n';
 
-  /** What a holder has come to when mounts may begin; it takes the step `then` when it is looked at for the third time. */
+  /** The holder's state when mounts may begin. The holder takes the step `then` on the third check. */
   async function reached(then: 'listens' | 'has ended'): Promise<string> {
-    const folder = await tempFolder();
-    const log = `${folder}/lockspace-events`;
-    // Of the one before it.
+    const directory = await tempFolder();
+    const log = `${directory}/lockspace-events`;
+    // Output from the previous holder.
     appendFileSync(log, HEAD);
     let [state, looks] = ['starts', 0];
     const commands = {
@@ -67,7 +67,7 @@ describe('the program that holds the lockspaces', () => {
       },
     } as unknown as Commands;
     const ignore = (): void => {};
-    await createLockManager(commands).follow(folder, ignore, ignore);
+    await createLockManager(commands).follow(directory, ignore, ignore);
     return state;
   }
 
@@ -76,7 +76,7 @@ describe('the program that holds the lockspaces', () => {
   );
 });
 
-it('a check for dlm_controld that times out is not taken for its absence', async () => {
+it('a timeout of the dlm_controld check is not mistaken for its absence', async () => {
   const commands = { run: async () => ({ kind: 'timed-out' }) } as unknown as Commands;
   await expect(createLockManager(commands).isDlmControldInUse()).rejects.toThrow('cannot determine');
 });

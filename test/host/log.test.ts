@@ -7,19 +7,19 @@ import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
 import { createLog, logForm } from '#src/host/log.ts';
 import { HostError, type Log } from '#src/host/ports.ts';
 
-let folder = '';
+let directory = '';
 let fd = 0;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picket-log-'));
-  fd = openSync(join(folder, 'log'), 'w');
+  directory = mkdtempSync(join(tmpdir(), 'picket-log-'));
+  fd = openSync(join(directory, 'log'), 'w');
 });
 afterEach(() => {
   closeSync(fd);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 function written(): string {
-  return readFileSync(join(folder, 'log'), 'utf8');
+  return readFileSync(join(directory, 'log'), 'utf8');
 }
 
 function lines(): readonly Record<string, unknown>[] {
@@ -47,7 +47,7 @@ describe('the log', () => {
     ]);
   });
 
-  it('leaves out what is below its level', () => {
+  it('omits messages below its level', () => {
     const log = openLog();
     log.debug({}, 'quiet');
     log.error({}, 'loud');
@@ -72,14 +72,14 @@ describe('the log', () => {
     expect(written()).not.toContain('hunter2');
   });
 
-  it('does not change or choke on what it is given', () => {
+  it('neither modifies nor fails on its arguments', () => {
     const fields = Object.freeze({ device: Object.freeze({ passwd: 'hunter2' }) });
     openLog().info(fields, 'frozen');
     expect(fields.device.passwd).toBe('hunter2');
     expect(written()).not.toContain('hunter2');
   });
 
-  it('tells an error in words, without a stack', () => {
+  it('logs an error as its message, without a stack trace', () => {
     openLog().warn({ error: new HostError('ENOSPC', 'cannot write x: no space') }, 'failed');
     expect(lines()[0]).toMatchObject({
       error: { name: 'HostError', code: 'ENOSPC', message: 'cannot write x: no space' },
@@ -100,8 +100,8 @@ describe('the log', () => {
     expect(prefixes).toEqual(['<7>d', '<6>i', '<4>w', '<3>e']);
   });
 
-  it('holds nobody up when its reader hangs, and says afterwards how many lines were lost', async () => {
-    const path = join(folder, 'pipe');
+  it('does not block when its reader hangs, and later reports how many lines were lost', async () => {
+    const path = join(directory, 'pipe');
     execFileSync('mkfifo', [path]);
     const { O_RDONLY, O_NONBLOCK, O_WRONLY } = constants;
     const reader = openSync(path, O_RDONLY | O_NONBLOCK);
@@ -120,7 +120,7 @@ describe('the log', () => {
     const long = 'x'.repeat(100_000);
     for (let count = 0; count < 100; count++) log.info({ count }, long);
     const parts: string[] = [];
-    while (!parts.slice(-2).join('').includes('so many are lost')) {
+    while (!parts.slice(-2).join('').includes('log lines were dropped')) {
       parts.push(took());
       await new Promise(setImmediate);
     }
@@ -133,7 +133,7 @@ describe('the log', () => {
   });
 });
 
-test('in the journal the lines are for people, unless JSON is asked for', () => {
+test('journal lines are human-readable unless JSON is requested', () => {
   const log = createLog({ level: 'info', ...logForm({ JOURNAL_STREAM: '8:1' }), fd });
   log.info({ event: 'node.lost', node: 'n2', ms: 12 }, 'n2 is lost');
   log.error(

@@ -1,8 +1,8 @@
-/** Interfaces, routes and addresses that go away under a link, and come back: the real kernel, in a network of its own. */
+/** A link loses and regains its interface, route or address. Uses the real kernel in a network namespace. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 
-/** What `ip` is told to break and to mend. */
+/** The `ip` arguments that cause and repair each fault. */
 const FAULTS: readonly (readonly [fault: string, repair: string])[] = [
   ['link set a0 down', 'link set a0 up'],
   ['route del 10.99.0.0/24', 'route add 10.99.0.0/24 dev a0 src 10.99.0.1'],

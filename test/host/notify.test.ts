@@ -1,4 +1,4 @@
-/** What systemd hears: the real systemd-notify talks to a real unix datagram socket. */
+/** Notifications to systemd, with the real systemd-notify and a real Unix datagram socket. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,14 +22,14 @@ while True:
     print(json.dumps([data.decode(), pid]), flush=True)
 `;
 
-let folder = '';
+let directory = '';
 let socket = '';
 let receiver: ChildProcess;
 let heard = '';
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picket-notify-'));
-  socket = join(folder, 'socket');
+  directory = mkdtempSync(join(tmpdir(), 'picket-notify-'));
+  socket = join(directory, 'socket');
   heard = '';
   receiver = spawn('python3', ['-c', RECEIVER, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
   receiver.stdout?.on('data', (piece: Buffer) => {
@@ -39,7 +39,7 @@ beforeEach(async () => {
 });
 afterEach(() => {
   receiver.kill('SIGKILL');
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 const warnings: string[] = [];
@@ -58,7 +58,7 @@ function messages(): readonly (readonly [string, number])[] {
 }
 
 describe('systemd', () => {
-  it('hears readiness, status and stopping in this order, as words of the daemon itself', async () => {
+  it('receives readiness, status and stopping in order, attributed to the daemon', async () => {
     const real = createCommands();
     let [running, most] = [0, 0];
     const run: Commands['run'] = async (command, cancel) => {
@@ -85,7 +85,7 @@ describe('systemd', () => {
     expect(messages().every(([, pid]) => pid === process.pid)).toBe(process.getuid?.() === 0);
   });
 
-  it('hears the watchdog, and gets a beat three times in its period', async () => {
+  it('receives watchdog notifications three times per period', async () => {
     const notify = open({ NOTIFY_SOCKET: socket, WATCHDOG_USEC: '9000000', WATCHDOG_PID: `${process.pid}` });
     expect(notify.watchdogInterval).toBe(3000);
     notify.watchdog();
@@ -93,12 +93,12 @@ describe('systemd', () => {
     expect(messages()[0]?.[0]).toBe('WATCHDOG=1');
   });
 
-  it('that asks another process for the watchdog gets none from this one', () => {
+  it('receives no watchdog notifications if it expects them from another process', () => {
     expect(open({ WATCHDOG_USEC: '9000000', WATCHDOG_PID: '1' }).watchdogInterval).toBeUndefined();
     expect(open({}).watchdogInterval).toBeUndefined();
   });
 
-  it('that is not there is not called at all', async () => {
+  it('is not notified if it is absent', async () => {
     const real = createCommands();
     let calls = 0;
     const run: Commands['run'] = (command, cancel) => {
@@ -114,8 +114,8 @@ describe('systemd', () => {
     expect(calls).toBe(1);
   });
 
-  it('hears readiness although its tool was too slow the first time', async () => {
-    // On a starved host the tool was killed at its deadline; systemd then ended a daemon that had long been ready.
+  it('receives readiness even if systemd-notify timed out the first time', async () => {
+    // On an overloaded host, systemd-notify was killed at its deadline, and systemd then stopped a ready daemon.
     const real = createCommands();
     let calls = 0;
     const run: Commands['run'] = (command, cancel) => {
@@ -130,12 +130,14 @@ describe('systemd', () => {
     expect(warnings.length).toBe(before);
   });
 
-  it('that does not answer is noted once and does no harm', async () => {
-    const notify = open({ NOTIFY_SOCKET: join(folder, 'nobody') });
+  it('is logged once if it does not respond, and causes no failure', async () => {
+    const notify = open({ NOTIFY_SOCKET: join(directory, 'missing') });
     notify.ready();
     notify.status('a');
     notify.stopping();
     await until('a warning', () => warnings.length > 0);
-    expect(warnings).toEqual(['systemd-notify failed; systemd does not hear of this daemon']);
+    expect(warnings).toEqual([
+      'systemd-notify failed; systemd is not receiving notifications from this daemon',
+    ]);
   });
 });

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { createOomUnprotected } from '#src/host/spawn.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'picket-oom-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'picket-oom-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function score(value: string): { readonly file: string; readonly read: () => string } {
-  const file = join(folder, 'oom_score_adj');
+  const file = join(directory, 'oom_score_adj');
   writeFileSync(file, value);
   return { file, read: () => readFileSync(file, 'utf8') };
 }
 
-test('a spared daemon forks with the normal score and is spared again afterwards, also when the fork throws', () => {
+test('a protected daemon forks with the normal score and restores its own, even if the fork throws', () => {
   const { file, read } = score('-1000\n');
   const unsheltered = createOomUnprotected(file);
   expect(unsheltered(read)).toBe('0\n');
@@ -26,7 +26,7 @@ test('a spared daemon forks with the normal score and is spared again afterwards
   expect(read()).toBe('-1000\n');
 });
 
-test('a score that spares nobody stays as it is', () => {
+test('a score that gives no protection is not changed', () => {
   for (const value of ['0\n', '300\n', 'no number']) {
     const { file, read } = score(value);
     expect(createOomUnprotected(file)(read)).toBe(value);
@@ -34,6 +34,6 @@ test('a score that spares nobody stays as it is', () => {
   }
 });
 
-test('where there is no score, the fork happens all the same', () => {
+test('the fork also works without a score', () => {
   expect(createOomUnprotected('/nowhere/oom_score_adj')(() => 'forked')).toBe('forked');
 });

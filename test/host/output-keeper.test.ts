@@ -1,4 +1,4 @@
-/** Files of commands' output: cut and kept while somebody writes to them, closed when nobody does. Real processes. */
+/** Command output files are truncated and kept while they have a writer, and then closed. Uses real processes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
@@ -18,16 +18,16 @@ import { createOutputKeeper, type OutputFile } from '#src/host/output-keeper.ts'
 import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 import { until } from '#test/host/until.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'picket-outputs-'));
+const directory = mkdtempSync(join(tmpdir(), 'picket-outputs-'));
 const children: ChildProcess[] = [];
 afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function open(suffix = ''): OutputFile & { readonly path: string } {
   const name = `picket-${randomBytes(9).toString('hex')}`;
-  const path = join(folder, `${name}${suffix}`);
+  const path = join(directory, `${name}${suffix}`);
   return { fd: openSync(path, 'ax+', 0o600), name, path };
 }
 
@@ -37,7 +37,7 @@ function unnamed(): OutputFile {
   return file;
 }
 
-/** Writes 5 MB to the file, then has it open until it is killed. */
+/** Writes 5 MB to the file, and then keeps it open until it is killed. */
 function writer({ fd }: OutputFile): ChildProcess {
   const child = spawn('sh', ['-c', 'head -c 5000000 /dev/zero; exec sleep 60'], {
     stdio: ['ignore', fd, 'ignore'],
@@ -46,7 +46,7 @@ function writer({ fd }: OutputFile): ChildProcess {
   return child;
 }
 
-it('a file is kept as long as another process has it, and closed then', async () => {
+it('a file is kept while another process has it open, and then closed', async () => {
   const keeper = createOutputKeeper(20);
   const [held, free] = [unnamed(), unnamed()];
   for (const file of [held, free]) keeper.add(file);
@@ -63,7 +63,7 @@ it('a file is kept as long as another process has it, and closed then', async ()
   expect(() => fstatSync(held.fd)).toThrow('EBADF');
 });
 
-it('what an earlier daemon left is found, and a file that only looks like it is not touched', async () => {
+it('files from a previous daemon are adopted, and a similar unrelated file is not touched', async () => {
   const theirs = unnamed();
   const other = open(' (deleted)');
   const [first, second] = [writer(theirs), writer(other)];

@@ -1,4 +1,4 @@
-/** The wait that every operation is made of. */
+/** The cancelable wait that all operations use. */
 import { expect, test } from 'vitest';
 import { type Clock, pause } from '#src/host/ports.ts';
 import { handClock } from './hand-clock.ts';
@@ -40,7 +40,7 @@ async function state(promise: Promise<void>): Promise<string> {
   return settled;
 }
 
-test('it lasts as long as it was asked for, and no shorter', async () => {
+test('lasts exactly as long as requested', async () => {
   const clock = counting();
   const waiting = pause(clock, 100);
   clock.advance(99);
@@ -49,7 +49,7 @@ test('it lasts as long as it was asked for, and no shorter', async () => {
   expect(await state(waiting)).toBe('over');
 });
 
-test('an operation that is cancelled does not wait on, and leaves no timer', async () => {
+test('a canceled operation stops waiting and leaves no timer', async () => {
   const clock = counting();
   const cancel = new AbortController();
   const waiting = pause(clock, 100, cancel.signal);
@@ -59,7 +59,7 @@ test('an operation that is cancelled does not wait on, and leaves no timer', asy
   expect(clock.armed()).toBe(0);
 });
 
-test('what was cancelled before does not begin to wait', async () => {
+test('an operation that is already canceled does not wait', async () => {
   const clock = counting();
   expect(await state(pause(clock, 100, AbortSignal.abort()))).toBe('over');
   expect(clock.armed()).toBe(0);

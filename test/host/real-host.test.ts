@@ -43,7 +43,7 @@ describe('the real host', () => {
     });
   });
 
-  it('goes on when nobody reads its log any more', async () => {
+  it('keeps running when its log reader is gone', async () => {
     const child = start();
     child.stdout?.destroy();
     let errors = '';

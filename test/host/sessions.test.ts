@@ -50,7 +50,7 @@ async function pair(): Promise<{ near: Connection; far: Connection }> {
   return { near, far };
 }
 
-/** A bare TCP socket: a stranger. */
+/** A plain TCP socket without the key. */
 function stranger(at: Address): { socket: Socket; closed: Promise<void> } {
   const socket = connect(at);
   const closed = Promise.withResolvers<void>();
@@ -80,7 +80,7 @@ describe('a session between nodes with the same key', () => {
     expect(Buffer.from(got[3] ?? []).toString()).toBe('four');
   });
 
-  it('goes both ways and knows who is there', async () => {
+  it('is bidirectional and identifies the peer', async () => {
     const { near, far } = await pair();
     const got: string[] = [];
     far.onFrame((frame) => far.send(frame));
@@ -90,44 +90,41 @@ describe('a session between nodes with the same key', () => {
     expect(far.remote.host).toBe('127.0.0.1');
   });
 
-  it('sends what was queued before it was closed, and tells both sides why it ended, once', async () => {
+  it('sends queued frames before closing, and reports the reason once on each side', async () => {
     const { near, far } = await pair();
     const got: number[] = [];
     const reasons: string[] = [];
     far.onFrame((frame) => got.push(frame.byteLength));
     far.onClose((reason) => reasons.push(`far: ${reason}`));
     near.onClose((reason) => reasons.push(`near: ${reason}`));
-    near.send(new Uint8Array(FRAME_LIMIT)); // more than the kernel's buffers take at once
+    near.send(new Uint8Array(FRAME_LIMIT)); // This exceeds the kernel's buffers.
     near.close();
     near.send(Buffer.from('too late'));
     await until('both know', () => reasons.length === 2);
     expect(got).toEqual([FRAME_LIMIT]);
-    expect(reasons.sort()).toEqual([
-      'far: the other side closed the connection',
-      'near: closed on this side',
-    ]);
+    expect(reasons.sort()).toEqual(['far: the peer closed the connection', 'near: closed locally']);
     far.close();
   });
 
-  it('tells the reason also to who asks after the end', async () => {
+  it('also reports the reason to a listener that is added after closing', async () => {
     const { near, far } = await pair();
     far.onFrame(() => {});
     const ended = Promise.withResolvers<string>();
     far.onClose(() => far.onClose(ended.resolve));
     near.close();
-    expect(await ended.promise).toBe('the other side closed the connection');
+    expect(await ended.promise).toBe('the peer closed the connection');
   });
 
-  it('ends when the other side reads nothing, instead of filling the memory', async () => {
+  it('closes instead of filling memory if the peer reads nothing', async () => {
     const { near } = await pair();
     const ended = Promise.withResolvers<string>();
     near.onClose(ended.resolve);
     const frame = new Uint8Array(4 * 1024 * 1024);
     for (let sent = 0; sent <= SEND_LIMIT; sent += frame.byteLength) near.send(frame);
-    expect(await ended.promise).toMatch(/reads nothing/);
+    expect(await ended.promise).toMatch(/is not reading/);
   });
 
-  it('ends when the other side announces a frame over the limit, before any of it is kept', async () => {
+  it('closes without buffering if the peer announces a frame over the limit', async () => {
     const accepted = Promise.withResolvers<Connection>();
     const { at } = await listen(accepted.resolve);
     const wild = connectTls({
@@ -145,7 +142,7 @@ describe('a session between nodes with the same key', () => {
     const got: Uint8Array[] = [];
     far.onFrame((frame) => got.push(frame));
     far.onClose(ended.resolve);
-    expect(await ended.promise).toMatch(/sent a frame over the limit/);
+    expect(await ended.promise).toMatch(/sent a frame that exceeds the limit/);
     expect(got).toEqual([]);
   });
 
@@ -154,18 +151,18 @@ describe('a session between nodes with the same key', () => {
     const ended = Promise.withResolvers<string>();
     near.onClose(ended.resolve);
     near.send(new Uint8Array(FRAME_LIMIT + 1));
-    expect(await ended.promise).toMatch(/over the limit/);
+    expect(await ended.promise).toMatch(/exceeds the limit/);
   });
 });
 
-describe('who does not hold the key', () => {
-  it('is told that the keys differ, and is never accepted', async () => {
+describe('a peer without the key', () => {
+  it('gets a key mismatch error, and is never accepted', async () => {
     const accepted: Connection[] = [];
     const { at } = await listen((connection) => accepted.push(connection));
     const wrong = { ...psk, key: new Uint8Array(32).fill(8) };
     const dialled = sessions.dial('127.0.0.1', at, wrong, 10_000);
     await expect(dialled).rejects.toMatchObject({ name: 'HostError', code: 'EKEY' });
-    await expect(dialled).rejects.toThrow(/hold different keys/);
+    await expect(dialled).rejects.toThrow(/have different keys/);
     await expect(sessions.dial('127.0.0.1', at, { ...psk, identity: 'other' }, 10_000)).rejects.toMatchObject(
       {
         code: 'EKEY',
@@ -177,7 +174,7 @@ describe('who does not hold the key', () => {
     expect(accepted.length).toBe(1);
   });
 
-  it('is cut off when it speaks something else', async () => {
+  it('is disconnected if it uses another protocol', async () => {
     const accepted: Connection[] = [];
     const { at } = await listen((connection) => accepted.push(connection));
     const { socket, closed } = stranger(at);
@@ -186,47 +183,47 @@ describe('who does not hold the key', () => {
     expect(accepted).toEqual([]);
   });
 
-  it('is cut off when it says nothing', async () => {
+  it('is disconnected if it sends nothing', async () => {
     const { at } = await listen(() => {});
     await stranger(at).closed;
   });
 
-  it('is cut off when the listener closes', async () => {
+  it('is disconnected when the listener closes', async () => {
     const { at, listener } = await listen(() => {});
     const { socket, closed } = stranger(at);
     await new Promise((connected) => socket.once('connect', connected));
-    // Until the listener has met the stranger, its closing may simply reset the connection.
+    // Until the listener has accepted the socket, closing it may simply reset the connection.
     listener.close();
     await closed;
     await expect(sessions.dial('127.0.0.1', at, psk, 10_000)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 });
 
-describe('dialling', () => {
-  it('gives up after its timeout when nobody answers', async () => {
+describe('connecting', () => {
+  it('times out if the peer does not respond', async () => {
     const { createServer } = await import('node:net');
     const silent = createServer(() => {});
     await new Promise<void>((up) => silent.listen(0, '127.0.0.1', up));
     ends.push(() => silent.close());
     const { port } = silent.address() as { port: number };
     const dialled = sessions.dial('127.0.0.1', { host: '127.0.0.1', port }, psk, 200);
-    await expect(dialled).rejects.toThrow(`port ${port}: no answer within 200 ms`);
+    await expect(dialled).rejects.toThrow(`port ${port}: timed out after 200 ms`);
   });
 
-  it('says that nobody listens', async () => {
+  it('reports a refused connection', async () => {
     const { at, listener } = await listen(() => {});
     listener.close();
     await expect(sessions.dial('127.0.0.1', at, psk, 10_000)).rejects.toThrow(
-      /refused; does picketd run there/,
+      /refused; check that picketd is running/,
     );
   });
 
-  it('says that the local address is not here', async () => {
+  it('reports a local address that this host does not have', async () => {
     const { at } = await listen(() => {});
     await expect(sessions.dial('192.0.2.1', at, psk, 10_000)).rejects.toMatchObject({ name: 'HostError' });
   });
 
-  it('a port that is in use is named', async () => {
+  it('reports a port that is in use', async () => {
     const { at } = await listen(() => {});
     await expect(
       sessions.listen(

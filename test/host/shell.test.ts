@@ -1,9 +1,9 @@
-/** A shell that stays open: several scripts, one login, and an end that is told in its own words. */
+/** A persistent shell runs several scripts with one login, and reports its own error message when it exits. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Shell } from '#src/host/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 
-const PATIENCE = 20_000;
+const TIMEOUT_MS = 20_000;
 const env = { PATH: process.env['PATH'] ?? '/usr/bin:/bin' };
 
 function shellOf(file: string, ...args: readonly string[]): Shell {
@@ -14,15 +14,15 @@ function shellOf(file: string, ...args: readonly string[]): Shell {
 
 test('several scripts run one after the other, each with its output and exit code', async () => {
   const shell = shellOf('sh');
-  expect(await shell.run('echo one; exit 3', PATIENCE)).toEqual({ code: 3, stdout: 'one\n' });
-  expect(await shell.run('printf "no line end"', PATIENCE)).toEqual({ code: 0, stdout: 'no line end' });
-  // Else it would read the script that follows.
-  expect(await shell.run('cat; echo read', PATIENCE)).toEqual({ code: 0, stdout: 'read\n' });
+  expect(await shell.run('echo one; exit 3', TIMEOUT_MS)).toEqual({ code: 3, stdout: 'one\n' });
+  expect(await shell.run('printf "no line end"', TIMEOUT_MS)).toEqual({ code: 0, stdout: 'no line end' });
+  // Otherwise cat would read the next script.
+  expect(await shell.run('cat; echo read', TIMEOUT_MS)).toEqual({ code: 0, stdout: 'read\n' });
 });
 
-test('what a login prints before is no answer', async () => {
+test('login output is not mistaken for a result', async () => {
   const shell = shellOf('sh', '-c', 'echo Welcome to this host; exec sh');
-  expect(await shell.run('echo mine', PATIENCE)).toEqual({ code: 0, stdout: 'mine\n' });
+  expect(await shell.run('echo mine', TIMEOUT_MS)).toEqual({ code: 0, stdout: 'mine\n' });
 });
 
 test.each([
@@ -32,14 +32,14 @@ test.each([
     /^root@n2: Permission denied/,
   ],
   ['a program that is not there', ['/no/such/ssh'], /cannot start \/no\/such\/ssh/],
-])('%s is told in its words', async (_what, [file = '', ...args], words) => {
+])('%s is reported with its own message', async (_what, [file = '', ...args], words) => {
   const shell = shellOf(file, ...args);
-  await expect(shell.run('true', PATIENCE)).rejects.toThrow(words);
-  await expect(shell.run('true', PATIENCE)).rejects.toThrow(words);
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(words);
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(words);
 });
 
-test('a script that hangs is given up, and the shell with it', async () => {
+test('a script that hangs is aborted together with the shell', async () => {
   const shell = shellOf('sh');
-  await expect(shell.run('sleep 100', 50)).rejects.toThrow('no answer within 0.05 s');
-  await expect(shell.run('true', PATIENCE)).rejects.toThrow('no answer');
+  await expect(shell.run('sleep 100', 50)).rejects.toThrow('timed out after 0.05 s');
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow('no answer');
 });

@@ -1,4 +1,4 @@
-/** The log of tests that look at outcomes only. */
+/** A log for tests that only check outcomes. */
 import type { Log } from '#src/host/ports.ts';
 
 export const SILENT: Log = {

@@ -1,6 +1,6 @@
 /**
- * Whatever the kernel answers to bind, connect or send, it is told of as an error of that socket: nothing is thrown,
- * another link's socket goes on, and the first one works again when the kernel does.
+ * Any kernel error from bind, connect or send is reported as an error of that socket. Nothing is thrown,
+ * other links keep working, and the affected socket recovers when the error clears.
  */
 import { createSocket } from 'node:dgram';
 import { connect, type NetConnectOpts, Server } from 'node:net';
@@ -36,7 +36,7 @@ interface SendRequest {
   oncomplete: (error: number) => void;
 }
 
-/** Where Node hands bind, connect and send of UDP to the system: its handles' common prototype. */
+/** The common prototype of Node's UDP handles, which passes bind, connect and send to the kernel. */
 function systemCalls(): Calls {
   const socket = createSocket('udp4');
   const symbol = Object.getOwnPropertySymbols(socket).find(
@@ -84,7 +84,7 @@ async function open(host: string): Promise<End> {
   return { socket, at, heard, failed, refused };
 }
 
-/** Beats until `fact`, as a link does. */
+/** Sends heartbeats, as a link does, until `fact` is true. */
 async function beatUntil(what: string, from: readonly End[], to: End, fact: () => boolean): Promise<void> {
   await until(what, () => {
     for (const { socket, at } of from) socket.send(Buffer.from(at.host), to.at);
@@ -92,16 +92,16 @@ async function beatUntil(what: string, from: readonly End[], to: End, fact: () =
   });
 }
 
-/** When the kernel's answer reaches Node. */
+/** The points at which a kernel error can reach Node. */
 const WAYS: Readonly<Record<string, (errno: Errno) => Call>> = {
-  'at once': (errno) => () => -constants.errno[errno as 'EIO'],
+  immediately: (errno) => () => -constants.errno[errno as 'EIO'],
   later: (errno) => (request: SendRequest) => {
     setImmediate(() => request.oncomplete(-constants.errno[errno as 'EIO']));
     return 0;
   },
 };
 
-describe('an error of one socket is told, and nothing else happens, when', () => {
+describe('a socket error is reported without other effects when', () => {
   const table = (['connect', 'send', 'bind'] as const).flatMap((call) =>
     Object.keys(WAYS)
       .filter((way) => way !== 'later' || call === 'send')
@@ -118,9 +118,9 @@ describe('an error of one socket is told, and nothing else happens, when', () =>
         const from = call === 'bind' ? args[0] : boundTo(this);
         return (from === fine.at.host ? real[call] : fault).apply(this, args);
       };
-      const isTold = (): boolean => broken.failed.includes(errno) || broken.refused.length > 0;
+      const isReported = (): boolean => broken.failed.includes(errno) || broken.refused.length > 0;
       to.heard.length = 0;
-      await beatUntil(`${errno} is told`, [broken, fine], to, isTold);
+      await beatUntil(`${errno} is reported`, [broken, fine], to, isReported);
       await beatUntil('the other link is heard', [broken, fine], to, () => to.heard.includes('127.0.0.2'));
       expect(fine.failed).toEqual([]);
       Object.assign(calls, real);
@@ -130,9 +130,9 @@ describe('an error of one socket is told, and nothing else happens, when', () =>
     }
   });
 
-  test('the address of a link can not be bound', async () => {
+  test('the address of a link cannot be bound', async () => {
     for (const errno of ERRNOS) {
-      calls.bind = (WAYS['at once'] as (errno: Errno) => Call)(errno);
+      calls.bind = (WAYS['immediately'] as (errno: Errno) => Call)(errno);
       const opened = open('127.0.0.1').then(
         () => 'bound',
         (error: HostError) => error,
@@ -142,7 +142,7 @@ describe('an error of one socket is told, and nothing else happens, when', () =>
   });
 });
 
-/** What the system says of the next connections, to the server that began to listen last. */
+/** Injects accept errors into the server that most recently started listening. */
 function failAccepting(listen: { readonly mock: { readonly contexts: readonly unknown[] } }): void {
   const server = listen.mock.contexts.at(-1);
   const { onconnection } = Reflect.get(server as object, '_handle');
@@ -157,7 +157,7 @@ function connects(to: NetConnectOpts): Promise<boolean> {
   });
 }
 
-describe('connections that can not be accepted end nothing, and later ones are, of', () => {
+describe('accept errors are not fatal, and later connections are accepted, for', () => {
   test('sessions between nodes', async () => {
     const listen = vi.spyOn(Server.prototype, 'listen');
     const at = { host: '127.0.0.1', port: port++ };

@@ -1,4 +1,4 @@
-/** Programs that follow each other without a pause leave the thread to heartbeats in between. */
+/** Programs that are spawned back to back leave time for heartbeats in between. */
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
 import { preloadSpawn } from '#src/host/spawn.ts';
@@ -6,7 +6,7 @@ import { preloadSpawn } from '#src/host/spawn.ts';
 const TRUE = { file: '/bin/true', args: [], env: {}, timeout: 30_000 };
 
 test('the event loop turns between the programs of many lanes', async () => {
-  // As the daemon does: else those that have had their turn wait for the library together.
+  // The daemon does this too. Otherwise, several spawns would wait for the library and then run together.
   await preloadSpawn();
   const commands = createCommands();
   let inThisTurn = 0;
@@ -24,11 +24,11 @@ test('the event loop turns between the programs of many lanes', async () => {
   };
   await Promise.all(Array.from({ length: 8 }, lane));
   clearImmediate(turn);
-  // This count begins anew at another point of the turn than the one of the programs.
+  // This counter resets at a different point in the event loop than the spawn counter.
   expect([1, 2]).toContain(most);
 });
 
-test('a program that is cancelled while it waits for its turn never runs', async () => {
+test('a program that is canceled while it is queued never runs', async () => {
   const commands = createCommands();
   const cancel = new AbortController();
   const ran: string[] = [];

@@ -1,4 +1,4 @@
-/** Waits in tests: for a fact, with a deadline, never for a fixed time. */
+/** Tests wait for a condition with a deadline, never for a fixed time. */
 import { missedDeadline } from '#test/deadline.ts';
 
 /** Rejects when `fact` is not true within `deadline` ms. */

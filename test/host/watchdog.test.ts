@@ -1,11 +1,11 @@
-/** The watchdog's device, as a plain file stands for it: what is written to it, and what is never made or set. */
+/** The watchdog device, simulated by a regular file. */
 import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createWatchdogs, driverFacts, refuseIdle } from '#src/host/watchdog.ts';
 
-let folder = '';
+let directory = '';
 let device = '';
 const ran: string[] = [];
 const watchdogs = createWatchdogs({
@@ -16,13 +16,13 @@ const watchdogs = createWatchdogs({
 });
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picket-watchdog-'));
-  device = `${folder}/watchdog`;
+  directory = await mkdtemp(join(tmpdir(), 'picket-watchdog-'));
+  device = `${directory}/watchdog`;
   ran.length = 0;
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
 });
 
-it('each feeding is one byte, and only a close that disarms ends with V', async () => {
+it('each keepalive writes one byte, and only a disarming close writes V', async () => {
   await writeFile(device, '');
   const first = await watchdogs.open(device, 10_000, false);
   first.feed();
@@ -39,22 +39,22 @@ it('each feeding is one byte, and only a close that disarms ends with V', async 
   expect(ran).toEqual([]);
 });
 
-it('a device that is not there is not made', async () => {
+it('a missing device is not created', async () => {
   await expect(watchdogs.open(device, 10_000, false)).rejects.toMatchObject({ code: 'ENOENT' });
   await expect(stat(device)).rejects.toThrow('ENOENT');
 });
 
-it('what is no watchdog is refused: a folder, a file under /dev', async () => {
-  await expect(watchdogs.open(folder, 10_000, false)).rejects.toMatchObject({ code: 'ENOTTY' });
+it('a directory or a regular file under /dev is rejected', async () => {
+  await expect(watchdogs.open(directory, 10_000, false)).rejects.toMatchObject({ code: 'ENOTTY' });
   const leftover = `/dev/shm/picket-watchdog-${process.pid}`;
   await writeFile(leftover, '');
   onTestFinished(() => rm(leftover, { force: true }));
   await expect(watchdogs.open(leftover, 10_000, false)).rejects.toMatchObject({ code: 'ENOTTY' });
 });
 
-it("a character device without its driver's facts is set by wdctl, unless it runs already", async () => {
+it('a character device without driver information is configured with wdctl, unless it is already running', async () => {
   await expect(watchdogs.open('/dev/null', 10_000, false)).rejects.toThrow(
-    "the timeout of /dev/null can't be set to 10 s: wdctl of util-linux is missing",
+    'cannot set the timeout of /dev/null to 10 s: wdctl (from util-linux) is missing',
   );
   expect(ran).toEqual(['wdctl']);
   const running = await watchdogs.open('/dev/null', 10_000, true);
@@ -80,23 +80,23 @@ it.each([
   ['watchdog', 'ipmi_watchdog was loaded first', { ...IPMI, ...softdog('watchdog1') }, OF_THE_BMC],
   ['watchdog1', 'ipmi_watchdog was loaded first', { ...IPMI, ...softdog('watchdog1') }, OF_SOFTDOG],
   ['watchdog', 'another driver was loaded first', { ...IPMI, ...softdog('watchdog0') }, OF_SOFTDOG],
-])('whose /dev/%s is when %s', async (name, _, files, facts) => {
+])('identifies /dev/%s when %s', async (name, _, files, facts) => {
   for (const [path, text] of Object.entries(files)) {
-    await mkdir(dirname(`${folder}/${path}`), { recursive: true });
-    await writeFile(`${folder}/${path}`, `${text}\n`);
+    await mkdir(dirname(`${directory}/${path}`), { recursive: true });
+    await writeFile(`${directory}/${path}`, `${text}\n`);
   }
-  expect(driverFacts(name, folder)).toEqual(facts);
+  expect(driverFacts(name, directory)).toEqual(facts);
 });
 
-it("a BMC's watchdog that is told to do nothing is refused", async () => {
-  const action = `${folder}/module/ipmi_watchdog/parameters/action`;
+it('a BMC watchdog whose action is none is rejected', async () => {
+  const action = `${directory}/module/ipmi_watchdog/parameters/action`;
   await mkdir(dirname(action), { recursive: true });
   await writeFile(action, 'reset\n');
-  refuseIdle('watchdog', folder);
+  refuseIdle('watchdog', directory);
   await writeFile(action, 'none\n');
-  expect(() => refuseIdle('watchdog', folder)).toThrow('load it with action=reset');
+  expect(() => refuseIdle('watchdog', directory)).toThrow('load the module with action=reset');
 });
 
-it('a device that can be opened and takes no feeding, as that of a BMC that is down, is not armed', async () => {
+it('a device that opens but rejects keepalives, as with a failed BMC, is not armed', async () => {
   await expect(watchdogs.open('/dev/full', 10_000, true)).rejects.toThrow('feed the watchdog /dev/full');
 });

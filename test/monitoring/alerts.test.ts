@@ -1,4 +1,4 @@
-/** The alert rules of examples/monitoring, by Prometheus' own test program: which of them fire for what Picket tells. */
+/** Uses promtool to test which alert rules in examples/monitoring fire for Picket's metrics. */
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
@@ -16,7 +16,7 @@ const ALWAYS = `x${MINUTES}`;
 
 interface Host {
   readonly status: StatusDocument;
-  /** Values of some series over the minutes, in promtool's notation, by the series as Picket prints it. */
+  /** Values per minute in promtool's notation, keyed by the series as Picket prints it. */
   readonly course?: Readonly<Record<string, string>>;
   readonly job?: string;
   readonly answers?: boolean;
@@ -24,7 +24,7 @@ interface Host {
 
 interface Case {
   readonly hosts: readonly Host[];
-  /** Name of each alert that fires in the end, and its labels that say what it is about. */
+  /** The name and identifying labels of each alert that is firing at the end. */
   readonly alerts: readonly string[];
 }
 
@@ -54,8 +54,8 @@ const inStandby = node(2, { standby: { who: 'erika', since: 0 } });
 const unarmed = { armed: 'no' as const, why: 'wrong password', proven: null };
 
 const CASES: Readonly<Record<string, Case>> = {
-  'nothing when all is well': { hosts: both({}), alerts: [] },
-  'a node that can not be fenced': {
+  'no alerts for a healthy cluster': { hosts: both({}), alerts: [] },
+  'a node that cannot be fenced': {
     hosts: [{ status: wounded() }, { status: second(), answers: false }],
     alerts: [
       'PicketDaemonGone instance="node2:9750"',
@@ -66,7 +66,7 @@ const CASES: Readonly<Record<string, Case>> = {
       'PicketWarnings',
     ],
   },
-  'no node that answers': {
+  'no node responds': {
     hosts: [
       { status: healthy(), answers: false },
       { status: second(), answers: false },
@@ -93,7 +93,7 @@ const CASES: Readonly<Record<string, Case>> = {
       'PicketServiceUnsteady service="vm:c"',
     ],
   },
-  'a node without quorum, which joins no other': {
+  'an isolated node without quorum': {
     hosts: [{ status: healthy({ view: null, state: 'joining', services: [] }) }, { status: second() }],
     alerts: ['PicketNoQuorum instance="node1:9750"'],
   },
@@ -101,7 +101,7 @@ const CASES: Readonly<Record<string, Case>> = {
     hosts: both({ nodes: [node(1, { fencing: unarmed }), inStandby] }),
     alerts: ['PicketFencingNotArmed node="node1"', 'PicketNoRedundancy'],
   },
-  'a disk whose copy is old': {
+  'a disk with an outdated copy': {
     hosts: [
       {
         status: healthy({
@@ -121,7 +121,7 @@ const CASES: Readonly<Record<string, Case>> = {
     }),
     alerts: ['PicketLinkDown node="node2",link="bcn"'],
   },
-  'heartbeats that came late, but not those of a node that died': {
+  'late heartbeats, except those of a node that died': {
     hosts: [
       { status: healthy(), course: { [LATE]: '0x20 2x20' } },
       { status: second(), course: { [LATE]: '0x20 1x20', [DEAD]: '0x20 1x20' } },
@@ -135,13 +135,13 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
     alerts: ['PicketClocksDiffer'],
   },
-  'a file for node_exporter that nobody writes any more': {
+  'a node_exporter file that is no longer updated': {
     hosts: [{ status: healthy(), job: 'node', course: { [CLOCK]: `0${ALWAYS}` } }],
     alerts: ['PicketMetricsOld instance="node1:9750"'],
   },
 };
 
-/** What Prometheus has stored of the host. */
+/** The series that Prometheus has stored for the host. */
 async function seriesOf({
   status,
   course = {},
@@ -165,7 +165,7 @@ async function seriesOf({
 }
 
 test.each(Object.entries(CASES))('%s', async (_name, { hosts, alerts }) => {
-  const folder = await tempFolder();
+  const directory = await tempFolder();
   const series = (await Promise.all(hosts.map(seriesOf))).flat();
   const tests = [
     {
@@ -184,13 +184,13 @@ test.each(Object.entries(CASES))('%s', async (_name, { hosts, alerts }) => {
     },
   ];
   // JSON is YAML.
-  const file = `${folder}/test.yml`;
+  const file = `${directory}/test.yml`;
   await writeFile(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: '1m', tests }));
   const { code, stdout, stderr } = await run([`${programs}/promtool`, 'test', 'rules', file]);
   expect(code, stdout + stderr).toBe(0);
 });
 
-test('promtool has nothing against the metrics, the rules and the scrape configuration', async () => {
+test('promtool accepts the metrics, the rules and the scrape configuration', async () => {
   const promtool = `${programs}/promtool`;
   for (const status of [healthy(), wounded()]) {
     const input = await renderMetrics(memoryCluster(status));

@@ -1,4 +1,4 @@
-/** What programs print that Picket runs: fence agents, OCF agents, DRBD's tools. */
+/** The output of programs that Picket runs: fence agents, OCF agents and the DRBD tools. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AgentTiming } from '#src/agents/agent.ts';
@@ -20,7 +20,7 @@ const METADATA = `<?xml version="1.0"?>
 <action name="monitor" timeout="20" interval="10" depth="0"/><action name="monitor" timeout="30s" depth="10"/>
 </actions></resource-agent>`;
 
-test('damaged metadata of a fence agent is none, or names actions and parameters', () => {
+test('damaged fence agent metadata is rejected, or has actions and parameters', () => {
   forAll(damaged(METADATA), (xml) => {
     const read = parseMetadata(xml);
     if (read === undefined) return;
@@ -32,7 +32,7 @@ test('damaged metadata of a fence agent is none, or names actions and parameters
   );
 });
 
-test('damaged metadata of an OCF agent never gives a time that is none', () => {
+test('damaged OCF agent metadata never yields an invalid duration', () => {
   const fallback: AgentTiming = {
     startTimeout: 1_000,
     stopTimeout: 1_000,
@@ -48,7 +48,7 @@ test('damaged metadata of an OCF agent never gives a time that is none', () => {
   });
 });
 
-test('the words of a fence agent are one printable line without its password', () => {
+test('fence agent output becomes one printable line without the password', () => {
   const said = [
     '2026-01-01 00:00:00,123 ERROR: Failed: Unable to connect with hunter22\n',
     'Traceback (most recent call last):\n  File "x"\nKeyError: \'hunter22\'\n',
@@ -69,7 +69,7 @@ const isSane = (resources: readonly DrbdResource[]): boolean =>
       connections.every(({ peerId }) => peerId === undefined || Number.isInteger(peerId)),
   );
 
-test('damaged output of DRBD’s tools is none, or names its resources', () => {
+test('damaged DRBD tool output is rejected, or has resource names', () => {
   forAll(damaged(json9({ suspended: true, 'suspended-fencing': true })), (text) =>
     expect(isSane(parseStatusJson(text) ?? [])).toBe(true),
   );
@@ -78,7 +78,7 @@ test('damaged output of DRBD’s tools is none, or names its resources', () => {
   );
 });
 
-test('output of DRBD’s tools that was cut off does not pass for "nothing is frozen"', () => {
+test('truncated DRBD tool output is not mistaken for "nothing is frozen"', () => {
   const whole = json9({ suspended: true, 'suspended-fencing': true });
   for (let end = 1; end < whole.length; end++) expect(parseStatusJson(whole.slice(0, end))).toBeUndefined();
   for (let end = 1; end < TEXT_84.frozen.length; end++) {

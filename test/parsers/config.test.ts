@@ -1,4 +1,4 @@
-/** cluster.xml, and files of Heartbeat that become one. */
+/** cluster.xml, and the Heartbeat files that are imported into it. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseXml } from '#src/config/xml/parse.ts';
@@ -6,7 +6,7 @@ import { HA_CF, runImport } from '#test/config/import/samples.ts';
 import { load, SAMPLE } from '#test/config/sample.ts';
 import { damaged, forAll } from './damaged.ts';
 
-test('a damaged cluster.xml has errors at places that it has, or is another valid one', () => {
+test('a damaged cluster.xml is still valid, or has errors at positions inside the file', () => {
   forAll(damaged(SAMPLE), (text) => {
     const { config, problems } = load(text);
     const lines = text.split('\n').length;
@@ -23,7 +23,7 @@ beta IPaddr2::10.20.0.6 LVM::vg0 MailTo::root::subject \\
   portblock::tcp::80::block
 `;
 
-test('damaged files of Heartbeat are refused, or become XML that can be checked', () => {
+test('damaged Heartbeat files are rejected, or produce XML that can be checked', () => {
   forAll(fc.tuple(damaged(HA_CF), damaged(HARESOURCES)), ([haCf, haresources]) => {
     const result = runImport(haCf, haresources);
     expect(result.xml === undefined).toBe(result.problems.length > 0);

@@ -1,6 +1,6 @@
 /**
- * Texts with slips, for properties of whatever reads what others wrote. The same ones each time; `PICKET_RUNS=1000000` tries
- * more of them, `PICKET_SEED=2` others.
+ * Damaged texts for property tests of parsers. They are the same in every run. Set `PICKET_RUNS=1000000` to try
+ * more of them, or `PICKET_SEED=2` to try different ones.
  */
 import fc from 'fast-check';
 
@@ -9,7 +9,7 @@ const { PICKET_RUNS } = process.env;
 /** For fc.assert. */
 export const TRIED = { numRuns: Number(PICKET_RUNS ?? 1_000) };
 
-/** What has a meaning somewhere, and numbers and names that have one for JavaScript. */
+/** Fragments that are special in some format, and numbers and names that are special in JavaScript. */
 const PIECES = [
   ...[
     '<',
@@ -54,7 +54,7 @@ const slip = fc.record({
   length: fc.integer({ min: 1, max: 40 }),
 });
 
-/** One of the samples with one to four slips. */
+/** One of the samples with one to four mutations. */
 export function damaged(...samples: readonly string[]): fc.Arbitrary<string> {
   return fc
     .tuple(fc.constantFrom(...samples), fc.array(slip, { minLength: 1, maxLength: 4 }))
@@ -67,7 +67,7 @@ export function damagedBytes(sample: Uint8Array): fc.Arbitrary<Uint8Array> {
   return damaged(Buffer.from(sample).toString('latin1')).map((text) => Buffer.from(text, 'latin1'));
 }
 
-/** Calls it with all of them. */
+/** Calls `holds` with each generated value. */
 export function forAll<T>(values: fc.Arbitrary<T>, holds: (value: T) => unknown): void {
   fc.assert(
     fc.property(values, (value) => void holds(value)),

@@ -1,4 +1,4 @@
-/** Files that a daemon leaves to the next one, and those that administrators write. */
+/** Files that persist across daemon restarts, and files that administrators write. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createBootNotes } from '#src/cluster/base/boot-note.ts';
@@ -17,7 +17,7 @@ import { damaged, damagedBytes, forAll, forAllAsync } from './damaged.ts';
 const asBytes = (text: string): Uint8Array => Buffer.from(text);
 const json = fc.jsonValue({ maxDepth: 4 }).map((value) => JSON.stringify(value));
 
-/** A folder with this one file. */
+/** A directory that contains only this file. */
 function holding(name: string, text: string): Files {
   const unused = (): never => {
     throw new Error('only read');
@@ -46,7 +46,7 @@ test('a ledger is read as it was written, and a damaged one never as another', (
   forAll(state, (one) => expect(decode(encode(one))).toEqual(JSON.parse(JSON.stringify(one))));
   const whole = fc.sample(state, { numRuns: 1, seed: 3 }).map(encode)[0] ?? new Uint8Array();
   const known = decode(whole);
-  // Its last line feed says nothing.
+  // The final line feed carries no information.
   forAll(damagedBytes(whole), (bytes) => expect(decode(bytes) ?? known).toEqual(known));
 });
 
@@ -68,7 +68,7 @@ test('a damaged key file gives usable keys or a reason, and no message holds a p
   });
 });
 
-test('a damaged operations.json never names a group that is not one service’s alone', () => {
+test('a damaged operations.json never yields a process group beyond a single service', () => {
   const journal: Journal = {
     version: 1,
     boot: 'a',
@@ -86,13 +86,13 @@ test('a damaged operations.json never names a group that is not one service’s 
   forAll(fc.oneof(damaged(text), json, otherGroups), (broken) => {
     const read = parseJournal(asBytes(broken));
     if (typeof read !== 'object') return;
-    // To signal the groups 0 and 1 is to signal this daemon, or everybody.
+    // Signaling group 0 or 1 would signal this daemon or every process.
     const groups = read.operations.flatMap((operation) => operation.groups);
     expect(groups.filter(({ pid }) => !(pid > 1))).toEqual([]);
   });
 });
 
-test('a damaged history of the configuration leaves whole entries', () => {
+test('a damaged configuration history yields only complete entries', () => {
   const entry = { version: 3, digest: 'ab', at: 5, by: 'root on n1', why: 'more memory' };
   const text = historyText([entry, { ...entry, version: 2 }]);
   expect(asHistory(text)).toEqual({ entries: [entry, { ...entry, version: 2 }] });
@@ -105,7 +105,7 @@ test('a damaged history of the configuration leaves whole entries', () => {
   });
 });
 
-test('damaged notes of a daemon are read as far as they go', async () => {
+test('the readable part of damaged daemon notes is used', async () => {
   const note = JSON.stringify({ boot: 'a', count: 4 });
   await forAllAsync(fc.oneof(damaged(note), json), async (broken) => {
     const parts = { files: holding('note', broken), path: '/run/note', log: SILENT, about: 'a test' };
@@ -132,7 +132,7 @@ test('damaged notes of a daemon are read as far as they go', async () => {
   });
 });
 
-test('a time is a number of milliseconds or none, and what is written is read', () => {
+test('a duration parses to milliseconds or is rejected, and survives formatting', () => {
   forAll(fc.integer({ min: 0, max: 10 ** 12 }), (time) =>
     expect(parseDuration(formatDuration(time), 'plain')).toBe(time),
   );

@@ -8,7 +8,7 @@ import { ProblemError } from '#src/api/problem.ts';
 import { match, readBody } from '#src/api/request.ts';
 import { damaged, forAll, forAllAsync } from './damaged.ts';
 
-test('every name comes through a path as it is', () => {
+test('every name survives encoding in a path', () => {
   forAll(fc.string({ unit: 'grapheme', minLength: 1 }), (id) => {
     const found = match('POST', `/v1/services/${encodeURIComponent(id)}/enable`);
     expect(found).toMatchObject({ kind: 'route', path: { service: id, verb: 'enable' } });

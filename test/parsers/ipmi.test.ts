@@ -1,4 +1,4 @@
-/** Datagrams of a BMC: nothing that is damaged, forged, replayed or meant for another request counts as a response. */
+/** A BMC datagram that is damaged, forged, replayed or meant for another request is never accepted as a response. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { startSession } from '#src/fencing/drivers/ipmi/lan/bmc-session.ts';
@@ -42,7 +42,7 @@ const FRAMINGS: readonly (readonly [string, (id: number, key: string) => Framing
   ['IPMI 1.5 with MD5', (id, key) => framingV15(AUTH_TYPES.MD5, id, Buffer.from(key))],
 ];
 
-/** A response that reads as off, if it is taken for that of Get Chassis Status. */
+/** A response that means "off" if it is accepted as the reply to Get Chassis Status. */
 const off = (number: number, request: Request = GET_CHASSIS_STATUS): Buffer =>
   response(encodeRequest(request, number), [0, 0, 0, 0]);
 
@@ -50,7 +50,7 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
   const framing = framingOf(ID, 'key');
   const sample = { sequence: 5, message: off(1) };
 
-  test('what is wrapped is unwrapped', () => {
+  test('a wrapped payload can be unwrapped', () => {
     forAll(
       fc.record({ sequence: fc.integer({ min: 0, max: 2 ** 32 - 1 }), message: bytes(200) }),
       (numbered) => {
@@ -59,13 +59,13 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
     );
   });
 
-  test('a damaged datagram gives nothing, or what it said before', () => {
+  test('a damaged datagram yields nothing or its original content', () => {
     forAll(damagedBytes(framing.wrap(sample)), (packet) => {
       expect([undefined, sample]).toContainEqual(framing.unwrap(Buffer.from(packet)));
     });
   });
 
-  test('every bit after the RMCP header counts', () => {
+  test('every bit after the RMCP header is verified', () => {
     const whole = framing.wrap(sample);
     for (let bit = 32; bit < whole.length * 8; bit += 1) {
       const packet = Buffer.from(whole);
@@ -74,7 +74,7 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
     }
   });
 
-  /** A session in which each request is met by the datagrams that the test gives. */
+  /** A session that responds to each request with the given datagrams. */
   function session(): (...packets: readonly Buffer[]) => Promise<boolean | undefined> {
     let coming: readonly Buffer[] = [];
     const ask: Link['ask'] = async (_send, read) =>
@@ -109,12 +109,12 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
       'too few bytes',
       framing.wrap({ ...sample, message: response(encodeRequest(GET_CHASSIS_STATUS, 1), [0]) }),
     ],
-  ])('an "off" with %s is none', async (_what, packet) => {
+  ])('an "off" with %s is ignored', async (_what, packet) => {
     expect(await session()(framing.wrap(sample))).toBe(false);
     expect(await session()(packet)).toBeUndefined();
   });
 
-  test('an "off" does not count again when the numbers of requests have come round', async () => {
+  test('a replayed "off" is ignored after the sequence numbers wrap around', async () => {
     const read = session();
     expect(await read(framing.wrap(sample))).toBe(false);
     for (let request = 0; request < 130; request += 1)
@@ -122,7 +122,7 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
   });
 });
 
-test('any payload under a right signature is read without an exception', () => {
+test('any payload with a valid signature is read without an exception', () => {
   const suite = suiteOf('3');
   const key = hmac(suite, Buffer.from('key'), Buffer.alloc(20, 1));
   const blocks = fc.tuple(bytes(80), fc.nat(5)).map(([some, count]) => Buffer.concat([some], count * 16));
@@ -133,7 +133,7 @@ test('any payload under a right signature is read without an exception', () => {
   });
 });
 
-test('no made-up reply of the handshake proves the password', () => {
+test('no forged handshake reply authenticates', () => {
   const [user, password] = [Buffer.from('admin'), Buffer.from('secret')];
   const offer: Offer = {
     suite: suiteOf('17'),
@@ -162,7 +162,7 @@ test('any message and any data are read without an exception', () => {
   });
 });
 
-test('whatever a BMC tells of itself, the questions end and serial numbers are printable', async () => {
+test('for any BMC identity data, the queries terminate and serial numbers are printable', async () => {
   await forAllAsync(bytes(120), async (memory) => {
     const inventory = Buffer.concat([Buffer.of(1, 0, 1, 2, 3), memory]);
     const { serials } = await askAbout(async ({ netFn, data: [, low = 0, high = 0, count = 0] }) => ({
@@ -174,6 +174,6 @@ test('whatever a BMC tells of itself, the questions end and serial numbers are p
   });
 });
 
-test('a serial number of six bits a character is unpacked', () => {
+test('a serial number in six-bit encoding is unpacked', () => {
   expect(fieldOf(Buffer.of(0xc2, 0x41, 0x42, 0x83, 0x29, 0xdc, 0xa6), 1)).toBe('IPMI');
 });

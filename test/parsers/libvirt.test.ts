@@ -1,4 +1,4 @@
-/** libvirt's protocol, its definitions of guests, and its events. */
+/** libvirt's protocol, guest definitions and events. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Commands } from '#src/host/ports.ts';
@@ -16,7 +16,7 @@ import {
 } from '#src/libvirt/xdr.ts';
 import { damaged, damagedBytes, forAll, forAllAsync } from './damaged.ts';
 
-test('words, texts and parameters are read as they were written', () => {
+test('integers, strings and parameters are read as they were written', () => {
   const number = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
   const words = fc.string({ unit: 'grapheme' });
   forAll(fc.tuple(number, fc.maxSafeInteger(), words, words), ([small, large, one, two]) => {
@@ -28,12 +28,12 @@ test('words, texts and parameters are read as they were written', () => {
   });
 });
 
-test('an answer of libvirt is found however it comes in pieces, and a damaged one ends the call', async () => {
+test('a libvirt reply is reassembled from any fragments, and a damaged one fails the call', async () => {
   const header = [0x2000_8086, 1, 7, 1, 1, 0].map(word);
   const content = text('running');
   const answer = joined(word(28 + content.length), ...header, content);
 
-  /** Resolves with the text, or with what went wrong. */
+  /** Resolves with the text or the error. */
   async function ask(pieces: readonly Uint8Array[]): Promise<string> {
     const clock = { after: () => () => {} };
     const dial: Commands['dial'] = (_path, hear, ended) => ({
@@ -65,7 +65,7 @@ const DOMAIN = `<domain type='kvm' id='3'><name>web0</name><uuid>8a1b</uuid><mem
 <devices><disk type='block' device='disk'><source dev='/dev/drbd0'/><target dev='vda'/></disk>
 <interface type='bridge'><source bridge='br0'/></interface></devices></domain>`;
 
-test('a damaged definition of a guest is none, or has a name and counts what it needs', () => {
+test('a damaged guest definition is rejected, or has a name and numeric requirements', () => {
   forAll(damaged(DOMAIN), (xml) => {
     const read = parseDomain(xml);
     if (read === undefined) return;
@@ -78,7 +78,7 @@ test('a damaged definition of a guest is none, or has a name and counts what it 
   );
 });
 
-test('an event tells the guest by its whole name', () => {
+test('an event identifies the guest by its full name', () => {
   const name = fc.stringMatching(/^[^\s'](?:[^\n\r]*[^\s'])?$/u);
   forAll(name, (guest) => {
     const line = `2026-01-01 00:00:00.000+0000: event 'lifecycle' for domain '${guest}': Stopped Failed\n`;

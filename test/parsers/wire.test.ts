@@ -1,4 +1,4 @@
-/** Datagrams of the witness, and the seal around all datagrams. */
+/** Witness datagrams, and the authentication of all datagrams. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
@@ -32,12 +32,12 @@ const answer: fc.Arbitrary<WitnessAnswer> = fc.record({
   holder: fc.option(fc.record({ epoch, members }), { nil: undefined }),
 });
 
-test('what a witness is asked and answers is read as it was written', () => {
+test('witness requests and responses are read as they were written', () => {
   forAll(request, (one) => expect(decodeWitnessRequest(encodeWitnessRequest(one))).toEqual(one));
   forAll(answer, (one) => expect(decodeWitnessAnswer(encodeWitnessAnswer(one))).toEqual(one));
 });
 
-test('a damaged question or answer is refused, or names a sender and no impossible members', () => {
+test('a damaged request or response is rejected, or has a sender and only valid members', () => {
   const [asked] = fc.sample(request, { numRuns: 1, seed: 5 }).map(encodeWitnessRequest);
   const [answered] = fc.sample(answer, { numRuns: 1, seed: 5 }).map(encodeWitnessAnswer);
   forAll(damagedBytes(asked ?? new Uint8Array()), (bytes) => {
@@ -51,7 +51,7 @@ test('a damaged question or answer is refused, or names a sender and no impossib
   });
 });
 
-test('a sealed datagram opens as what was sealed, and damaged not at all', () => {
+test('an authenticated datagram yields its original content, and a damaged one is rejected', () => {
   const sealer = createSealer(deriveKeys('pair', [{ id: 1, secret: new Uint8Array(32) }]), createDice(1));
   forAll(fc.uint8Array({ maxLength: 2_000 }), (plain) =>
     expect(sealer.open(sealer.seal(plain))).toEqual(Buffer.from(plain)),

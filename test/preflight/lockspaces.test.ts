@@ -1,4 +1,4 @@
-/** What `picket check` says of GFS2 and of shared volume groups on a host, by what the real tools print. */
+/** The GFS2 and shared volume group checks of `picket check`, with output from the real tools. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -40,7 +40,7 @@ const GFS2 = '<gfs2 name="images" device="/dev/sdb" mountpoint="/images"/>';
 const LVM = '<lvm name="vg" vg_name="vg0" vg_access_mode="lvmlockd"/>';
 const BOTH = `<service name="s" instances="all">${LVM}${GFS2}</service>`;
 
-async function look(host: PretendedHost, services = BOTH, nodes = 2) {
+async function check(host: PretendedHost, services = BOTH, nodes = 2) {
   const list = Array.from(
     { length: nodes },
     (_, index) => `<clusternode name="n${index + 1}" nodeid="${index + 1}" address="10.0.0.${index + 1}"/>`,
@@ -72,59 +72,59 @@ const print = (line: string, text: string): PretendedHost => ({
 });
 const group = (line: string): PretendedHost => ({ ...HOST, groups: [line] });
 
-test('a host on which all is as it should be', async () => {
-  const { lines, ran } = await look(HOST);
+test('a correctly configured host', async () => {
+  const { lines, ran } = await check(HOST);
   expect(lines).toEqual([]);
   expect(ran).toEqual(expect.arrayContaining([TUNE, EDIT, LVMCONFIG]));
 });
 
-const UNUSED = 'with picket and lvmlockd running, and its volumes active nowhere';
+const UNUSED = 'while picket and lvmlockd are running and its volumes are inactive on all nodes';
 
 test.each<[string, PretendedHost, string]>([
   [
-    'a file system of one node',
+    'a single-node file system',
     print(TUNE, TABLE.replace('lock_dlm', 'lock_nolock').replace('Lock table: vm:images', 'Lock table: ')),
-    'error: gfs2 "images": the GFS2 on /dev/sdb was made for one node alone (lock_nolock): unmounted everywhere, tunegfs2 -o lockproto=lock_dlm,locktable=vm:images /dev/sdb changes that',
+    'error: gfs2 "images": the GFS2 file system on /dev/sdb was created for a single node (lock_nolock). To change this, unmount it on all nodes and run tunegfs2 -o lockproto=lock_dlm,locktable=vm:images /dev/sdb',
   ],
   [
     'a file system of another cluster',
     print(TUNE, TABLE.replaceAll('vm:images', 'old:data')),
-    'error: gfs2 "images": the GFS2 on /dev/sdb belongs to the cluster "old", not to "vm": unmounted everywhere, tunegfs2 -o lockproto=lock_dlm,locktable=vm:data /dev/sdb changes that',
+    'error: gfs2 "images": the GFS2 file system on /dev/sdb belongs to cluster "old", not "vm". To change this, unmount it on all nodes and run tunegfs2 -o lockproto=lock_dlm,locktable=vm:data /dev/sdb',
   ],
   [
-    'a journal too few',
+    'too few journals',
     print(EDIT, JOURNALS.replace(/journal1.*\n/, '')),
-    'warning: gfs2 "images": the GFS2 on /dev/sdb has 1 journal, but 2 nodes may mount it, each with its own (gfs2_jadd -j 1 /images, on a node that has it mounted)',
+    'warning: gfs2 "images": the GFS2 file system on /dev/sdb has 1 journal, but 2 nodes may mount it and each needs its own (gfs2_jadd -j 1 /images, on a node that has it mounted)',
   ],
   [
     'a device without a file system',
     { ...HOST, fails: { [TUNE]: [74, 'Device does not contain a GFS or GFS2 file system\n'] } },
-    'warning: gfs2 "images": there is no GFS2 on /dev/sdb (mkfs.gfs2 -p lock_dlm -t vm:images -j 2 /dev/sdb, which destroys what is there)',
+    'warning: gfs2 "images": /dev/sdb does not contain a GFS2 file system (mkfs.gfs2 -p lock_dlm -t vm:images -j 2 /dev/sdb, which destroys all data on the device)',
   ],
   [
     'no gfs2-utils',
     { ...HOST, paths: {}, fails: { [TUNE]: [127, 'sh: 1: exec: tunegfs2: not found\n'] } },
-    'warning: gfs2 "images": this host has no gfs2-utils (apt-get install gfs2-utils)',
+    'warning: gfs2 "images": gfs2-utils is not installed on this host (apt-get install gfs2-utils)',
   ],
   [
     'a volume group with other locks',
     group('vg0 sanlock 1.0.0:lvmlock'),
-    `error: lvm "vg": volume group "vg0" has locks of sanlock, not of DLM (vgchange --lock-type none --lock-opt force vg0 && vgchange --lock-type dlm vg0, ${UNUSED})`,
+    `error: lvm "vg": volume group "vg0" uses sanlock locking instead of DLM (vgchange --lock-type none --lock-opt force vg0 && vgchange --lock-type dlm vg0, ${UNUSED})`,
   ],
   [
     'a volume group of another cluster',
     group('vg0 dlm 1.0.0:old'),
-    `error: lvm "vg": volume group "vg0" belongs to the cluster "old", not to "vm" (vgchange --lock-type none --lock-opt force vg0 && vgchange --lock-type dlm vg0, ${UNUSED})`,
+    `error: lvm "vg": volume group "vg0" belongs to cluster "old", not "vm" (vgchange --lock-type none --lock-opt force vg0 && vgchange --lock-type dlm vg0, ${UNUSED})`,
   ],
   [
-    'an LVM that asks for no locks',
+    'an LVM that does not use lvmlockd',
     print(LVMCONFIG, 'use_lvmlockd=0\n'),
-    `warning: lvm "vg": LVM of this host does not ask lvmlockd for locks (use_lvmlockd is 0) (echo 'global/use_lvmlockd = 1' >> /etc/lvm/lvmlocal.conf)`,
+    `warning: lvm "vg": LVM on this host does not use lvmlockd (use_lvmlockd is 0) (echo 'global/use_lvmlockd = 1' >> /etc/lvm/lvmlocal.conf)`,
   ],
   [
     'no lvmlockd',
     unit('lvmlockd', 'not-found'),
-    'warning: lvm "vg": this host has no lvmlockd (apt-get install lvm2-lockd)',
+    'warning: lvm "vg": lvmlockd is not installed on this host (apt-get install lvm2-lockd)',
   ],
   [
     'a lvmlockd that may not start',
@@ -141,39 +141,38 @@ test.each<[string, PretendedHost, string]>([
         'corosync.service': 'loaded enabled inactive',
       },
     },
-    `warning: lvm "vg": this host starts dlm.service and corosync.service: the kernel's lock manager is left to dlm_controld, and Picket can't lead it (systemctl disable dlm corosync, then a reboot of each node)`,
+    `warning: lvm "vg": this host starts dlm.service and corosync.service: dlm_controld controls the kernel's lock manager, so Picket cannot (systemctl disable dlm corosync, then reboot each node)`,
   ],
   [
     'corosync alone',
     unit('corosync', 'loaded enabled active'),
-    `warning: lvm "vg": this host starts corosync.service: what stands on it may lead the lock manager, too (systemctl disable corosync, then a reboot of each node)`,
+    `warning: lvm "vg": this host starts corosync.service: software that uses it may also try to control the lock manager (systemctl disable corosync, then reboot each node)`,
   ],
-])('%s', async (_, host, line) => expect((await look(host)).lines).toEqual([line]));
+])('%s', async (_, host, line) => expect((await check(host)).lines).toEqual([line]));
 
 test.each<[string, PretendedHost]>([
-  [
-    'a device that is not there',
-    { ...HOST, fails: { [TUNE]: [74, 'Unable to open device /dev/sdb: No such'] } },
-  ],
+  ['a missing device', { ...HOST, fails: { [TUNE]: [74, 'Unable to open device /dev/sdb: No such'] } }],
   ['a volume group of one host, which gets its locks at the first start', group('vg0                   ')],
-  ['a table that was cut', print(TUNE, TABLE.slice(0, 200))],
+  ['a truncated table', print(TUNE, TABLE.slice(0, 200))],
   ['no list of journals', print(EDIT, JOURNALS.replace(/journal\d.*\n/g, ''))],
-  ['settings of another form', print(LVMCONFIG, '')],
+  ['settings in an unknown format', print(LVMCONFIG, '')],
   ['vgs that hangs', { ...HOST, hangs: ['vgs'] }],
-  ['a host that tells nothing', { paths: { '/usr/sbin/tunegfs2': 'program' } }],
-])('%s: nothing is said', async (_, host) => expect((await look(host)).lines).toEqual([]));
+  ['a host whose tools print nothing', { paths: { '/usr/sbin/tunegfs2': 'program' } }],
+])('%s: nothing is reported', async (_, host) => expect((await check(host)).lines).toEqual([]));
 
 test.each(['tunegfs2', 'gfs2_edit', 'lvmconfig', 'systemctl', 'sh'])(
-  '%s that hangs: it is said that not all was checked',
+  'if %s hangs, the check is reported as incomplete',
   async (program) => {
-    expect((await look({ ...HOST, hangs: [program] })).lines).toEqual([
-      expect.stringMatching(/^warning: .*not checked in full: .* no answer within 3 s \(check again/),
+    expect((await check({ ...HOST, hangs: [program] })).lines).toEqual([
+      expect.stringMatching(
+        /^warning: .*the check is incomplete because .* timed out after 3 s \(check again/,
+      ),
     ]);
   },
 );
 
-test('a device that can not be read is not opened for writing', async () => {
-  const { ran } = await look({ ...HOST, fails: { [TUNE]: [74, 'Wrong medium type'] } });
+test('an unreadable device is not opened for writing', async () => {
+  const { ran } = await check({ ...HOST, fails: { [TUNE]: [74, 'Wrong medium type'] } });
   expect(ran).not.toContain(EDIT);
 });
 
@@ -184,7 +183,7 @@ test.each<[string, string, readonly string[]]>([
   [
     'all four',
     BOTH,
-    [expect.stringContaining('4 nodes may mount it, each with its own (gfs2_jadd -j 2 /images')],
+    [expect.stringContaining('4 nodes may mount it and each needs its own (gfs2_jadd -j 2 /images')],
   ],
   ['those of its domain', `${domain('n1', 'n2')}<service name="s" domain="d">${GFS2}</service>`, []],
   [
@@ -193,14 +192,14 @@ test.each<[string, string, readonly string[]]>([
     [expect.stringContaining('has 2 journals, but 4 nodes may mount it')],
   ],
 ])('there is a journal for each node that may mount it: %s', async (_, services, lines) =>
-  expect((await look(HOST, services, 4)).lines).toEqual(lines),
+  expect((await check(HOST, services, 4)).lines).toEqual(lines),
 );
 
 test.each([
   ['a volume group of one node at a time', LVM.replace('lvmlockd', 'system_id')],
   ['OCFS2, which has locks of its own', GFS2.replace('/>', ' fstype="ocfs2"/>')],
-])('%s: nobody looks at locks', async (_, inside) => {
-  const { lines, ran } = await look(
+])('%s: locking is not checked', async (_, inside) => {
+  const { lines, ran } = await check(
     { ...unit('corosync', 'loaded enabled active'), groups: ['vg0'] },
     `<service name="s">${inside}</service>`,
   );
@@ -208,8 +207,8 @@ test.each([
   expect(ran.join('\n')).not.toMatch(/gfs2|lvmconfig|corosync/);
 });
 
-test('a device by its label is looked for where udev links it', async () => {
-  const { ran } = await look(
+test('a device specified by label is looked up at its udev link', async () => {
+  const { ran } = await check(
     HOST,
     `<service name="s">${GFS2.replace('/dev/sdb', 'LABEL=vm:images')}</service>`,
   );

@@ -1,4 +1,4 @@
-/** What a host tells of itself for `picket doctor`, from the output of its own programs. */
+/** The host facts that `picket doctor` collects from program output. */
 import { expect, test } from 'vitest';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
@@ -6,13 +6,13 @@ import { inspectHost } from '#src/preflight/inspect-host.ts';
 const exited = (stdout: string, code = 0): CommandOutcome => ({ kind: 'exited', code, stdout, stderr: '' });
 const UNIT =
   'LoadState=loaded\nActiveState=active\nUnitFileState=disabled\nNRestarts=2\nStateChangeTimestampMonotonic=40000000\n';
-/** The units of those who keep clocks, one paragraph each: only the last one runs. */
+/** The time synchronization units, one paragraph each. Only the last one is running. */
 const KEEPERS = ['chrony', 'chronyd', 'ntpsec', 'ntp', 'ntpd', 'systemd-timesyncd']
   .map((name, index) => `Id=${name}.service\nActiveState=${index === 5 ? 'active' : 'inactive'}\n`)
   .join('\n');
 
-/** `answers`: by the beginning of the command line. */
-function look(answers: Readonly<Record<string, CommandOutcome>>) {
+/** `answers` is keyed by the start of the command line. */
+function check(answers: Readonly<Record<string, CommandOutcome>>) {
   const run = ({ file, args }: { readonly file: string; readonly args: readonly string[] }) => {
     const line = [file, ...args].join(' ');
     const found = Object.entries(answers).find(([begin]) => line.startsWith(begin))?.[1];
@@ -26,14 +26,14 @@ function look(answers: Readonly<Record<string, CommandOutcome>>) {
 }
 
 test('picketd, the clock and the disk', async () => {
-  const found = await look({
+  const found = await check({
     'systemctl show --property=LoadState': exited(UNIT),
     'systemctl show --property=Id': exited(KEEPERS),
     'timedatectl show': exited('NTP=yes\nCanNTP=yes\nNTPSynchronized=no\n'),
     findmnt: exited('1048576 2097152 ro,relatime /var\n'),
   });
   expect(found).toEqual({
-    // 100 s after the boot, it is 60 s in that state.
+    // 100 s after boot, the unit has been in that state for 60 s.
     unit: { state: 'active', atBoot: false, restarts: 2, since: 940_000 },
     clock: {
       synchronised: false,
@@ -45,14 +45,14 @@ test('picketd, the clock and the disk', async () => {
   });
 });
 
-test('a host without systemd tells less, and what hangs is named', async () => {
+test('a host without systemd reports fewer facts, and hanging programs are named', async () => {
   const late = { kind: 'timed-out', stdout: '', stderr: '' } as const;
-  expect(await look({ systemctl: exited('', 1) })).toEqual({ silent: [] });
-  const { silent, silentAreas } = await look({ systemctl: late, timedatectl: late, findmnt: late });
+  expect(await check({ systemctl: exited('', 1) })).toEqual({ silent: [] });
+  const { silent, silentAreas } = await check({ systemctl: late, timedatectl: late, findmnt: late });
   expect(silentAreas).toEqual(['daemon', 'clocks', 'disk']);
   expect(silent).toEqual([
-    'systemd did not answer within 3 s',
-    'the time service (timedatectl) did not answer within 3 s',
-    'the disk under /var/lib/picket did not answer within 3 s',
+    'systemd did not respond within 3 s',
+    'the time service (timedatectl) did not respond within 3 s',
+    'the disk under /var/lib/picket did not respond within 3 s',
   ]);
 });

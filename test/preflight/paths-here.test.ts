@@ -1,4 +1,4 @@
-/** What a real shell finds out about paths. */
+/** Probing paths with a real shell. */
 import { execFileSync } from 'node:child_process';
 import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,9 +7,9 @@ import { createCommands } from '#src/host/commands.ts';
 import { inspectPaths } from '#src/preflight/paths-here.ts';
 import { tempFolder } from '#test/api/serve.ts';
 
-test('each path is told for what it is, whatever its name', async () => {
-  const folder = await tempFolder();
-  const at = (name: string): string => join(folder, name);
+test('each path is classified correctly regardless of its name', async () => {
+  const directory = await tempFolder();
+  const at = (name: string): string => join(directory, name);
   await mkdir(at('a folder'));
   for (const name of ['$(reboot)', "it's", 'plain']) await writeFile(at(name), '');
   await chmod(at('$(reboot)'), 0o755);
@@ -53,7 +53,7 @@ test('each path is told for what it is, whatever its name', async () => {
   });
 });
 
-test('more than one shell takes', async () => {
+test('more paths than fit in one shell command', async () => {
   const paths = Array.from({ length: 5_000 }, (_, index) => `/nowhere/${index % 300}/${index}`);
   expect((await inspectPaths({ commands: createCommands() }, paths)).size).toBe(5_000);
 });

@@ -1,9 +1,9 @@
-/** A host that is only told: what the small programs of src/preflight would print there. */
+/** A simulated host that returns the output of the programs that src/preflight runs. */
 import type { Command, CommandOutcome } from '#src/host/ports.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
 
 export interface PretendedHost {
-  /** By path: what is there. Folders above them are there, too. */
+  /** The type of each path. Parent directories exist implicitly. */
   readonly paths: Readonly<Record<string, 'folder' | 'file' | 'program' | 'other' | 'unclear'>>;
   /** By name: `LoadState UnitFileState ActiveState`. */
   readonly units?: Readonly<Record<string, string>>;
@@ -11,9 +11,9 @@ export interface PretendedHost {
   readonly replicas?: readonly string[];
   /** What other programs print. */
   readonly prints?: Readonly<Record<string, string>>;
-  /** Programs that fail, with exit code and words. */
+  /** Programs that fail, with their exit code and message. */
   readonly fails?: Readonly<Record<string, readonly [code: number, stderr: string]>>;
-  /** Programs that never answer. */
+  /** Programs that never respond. */
   readonly hangs?: readonly string[];
 }
 

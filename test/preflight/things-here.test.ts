@@ -1,4 +1,4 @@
-/** What `picket check` says of things that a cluster.xml names and this host lacks, and what it leaves alone. */
+/** What `picket check` reports when this host lacks something that cluster.xml refers to. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -34,7 +34,7 @@ const HOST: PretendedHost = {
   replicas: ['r0'],
 };
 
-/** Line 2 is what is tried: the inside of `<rm>`. Line 4: nodes. */
+/** Line 2 holds the content of `<rm>` under test, and line 4 holds the nodes. */
 function file(rm: string, more = ''): string {
   return `<cluster name="c" config_version="1"><fence_daemon allow_none="1"/><rm>
 ${rm}
@@ -43,8 +43,8 @@ ${rm}
 <heartbeat><link name="a"/></heartbeat>${more}</cluster>`;
 }
 
-/** In brackets what stands at the place of the problem, up to a quote. */
-async function said(text: string, node = 'n1', host = HOST): Promise<readonly string[]> {
+/** Each message includes, in brackets, the text at the problem's position up to the next quote. */
+async function messagesFor(text: string, node = 'n1', host = HOST): Promise<readonly string[]> {
   const { config, fencePlaces, problems } = loadConfig(text, 'f', agents);
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, node);
@@ -71,16 +71,19 @@ test.each([
   ],
   [
     '<script name="s" file="/etc/init.d/httpd"/>',
-    '[/etc/init.d/httpd] script "s": this host has no program /etc/init.d/httpd (systemd starts most programs of today: <systemd name="httpd"/>, also in place of a script ref="httpd")',
+    '[/etc/init.d/httpd] script "s": this host has no program /etc/init.d/httpd (most programs now run under systemd; use <systemd name="httpd"/>, also in place of a script ref="httpd")',
   ],
   [
     '<script name="s" file="/etc/picket/notes.txt"/>',
-    '[/etc/picket/notes.txt] script "s": /etc/picket/notes.txt may not be executed (chmod +x /etc/picket/notes.txt)',
+    '[/etc/picket/notes.txt] script "s": /etc/picket/notes.txt is not executable (chmod +x /etc/picket/notes.txt)',
   ],
-  ['<script name="s" file="/etc/picket"/>', '[/etc/picket] script "s": /etc/picket is a folder, no program'],
+  [
+    '<script name="s" file="/etc/picket"/>',
+    '[/etc/picket] script "s": /etc/picket is a directory, not a program',
+  ],
   [
     '<process name="p" command="/opt/shop/run --port 80"/>',
-    '[/opt/shop/run --port 80] process "p": this host has no program /opt/shop/run (put it there, or keep service:web off this host by a restricted failoverdomain)',
+    '[/opt/shop/run --port 80] process "p": this host has no program /opt/shop/run (install it on this host, or keep service:web off the host with a restricted failoverdomain)',
   ],
   [
     '<process name="p" command="A=1 exec slep 1000"/>',
@@ -88,23 +91,23 @@ test.each([
   ],
   [
     '<process name="p" command="sleep 9" check="/opt/up"/>',
-    '[/opt/up] process "p": this host has no program /opt/up (put it',
+    '[/opt/up] process "p": this host has no program /opt/up (install it',
   ],
   [
     '<process name="p" command="sleep 9" cwd="/opt/x"/>',
-    '[/opt/x] process "p": this host has no folder /opt/x (put it',
+    '[/opt/x] process "p": this host has no directory /opt/x (create it',
   ],
   [
     '<systemd name="ngnix"/>',
-    '[ngnix] systemd "ngnix": systemd of this host knows no ngnix.service (did you mean "nginx.service"?)',
+    '[ngnix] systemd "ngnix": unit ngnix.service does not exist on this host (did you mean "nginx.service"?)',
   ],
   [
     '<systemd name="db" unit="mariadb"/>',
-    '[mariadb] systemd "db": mariadb.service is enabled: systemd starts it at each boot of this host, wherever the service runs (systemctl disable mariadb.service)',
+    '[mariadb] systemd "db": mariadb.service is enabled: systemd starts it whenever this host boots, regardless of where the service runs (systemctl disable mariadb.service)',
   ],
   [
     '<samba name="s"/>',
-    '[<samba name=] samba "s": smbd.service is masked on this host: it can\'t be started (systemctl unmask smbd.service)',
+    '[<samba name=] samba "s": smbd.service is masked on this host and cannot be started (systemctl unmask smbd.service)',
   ],
   [
     '<ocf name="o" agent="IPadr2" ip="10.0.0.9"/>',
@@ -112,7 +115,7 @@ test.each([
   ],
   [
     '<ocf name="o" agent="acme:rocket"/>',
-    '[acme:rocket] ocf "o": this host has no OCF agent acme:rocket (it belongs to /usr/lib/ocf/resource.d/acme)',
+    '[acme:rocket] ocf "o": this host has no OCF agent acme:rocket (install it in /usr/lib/ocf/resource.d/acme)',
   ],
   [
     '<postgres-8 name="p" config_file="/etc/p.conf" postmaster_user="postgres"/>',
@@ -120,7 +123,7 @@ test.each([
   ],
   [
     '<fs name="d" device="/dev/sdzz" mountpoint="/srv/web"/>',
-    '[/dev/sdzz] fs "d": this host has no device /dev/sdzz (lsblk shows the disks that it has)',
+    '[/dev/sdzz] fs "d": this host has no device /dev/sdzz (list the available disks with lsblk)',
   ],
   [
     '<fs name="d" device="UUID=1234-5679" mountpoint="/srv/web"/>',
@@ -128,7 +131,7 @@ test.each([
   ],
   [
     '<fs name="d" device="/dev/sdb1" mountpoint="/etc/picket/notes.txt"/>',
-    '[/etc/picket/notes.txt] fs "d": /etc/picket/notes.txt is no folder',
+    '[/etc/picket/notes.txt] fs "d": /etc/picket/notes.txt is not a directory',
   ],
   [
     '<ocf name="d" agent="Filesystem" param_device="/dev/sdz9" directory="/m"/>',
@@ -136,18 +139,18 @@ test.each([
   ],
   [
     '<lvm name="v" vg_name="vg_dta"/>',
-    '[vg_dta] lvm "v": this host sees no volume group "vg_dta" (did you mean "vg_data"?)',
+    '[vg_dta] lvm "v": volume group "vg_dta" was not found on this host (did you mean "vg_data"?)',
   ],
   [
     '<ocf name="r" agent="linbit:drbd" drbd_resource="r1"/>',
-    '[r1] ocf "r": this host sees no DRBD resource "r1" (did you mean "r0"?)',
+    '[r1] ocf "r": DRBD resource "r1" is not defined on this host (did you mean "r0"?)',
   ],
   [
     '<ip address="10.0.0.9/24" prefer_interface="eth1"/>',
     '[eth1] ip "10.0.0.9/24": this host has no network interface eth1 (did you mean "eth0"?)',
   ],
 ])('a service with %s', async (inside, line) => {
-  expect(await said(service(inside))).toEqual([expect.stringContaining(line)]);
+  expect(await messagesFor(service(inside))).toEqual([expect.stringContaining(line)]);
 });
 
 test.each([
@@ -159,13 +162,9 @@ test.each([
   [
     '<health name="up" script="/opt/up"/>',
     '',
-    '[/opt/up] health "up": this host has no program /opt/up (put it there, or correct the path)',
+    '[/opt/up] health "up": this host has no program /opt/up (install it there, or correct the path)',
   ],
-  [
-    '<vm name="wbe0"/>',
-    '',
-    '[wbe0] vm "wbe0": this host has no guest "wbe0" in its libvirt (did you mean "web0"?)',
-  ],
+  ['<vm name="wbe0"/>', '', '[wbe0] vm "wbe0": this host has no libvirt guest "wbe0" (did you mean "web0"?)'],
   ['<vm name="g" xmlfile="/etc/g.xml"/>', '', '[/etc/g.xml] vm "g": this host has no file /etc/g.xml'],
   [
     '<vm name="web0" status_program="/opt/ask web0"/>',
@@ -175,7 +174,7 @@ test.each([
   [
     '',
     '<notify program="/opt/page" events="*"/>',
-    '[/opt/page] <notify>: this host has no program /opt/page (every node needs it: put it there',
+    '[/opt/page] <notify>: this host has no program /opt/page (install it on every node',
   ],
   [
     '',
@@ -183,10 +182,10 @@ test.each([
     '[/dev/watchdog7] <watchdog>: this host has no device /dev/watchdog7',
   ],
 ])('%s%s', async (rm, more, line) => {
-  expect(await said(file(rm, more))).toEqual([expect.stringContaining(line)]);
+  expect(await messagesFor(file(rm, more))).toEqual([expect.stringContaining(line)]);
 });
 
-test('a password script that is not there is told once, and the address of another host', async () => {
+test('a missing password script is reported once, as is the address of another host', async () => {
   const text = file('')
     .replace('10.0.0.1', '10.0.7.1')
     .replace(
@@ -198,71 +197,71 @@ test('a password script that is not there is told once, and the address of anoth
       (_, start, id) =>
         `${start}<fence><method name="m"><device name="${id === '1' ? 'b' : 'c'}"/></method></fence>`,
     );
-  expect(await said(text)).toEqual([
-    '[/opt/pw b] fencedevice "b": this host has no program /opt/pw (put it there, or correct the path)',
+  expect(await messagesFor(text)).toEqual([
+    '[/opt/pw b] fencedevice "b": this host has no program /opt/pw (install it on this host, or correct the path)',
     '[10.0.7.1] node "n1": this host does not have the address 10.0.7.1 (it has 10.0.0.1)',
   ]);
 });
 
 test.each([
   [
-    'all is there',
+    'everything exists',
     '<fs name="d" device="/dev/sdb1" mountpoint="/srv/new"/><ip address="10.0.0.9" prefer_interface="eth0"/><systemd name="nginx"/><lvm name="v" vg_name="vg_data"/>',
   ],
   [
-    'what the service itself mounts',
+    'paths that the service mounts',
     '<fs name="d" device="/dev/sdb1" mountpoint="/srv/web"><process name="p" command="./run" check="/srv/web/up" cwd="/srv/web"/></fs>',
   ],
   [
-    'what a volume manager activates',
+    'devices that a volume manager activates',
     '<lvm name="v" vg_name="vg_data"><fs name="d" device="/dev/vg_data/web" mountpoint="/srv/web"/></lvm>',
   ],
   [
-    'what DRBD makes',
+    'devices that DRBD creates',
     '<systemd name="nginx"/><ocf name="r" agent="linbit:drbd" drbd_resource="r0"/><fs name="d" device="/dev/drbd0" mountpoint="/srv/web"/>',
   ],
   ['a volume group on DRBD', '<drbd name="r0" resource="r0"/><lvm name="v" vg_name="on_drbd"/>'],
   ['file systems of servers', '<netfs name="n" host="nas" export="/e" mountpoint="/srv/web"/>'],
   [
-    'what only the shell can tell',
+    'commands that only the shell can resolve',
     '<process name="p" command="$HOME/run"/><process name="q" command="PATH=/opt shop"/><process name="r" command="(a; b)"/>',
   ],
-  ['what this user may not see', '<script name="s" file="/home/secret/run"/>'],
-])('%s: nothing is said', async (_, inside) => {
-  expect(await said(service(inside))).toEqual([]);
+  ['paths that this user cannot access', '<script name="s" file="/home/secret/run"/>'],
+])('%s: nothing is reported', async (_, inside) => {
+  expect(await messagesFor(service(inside))).toEqual([]);
 });
 
-test('only what may run here is looked for', async () => {
+test('only services that can run on this host are checked', async () => {
   const domain =
     '<failoverdomains><failoverdomain name="d" restricted="1"><failoverdomainnode name="n2"/></failoverdomain></failoverdomains>';
   const text = file(`${domain}<service name="web" domain="d"><script name="s" file="/opt/x"/></service>`);
-  expect(await said(text, 'n1')).toEqual([]);
-  expect(await said(text, 'n2')).toEqual([
+  expect(await messagesFor(text, 'n1')).toEqual([]);
+  expect(await messagesFor(text, 'n2')).toEqual([
     expect.stringContaining('script "s": this host has no program /opt/x'),
     expect.stringContaining('node "n2": this host does not have the address 10.0.0.2'),
   ]);
-  expect(await said(text, 'n3')).toEqual([]);
+  expect(await messagesFor(text, 'n3')).toEqual([]);
 });
 
 test.each(['sh', 'systemctl', 'vgs', 'drbdadm', 'ip'])(
-  '%s that hangs has no findings, and holds up no others',
+  'if %s hangs, it yields no findings and does not delay other checks',
   async (program) => {
     const inside =
       '<script name="s" file="/opt/x"/><systemd name="x"/><lvm name="v" vg_name="x"/><ocf name="r" agent="linbit:drbd" drbd_resource="x"/>';
     const text = service(inside).replace('10.0.0.1', '10.0.7.1');
-    expect(await said(text)).toHaveLength(5);
-    const lines = await said(text, 'n1', { ...HOST, hangs: [program] });
-    expect(lines.filter((line) => !line.includes('not checked in full'))).toHaveLength(4);
+    expect(await messagesFor(text)).toHaveLength(5);
+    const lines = await messagesFor(text, 'n1', { ...HOST, hangs: [program] });
+    expect(lines.filter((line) => !line.includes('the check is incomplete'))).toHaveLength(4);
   },
 );
 
-test('what has no effect on guests of this Xen host', async () => {
+test('settings that have no effect on guests of this Xen host', async () => {
   const text = file(
     '<vm name="web0" migrate_bandwidth="400" postcopy="no"/><vm name="mail" hypervisor="qemu" postcopy="yes"/>',
   );
   const xen = { ...HOST, prints: { 'cat /proc/xen/capabilities': 'control_d\n' } };
-  expect(await said(text, 'n1', xen)).toEqual([
-    '[400] vm "web0": migrate_bandwidth has no effect on this Xen host: Xen has no such limit (leave it out)',
+  expect(await messagesFor(text, 'n1', xen)).toEqual([
+    '[400] vm "web0": migrate_bandwidth has no effect on this Xen host: Xen has no bandwidth limit (remove the attribute)',
   ]);
-  expect(await said(text)).toEqual([]);
+  expect(await messagesFor(text)).toEqual([]);
 });

@@ -117,9 +117,7 @@ function reportMissing(
   if (missing.length === 0) return;
   const options = missing.map(({ value }) => `--address ${value}${several ? `/${link}` : ''}=IP`).join(' ');
   const known =
-    named.length === 0
-      ? ''
-      : `; the ucast lines list ${named.join(' and ')}, but not the nodes they belong to`;
+    named.length === 0 ? '' : `; the ucast lines list ${named.join(', ')}, but not the nodes they belong to`;
   findings.problem(
     media.find(({ device }) => device === link)?.place ?? { file, line: undefined },
     `the node addresses on ${link} are unknown. Add ${options}${known}`,

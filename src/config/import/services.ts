@@ -109,7 +109,7 @@ function sharedScripts(lines: readonly Line[], findings: Findings): ReadonlyMap<
       if (before === undefined) first.set(key, place);
       else if (before !== place) {
         shared.set(key, { name: 'script', attributes: { name: resource.name, ...resource.attributes } });
-        const message = `the script ${resource.name} is shared by the services on lines ${before.line} and ${place.line}; if both run on one node, stopping either service stops the script for both`;
+        const message = `the script ${resource.name} is shared by the services on lines ${before.line} and ${place.line}; if both run on one node, the script keeps running until both services have stopped`;
         findings.note(place, message);
       }
     }

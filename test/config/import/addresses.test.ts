@@ -1,4 +1,4 @@
-/** ha.cf never says whose an address is: the administrator is asked, and nothing is guessed. */
+/** ha.cf does not map addresses to nodes, so the import asks the administrator instead of guessing. */
 import { expect, it } from 'vitest';
 import type { GivenAddress } from '#src/config/import/addresses.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport } from './samples.ts';
@@ -10,17 +10,17 @@ function given(...options: readonly string[]): readonly GivenAddress[] {
   });
 }
 
-it('asks for every address that is missing, in words that can be pasted', () => {
+it('asks for every missing address, with options that can be pasted', () => {
   expect(problemsOf(runImport(HA_CF, undefined, { addresses: [] }))).toEqual([
-    'ha.cf:8: which address has each node on eth1? Add --address alpha/eth1=IP --address beta/eth1=IP',
-    'ha.cf:9: which address has each node on eth0? Add --address alpha/eth0=IP --address beta/eth0=IP; its ucast lines name 10.0.0.1 and 10.0.0.2, but not whose they are',
+    'ha.cf:8: the node addresses on eth1 are unknown. Add --address alpha/eth1=IP --address beta/eth1=IP',
+    'ha.cf:9: the node addresses on eth0 are unknown. Add --address alpha/eth0=IP --address beta/eth0=IP; the ucast lines list 10.0.0.1, 10.0.0.2, but not the nodes they belong to',
   ]);
 });
 
-it('needs no name of a link when there is one', () => {
+it('needs no link name if there is only one link', () => {
   const text = HA_CF.replace(/^ucast.*$/gm, '');
   expect(problemsOf(runImport(text, undefined, { addresses: given('alpha=10.1.0.1') }))).toEqual([
-    'ha.cf:8: which address has each node on eth1? Add --address beta=IP',
+    'ha.cf:8: the node addresses on eth1 are unknown. Add --address beta=IP',
   ]);
   const { nodes } = imported(
     runImport(text, undefined, { addresses: given('alpha=10.1.0.1', 'BETA=10.1.0.2') }),
@@ -28,10 +28,10 @@ it('needs no name of a link when there is one', () => {
   expect(nodes.map(({ addresses }) => addresses.map(({ ip }) => ip))).toEqual([['10.1.0.1'], ['10.1.0.2']]);
 });
 
-it('gives the last node the last address of a ucast line, and says so', () => {
+it('assigns the remaining ucast address to the remaining node, with a note', () => {
   const result = runImport(HA_CF, undefined);
   expect(notesOf(result)).toContain(
-    'ha.cf: 10.0.0.2 became the address of beta on eth0: it is the only one left',
+    'ha.cf: 10.0.0.2 was assigned to beta on eth0, because it is the only remaining address',
   );
 });
 
@@ -44,16 +44,19 @@ it('takes the address of the peer from a file that names only the peer', () => {
 it('guesses nothing when more than one address is left', () => {
   const text = HA_CF.replace('ucast	eth0 10.0.0.2', 'ucast eth0 10.0.0.2\nucast eth0 10.0.0.3');
   expect(problemsOf(runImport(text, undefined))).toEqual([
-    expect.stringContaining('which address has each node on eth0? Add --address beta/eth0=IP'),
+    expect.stringContaining('the node addresses on eth0 are unknown. Add --address beta/eth0=IP'),
   ]);
 });
 
 it.each([
-  ['gamma=10.0.0.1', 'there is no node "gamma"'],
-  ['alpha=host.example.com', 'it is no IP address'],
+  ['gamma=10.0.0.1', 'unknown node "gamma"'],
+  ['alpha=host.example.com', 'it is not an IP address'],
   ['alpha=239.0.0.1', 'it is a multicast or reserved address'],
-  ['alpha/eth7=10.0.0.1', 'there is no link "eth7"'],
-  ['alpha=10.5.0.1', 'is 10.5.0.1 the address of alpha on eth1 or eth0? Write alpha/eth1=10.5.0.1'],
+  ['alpha/eth7=10.0.0.1', 'unknown link "eth7"'],
+  [
+    'alpha=10.5.0.1',
+    '10.5.0.1 could be the address of alpha on eth1 or eth0; specify the link, as in alpha/eth1=10.5.0.1',
+  ],
 ])('refuses --address %s', (option, said) => {
   const problems = problemsOf(runImport(HA_CF, undefined, { addresses: given(option) }));
   expect(problems[0]).toContain(`--address: `);

@@ -1,4 +1,4 @@
-/** STONITH devices become fence devices that really switch a node off, or the import says what is missing. */
+/** STONITH devices become working fence devices, or the import reports what is missing. */
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ const both = (line: (node: string, number: number) => string): string =>
   `${line('alpha', 1)}\n${line('beta', 2)}\n`;
 
 describe('a STONITH device', () => {
-  it('of the plugin external/ipmi becomes the built-in fence_ipmi, its password a file of its own', () => {
+  it('with the external/ipmi plugin becomes the built-in fence_ipmi, with its password in a separate file', () => {
     const result = runImport(HA_CF, undefined);
     const device = { agent: 'fence_ipmi', login: 'admin' };
     expect(methodsOf(result)).toEqual([
@@ -127,7 +127,7 @@ describe('a STONITH device', () => {
         passwd_script: '/bin/cat /etc/picket/fence-pdu.passwd',
       },
     ],
-  ])('of the plugin %s has a fence agent that knows all its parameters', (_, lines, expected) => {
+  ])('with the %s plugin maps to a fence agent that supports all its parameters', (_, lines, expected) => {
     const result = withLines(lines);
     const [alpha] = imported(result).nodes;
     const [device] = alpha?.fence[0]?.devices ?? [];
@@ -139,10 +139,10 @@ describe('a STONITH device', () => {
       expect(metadata, name).toContain(`<parameter name="${name}"`);
   });
 
-  it('of the plugin apcmaster needs the numbers of the outlets', () => {
+  it('with the apcmaster plugin requires outlet numbers', () => {
     const line = 'stonith_host * apcmaster 10.9.0.9 apc pw\n';
     expect(problemsOf(withLines(line))).toEqual([
-      'ha.cf:14: fence_apc knows the outlets of 10.9.0.9 by their numbers only; add --outlet alpha=NUMBER --outlet beta=NUMBER',
+      'ha.cf:14: fence_apc identifies the outlets of 10.9.0.9 only by number; add --outlet alpha=NUMBER --outlet beta=NUMBER',
     ]);
     const outlets = [
       { node: 'alpha', device: undefined, plug: '3' },
@@ -152,14 +152,14 @@ describe('a STONITH device', () => {
     expect(nodes.map(({ fence }) => fence[0]?.devices[0]?.attributes['port'])).toEqual(['3', '4']);
   });
 
-  it('is refused when a copied line would switch off the other node', () => {
+  it('is rejected if a copied line would power off the wrong node', () => {
     const line = both((node) => `stonith_host * external/ipmi ${node} 10.9.0.1 admin pw lan`);
     expect(problemsOf(withLines(line))[0]).toContain(
-      'ha.cf:15: beta is fenced by the management controller 10.9.0.1, as alpha is',
+      'ha.cf:15: beta is fenced by the same BMC (10.9.0.1) as alpha',
     );
   });
 
-  it('is tried in the order of the file, and once when a line is repeated for each host', () => {
+  it('is tried in file order, and only once if its line is repeated for each host', () => {
     const ipmi = both((node, n) => `stonith_host * external/ipmi ${node} 10.9.0.${n} admin pw lan`);
     const pdu = both((node) => `stonith_host ${node} wti_nps 10.9.0.9 pw`);
     const { nodes } = imported(withLines(`${ipmi}${pdu}`));
@@ -169,47 +169,47 @@ describe('a STONITH device', () => {
     ]);
   });
 
-  it('with its parameters in a file is read from there', () => {
+  it('can have its parameters in a file', () => {
     const result = withLines('stonith wti_nps /etc/ha.d/conf/wti\n', {
       stonithFile: { file: '/etc/ha.d/conf/wti', text: '# the switch\n10.9.0.9 pw\n' },
     });
     expect(imported(result).nodes[1]?.fence[0]?.devices[0]?.attributes).toMatchObject({ ipaddr: '10.9.0.9' });
     expect(problemsOf(withLines('stonith wti_nps /etc/ha.d/conf/wti\n'))).toEqual([
-      'ha.cf:14: the parameters of stonith wti_nps stand in /etc/ha.d/conf/wti, which is not here; put it there, or write its content behind "stonith_host * wti_nps"',
+      'ha.cf:14: the parameters of stonith wti_nps are in /etc/ha.d/conf/wti, which could not be read; provide the file, or put its content after "stonith_host * wti_nps"',
     ]);
   });
 });
 
 describe('without fencing', () => {
-  it('nothing is imported until the administrator says so, and then the notes tell what it means', () => {
+  it('the import requires explicit consent, and the notes explain the consequences', () => {
     expect(problemsOf(withLines(''))).toEqual([
-      'ha.cf: no fence device switches off alpha, beta, and Picket starts nothing of a lost node elsewhere before it is off; import with --no-fencing, then add <fencedevices> and <fence> (docs/fencing.md)',
+      'ha.cf: no fence device can power off alpha, beta, and Picket recovers services only after a lost node is confirmed off; import with --no-fencing, then add <fencedevices> and <fence> (docs/fencing.md)',
     ]);
     const result = withLines('', { noFencing: true });
     expect(imported(result).fencing.allowNone).toBe(true);
-    expect(notesOf(result).join('\n')).toContain('before an operator says picket confirm-down');
+    expect(notesOf(result).join('\n')).toContain('until an operator runs picket confirm-down');
   });
 
-  it('meatware is an operator who confirms it', () => {
+  it('meatware becomes manual confirmation', () => {
     const result = withLines('stonith_host * meatware alpha beta\n');
     expect(imported(result).fencing.allowNone).toBe(true);
     expect(notesOf(result)).toContain(
-      'ha.cf:14: meatware became picket confirm-down: an operator confirms that the node is off',
+      'ha.cf:14: meatware is replaced by picket confirm-down, with which an operator confirms that the node is off',
     );
   });
 
   it.each([
-    ['null alpha beta', 'is no fencing: it does nothing'],
-    ['ssh alpha beta', 'is no fencing: it asks the lost node'],
-    ['external/ssh alpha,beta', 'is no fencing'],
-    ['suicide', 'is no fencing'],
-    ['external/libvirt alpha qemu:///system', 'then write: <fencedevice name="..." agent="fence_virsh"'],
-    ['baytech 10.0.0.3 mylogin mysecretpassword', 'no fence agent is known'],
+    ['null alpha beta', 'is not safe for fencing: it does nothing'],
+    ['ssh alpha beta', 'is not safe for fencing: it relies on the lost node'],
+    ['external/ssh alpha,beta', 'is not safe for fencing'],
+    ['suicide', 'is not safe for fencing'],
+    ['external/libvirt alpha qemu:///system', 'then add: <fencedevice name="..." agent="fence_virsh"'],
+    ['baytech 10.0.0.3 mylogin mysecretpassword', 'no equivalent agent is known'],
     ['external/ipmy alpha 10.9.0.1 admin pw lan', 'did you mean "external/ipmi"?'],
-    ['external/ipmi alpha 10.9.0.1 admin', 'external/ipmi takes: hostname ipaddr userid passwd [interface]'],
+    ['external/ipmi alpha 10.9.0.1 admin', 'external/ipmi expects hostname ipaddr userid passwd [interface]'],
     ['external/ipmi alpha 10.9.0.1 admin pw open', 'interface open'],
-    ['external/ipmi gamma 10.9.0.1 admin pw lan', '"gamma" is no node'],
-    ['wti_nps', 'wti_nps takes: ipaddr password'],
+    ['external/ipmi gamma 10.9.0.1 admin pw lan', '"gamma" is not a node'],
+    ['wti_nps', 'wti_nps expects ipaddr password'],
   ])('refuses stonith_host * %s', (device, said) => {
     const result = withLines(`stonith_host * ${device}\n`);
     expect(result.xml).toBeUndefined();
@@ -218,26 +218,26 @@ describe('without fencing', () => {
     expect(JSON.stringify([result.problems, result.notes])).not.toMatch(/mysecretpassword|\bpw\b/);
   });
 
-  it('lets the rest be imported when the administrator goes without for now', () => {
+  it('imports the rest if the administrator opts out of fencing', () => {
     const result = withLines('stonith_host * ssh alpha beta\n', { noFencing: true });
     expect(imported(result).nodes.map(({ fence }) => fence)).toEqual([[], []]);
-    expect(notesOf(result).join('\n')).toContain('the STONITH plugin ssh is no fencing');
+    expect(notesOf(result).join('\n')).toContain('the STONITH plugin ssh is not safe for fencing');
   });
 });
 
-it('an imported device switches a real management controller, with the password from its file', async () => {
+it('an imported device controls a real BMC, with the password from its file', async () => {
   const bmc = await startBmc();
   onTestFinished(bmc.stop);
-  const folder = await mkdtemp(join(tmpdir(), 'picket-import-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'picket-import-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const port = bmc.fence().attributes['ipport'];
   const result = withLines(
     both(
       (node) => `stonith_host * ipmilan ${node} 127.0.0.1 ${port} md5 admin admin ${BMC_PASSWORD}`,
     ).replace('beta 127.0.0.1', 'beta 127.0.0.2'),
-    { folder },
+    { folder: directory },
   );
-  for (const { name, text } of result.secrets) await writeFile(join(folder, name), text, { mode: 0o600 });
+  for (const { name, text } of result.secrets) await writeFile(join(directory, name), text, { mode: 0o600 });
   const device = imported(result).nodes[0]?.fence[0]?.devices[0];
   if (device === undefined) throw new Error('no device');
   expect(await callAgent(realPorts(), device, 'status', 'alpha')).toMatchObject({ kind: 'power', on: true });

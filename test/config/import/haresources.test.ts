@@ -1,4 +1,4 @@
-/** haresources: each line a service, each word a resource that does what Heartbeat's script did. */
+/** Each haresources line becomes a service, and each entry a resource equivalent to Heartbeat's script. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { convertScript } from '#src/config/import/resource-scripts.ts';
@@ -9,7 +9,7 @@ function convert(word: string): unknown {
   return 'resource' in result ? { type: result.resource.type, ...result.resource.attributes } : result;
 }
 
-describe('a word of haresources', () => {
+describe('an haresources entry', () => {
   it.each<[string, object]>([
     ['10.0.0.5', { type: 'ip', address: '10.0.0.5' }],
     ['10.0.0.5/24', { type: 'ip', address: '10.0.0.5/24' }],
@@ -115,7 +115,7 @@ describe('a word of haresources', () => {
     expect(convert(word)).toEqual(expected);
   });
 
-  it('is an OCF resource only with parameters that the agent has', () => {
+  it('becomes an OCF resource only with parameters that the agent supports', () => {
     const words = [
       ...['10.0.0.5/24/eth0:1/10.0.0.255', 'IPsrcaddr::1', 'Filesystem::/a::/b::none::bind', 'apache::/x'],
       ...[
@@ -152,22 +152,22 @@ describe('a word of haresources', () => {
     }
   });
 
-  it('is a systemd unit when the administrator says so', () => {
+  it('becomes a systemd unit on request', () => {
     const [service] = services('alpha 10.0.0.5 httpd', { systemd: true });
     expect(service?.resources.map(({ type }) => type)).toEqual(['ip', 'systemd']);
     expect(service?.resources[1]?.attributes).toMatchObject({ unit: 'httpd.service' });
   });
 
   it.each([
-    ['drbddisk', 'name the one that this service needs'],
-    ['drbdupper::r0', 'has no counterpart'],
-    ['xendomains', 'put <vm name="..."/> for each guest'],
-    ['IPaddr::www.example.com', '"www.example.com" is no IP address'],
-    ['IPaddr::10.0.0.5/255.0.255.0', 'is no netmask'],
-    ['Filesystem::/dev/sda1', 'Filesystem takes: device::directory[::fstype[::options]]'],
-    ['MailTo', 'MailTo takes: email::[subject]'],
-    ['OCF::IPaddr2::web', 'write <ocf agent="IPaddr2"'],
-    ['myscript::arg', 'the script myscript takes arguments, which'],
+    ['drbddisk', 'specify the one that this service needs'],
+    ['drbdupper::r0', 'has no equivalent'],
+    ['xendomains', 'add <vm name="..."/> for each guest'],
+    ['IPaddr::www.example.com', '"www.example.com" is not an IP address'],
+    ['IPaddr::10.0.0.5/255.0.255.0', 'is not a valid netmask'],
+    ['Filesystem::/dev/sda1', 'Filesystem expects device::directory[::fstype[::options]]'],
+    ['MailTo', 'MailTo expects email::[subject]'],
+    ['OCF::IPaddr2::web', 'add <ocf agent="IPaddr2"'],
+    ['myscript::arg', 'the script myscript has arguments, which'],
     ['a/b', 'neither an address nor a script'],
   ])('%s is refused with its line', (word, said) => {
     const result = runImport(HA_CF, `# services\nalpha 10.0.0.9 ${word}\n`);
@@ -176,8 +176,8 @@ describe('a word of haresources', () => {
   });
 });
 
-describe('a line of haresources', () => {
-  it('is a service with the node it names as the first choice, and all others after it', () => {
+describe('an haresources line', () => {
+  it('becomes a service that prefers the listed node and can run on all others', () => {
     const config = imported(
       runImport(HA_CF, 'ALPHA httpd\nbeta \\\n  10.0.0.5 \\\n  mysqld # the database\n'),
     );
@@ -209,18 +209,18 @@ describe('a line of haresources', () => {
     ['off', 'off'],
     ['on', 'on'],
     ['legacy', 'on'],
-  ])('goes back with auto_failback %s: %s', (word, expected) => {
+  ])('maps auto_failback %s to %s', (word, expected) => {
     const text = HA_CF.replace('auto_failback	off', `auto_failback ${word}`);
     expect(imported(runImport(text, 'alpha httpd\n')).services[0]?.autoFailback).toBe(expected);
   });
 
-  it('goes back when ha.cf does not say, as under Heartbeat, and a note says so', () => {
+  it('fails back by default, as under Heartbeat, with a note', () => {
     const result = runImport(HA_CF.replace('auto_failback	off', ''), 'alpha httpd\n');
     expect(imported(result).services[0]?.autoFailback).toBe('on');
     expect(notesOf(result).join('\n')).toContain('auto_failback is not set');
   });
 
-  it('names its service by what it runs', () => {
+  it('names its service after the program that it runs', () => {
     const lines = [
       '10.0.0.1',
       '10.0.0.2 httpd MailTo::root',
@@ -239,14 +239,14 @@ describe('a line of haresources', () => {
       ['ip:10.0.0.1', 'script:httpd'],
       ['ip:10.0.0.2', 'script:httpd'],
     ]);
-    expect(notesOf(result).join('\n')).toContain('belongs to the services of line 1 and 2');
+    expect(notesOf(result).join('\n')).toContain('is shared by the services on lines 1 and 2');
   });
 
   it.each([
-    ['alpha 10.0.0.1 a\nbeta 10.0.0.1 b\n', 'haresources:2: ip 10.0.0.1 is used in line 1 already'],
-    ['alpha 10.0.0.1 a a\n', 'haresources:1: script a is used twice in this line'],
-    ['gamma 10.0.0.1\n', 'haresources:1: "gamma" is no node of ha.cf'],
-    ['alpha\n', 'haresources:1: the line of alpha names no resource'],
+    ['alpha 10.0.0.1 a\nbeta 10.0.0.1 b\n', 'haresources:2: ip 10.0.0.1 is already used on line 1'],
+    ['alpha 10.0.0.1 a a\n', 'haresources:1: script a is used twice on this line'],
+    ['gamma 10.0.0.1\n', 'haresources:1: "gamma" is not a node in ha.cf'],
+    ['alpha\n', 'haresources:1: the line for alpha has no resources'],
   ])('%j is refused', (text, said) => {
     expect(problemsOf(runImport(HA_CF, text)).join('\n')).toContain(said);
   });

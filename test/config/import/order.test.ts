@@ -5,7 +5,7 @@ import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/order.ts';
 import { services } from './samples.ts';
 
-/** Words of haresources, each with a mark by which its resource is recognized. */
+/** Generators of haresources entries, each with a marker that identifies the resource. */
 const WORDS: readonly ((mark: number) => string)[] = [
   (mark) => `10.20.0.${mark}`,
   (mark) => `IPaddr2::10.20.0.${mark}/24/eth0`,
@@ -20,7 +20,7 @@ const WORDS: readonly ((mark: number) => string)[] = [
   (mark) => `portblock::tcp::${mark}::block`,
 ];
 
-/** The mark, wherever the resource holds it. */
+/** Finds the marker in the resource's name or attributes. */
 function markOf({ name, attributes }: ResourceConfig): number {
   const { address = '', email = '', portno = '', ip = '' } = attributes;
   const text =

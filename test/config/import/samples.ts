@@ -1,4 +1,4 @@
-/** Heartbeat set-ups to import, and what the checker makes of the result. */
+/** Sample Heartbeat configurations, and helpers that check the result of importing them. */
 import { agents } from '#src/agents/registry.ts';
 import { formatFinding } from '#src/config/import/findings.ts';
 import { type ImportOptions, type ImportResult, importHeartbeat } from '#src/config/import/import.ts';
@@ -6,7 +6,7 @@ import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
 
-/** As it stands on many a pair of servers. */
+/** A typical two-node configuration. */
 export const HA_CF = `
 logfacility	local0
 keepalive	500ms
@@ -59,7 +59,7 @@ export function notesOf({ notes }: ImportResult): readonly string[] {
   return notes.map(formatFinding);
 }
 
-/** What the daemon makes of an import. Throws with all problems when `picket check` would refuse it. */
+/** Loads an import as the daemon would. Throws with all problems if `picket check` would reject it. */
 export function imported(result: ImportResult): ClusterConfig {
   if (result.xml === undefined) throw new Error(problemsOf(result).join('\n'));
   const { config, problems } = loadConfig(result.xml, 'cluster.xml', agents);
@@ -67,7 +67,7 @@ export function imported(result: ImportResult): ClusterConfig {
   return config;
 }
 
-/** The services of lines of haresources on the sample's nodes. */
+/** Imports haresources lines for the sample nodes and returns the services. */
 export function services(lines: string, options: Partial<ImportOptions> = {}): ClusterConfig['services'] {
   return imported(runImport(HA_CF, lines, options)).services;
 }

@@ -1,4 +1,4 @@
-/** What is said of a resource's definition, by the setting that is wrong. */
+/** The messages for each wrong setting in a DRBD resource definition. */
 import { expect, test } from 'vitest';
 import { parseDefinitions } from '#src/preflight/drbd/definitions.ts';
 import { resourceComplaints } from '#src/preflight/drbd/drbd-here.ts';
@@ -18,7 +18,7 @@ const USE: DrbdUse = {
   startTimeout: 90_000,
 };
 
-function said(text: string, use: Partial<DrbdUse> = {}, resource = 'web0', here = [resource]): string {
+function messagesFor(text: string, use: Partial<DrbdUse> = {}, resource = 'web0', here = [resource]): string {
   const definition = parseDefinitions(text)?.find(({ name }) => name === resource);
   if (definition === undefined) throw new Error('no such resource');
   return resourceComplaints([{ definition, use: { ...USE, ...use } }], here)
@@ -27,8 +27,8 @@ function said(text: string, use: Partial<DrbdUse> = {}, resource = 'web0', here 
 }
 
 test('the settings of packaging/drbd are fine', () => {
-  expect(said(GOOD_84)).toBe('');
-  expect(said(GOOD_9)).toBe('');
+  expect(messagesFor(GOOD_84)).toBe('');
+  expect(messagesFor(GOOD_9)).toBe('');
 });
 
 const option = (section: string, name: string, value: string): string =>
@@ -41,19 +41,19 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
     'no policy',
     GOOD_84.replace('resource-and-stonith', 'dont-care'),
     {},
-    'warning: fencing is dont-care in DRBD: nobody asks whether a missing peer is off, and the service does not start without it (put into "common" of /etc/drbd.d/global_common.conf: disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
+    'warning: DRBD fencing is dont-care, so DRBD never verifies that a missing peer is off, and the service cannot start without the peer (in the "common" section of /etc/drbd.d/global_common.conf, set disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
   ],
   [
     'no policy with DRBD 9',
     GOOD_9.replace(/<option name="fencing".*/, ''),
     {},
-    'warning: fencing is dont-care in DRBD: nobody asks whether a missing peer is off, and the service does not start without it (put into "common" of /etc/drbd.d/global_common.conf: net { fencing resource-and-stonith; } and run drbdadm adjust all)',
+    'warning: DRBD fencing is dont-care, so DRBD never verifies that a missing peer is off, and the service cannot start without the peer (in the "common" section of /etc/drbd.d/global_common.conf, set net { fencing resource-and-stonith; } and run drbdadm adjust all)',
   ],
   [
     'another handler',
     GOOD_84.replace('/usr/bin/picket-drbd-fence-peer', '/usr/lib/drbd/crm-fence-peer.sh'),
     {},
-    `warning: DRBD's fence-peer handler is /usr/lib/drbd/crm-fence-peer.sh: Picket can't tell it that a dead peer is off, so its I/O stays frozen (put into "common" of /etc/drbd.d/global_common.conf: handlers { fence-peer "/usr/bin/picket-drbd-fence-peer --timeout 60"; } and run drbdadm adjust all)`,
+    `warning: DRBD's fence-peer handler is /usr/lib/drbd/crm-fence-peer.sh, so Picket cannot notify DRBD that a dead peer is off, and I/O stays suspended (in the "common" section of /etc/drbd.d/global_common.conf, set handlers { fence-peer "/usr/bin/picket-drbd-fence-peer --timeout 60"; } and run drbdadm adjust all)`,
   ],
   [
     'no policy, by a line of the resource itself',
@@ -62,43 +62,43 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
       (tag) => `${tag}${option('disk', 'fencing', 'dont-care')}`,
     ),
     {},
-    'warning: fencing is dont-care in DRBD: nobody asks whether a missing peer is off, and the service does not start without it (change it in /etc/drbd.d/web0.res: disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
+    'warning: DRBD fencing is dont-care, so DRBD never verifies that a missing peer is off, and the service cannot start without the peer (in /etc/drbd.d/web0.res, set disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
   ],
   [
-    'a handler that gives up too early',
+    'a handler that times out too early',
     GOOD_84,
     { deadtime: 60_000 },
-    `warning: DRBD's fence-peer handler gives up after 1min, but with this deadtime a peer may be fenced only after 85s (put into "common" of /etc/drbd.d/global_common.conf: handlers { fence-peer "/usr/bin/picket-drbd-fence-peer --timeout 85"; } and run drbdadm adjust all)`,
+    `warning: DRBD's fence-peer handler times out after 1min, but with this deadtime, fencing a peer may take 85s (in the "common" section of /etc/drbd.d/global_common.conf, set handlers { fence-peer "/usr/bin/picket-drbd-fence-peer --timeout 85"; } and run drbdadm adjust all)`,
   ],
   [
     'a handler that outlasts the start',
     GOOD_84.replace('--timeout 60', '--timeout 120'),
     {},
-    `warning: DRBD's fence-peer handler may take 2min, but a start only 90s: it fails while DRBD still asks (<action name="start" timeout="150"/> inside the resource, or a shorter --timeout)`,
+    `warning: DRBD's fence-peer handler may take 2min, but a start times out after 90s, while DRBD is still waiting (add <action name="start" timeout="150"/> to the resource, or use a shorter --timeout)`,
   ],
   [
-    'nobody told of a resync',
+    'no notification after a resync',
     GOOD_84.replaceAll('picket-drbd-unfence-peer', 'other'),
     {},
-    'warning: DRBD does not tell Picket when a resync is over (event drbd.synced) (put into "common" of /etc/drbd.d/global_common.conf: handlers { unfence-peer "/usr/bin/picket-drbd-unfence-peer unfence-peer"; } and run drbdadm adjust all)',
+    'warning: DRBD does not notify Picket when a resync finishes (event drbd.synced) (in the "common" section of /etc/drbd.d/global_common.conf, set handlers { unfence-peer "/usr/bin/picket-drbd-unfence-peer unfence-peer"; } and run drbdadm adjust all)',
   ],
   [
     'protocol B',
     with84(option('net', 'protocol', 'B')),
     {},
-    'error: DRBD replicates by protocol B: the last writes are lost with their node, and no guest can migrate (write protocol C; where it says otherwise, then drbdadm adjust all)',
+    'error: DRBD uses protocol B, so the latest writes are lost if a node fails, and guests cannot migrate (change the protocol to C, then run drbdadm adjust all)',
   ],
   [
-    'auto-promote left as it is',
+    'the default auto-promote',
     GOOD_9.replace(/<option name="auto-promote".*/, ''),
     {},
-    'error: DRBD makes a node Primary as soon as anything there opens the device for writing (auto-promote) (put into "common" of /etc/drbd.d/global_common.conf: options { auto-promote no; } and run drbdadm adjust all)',
+    'error: auto-promote is enabled, so DRBD promotes any node on which the device is opened for writing (in the "common" section of /etc/drbd.d/global_common.conf, set options { auto-promote no; } and run drbdadm adjust all)',
   ],
   [
-    'two Primaries for good',
+    'allow-two-primaries permanently enabled',
     with84(option('net', 'allow-two-primaries', 'yes')),
     {},
-    'warning: DRBD allows two Primaries all the time (allow-two-primaries): nothing keeps a second guest off the disk (take the line out, then drbdadm adjust all: Picket allows it while a guest migrates)',
+    'warning: allow-two-primaries is permanently enabled, so DRBD cannot keep a second guest from writing to the disk (remove the option, then run drbdadm adjust all. Picket enables it during migrations)',
   ],
   [
     'two Primaries where they are wanted',
@@ -110,19 +110,19 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
     'one Primary where two are wanted',
     GOOD_84,
     { shared: true },
-    'error: shared="yes", but DRBD allows one Primary only (write net { allow-two-primaries yes; } into the resource, then drbdadm adjust all)',
+    'error: shared="yes" is set, but DRBD allows only one Primary (add net { allow-two-primaries yes; } to the resource, then run drbdadm adjust all)',
   ],
   [
     'two Primaries without fencing',
     with84(option('net', 'allow-two-primaries', 'yes')).replace('resource-and-stonith', 'resource-only'),
     { shared: true },
-    'error: fencing is resource-only in DRBD: when the link fails, both nodes go on, and their data goes apart (put into "common" of /etc/drbd.d/global_common.conf: disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
+    'error: DRBD fencing is resource-only, so both nodes keep writing if the link fails, and their data diverges (in the "common" section of /etc/drbd.d/global_common.conf, set disk { fencing resource-and-stonith; } and run drbdadm adjust all)',
   ],
   [
-    'a Primary by boot',
+    'promotion at boot',
     with84(option('startup', 'become-primary-on', 'both')),
     {},
-    'error: drbd.service makes a node Primary at its boot (become-primary-on), wherever the service runs (take become-primary-on out of the section startup)',
+    'error: become-primary-on is set, so drbd.service promotes a node at boot, regardless of where the service runs (remove become-primary-on from the startup section)',
   ],
   [
     'policies that lose nothing',
@@ -136,16 +136,16 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
     'a policy that discards',
     with84(option('net', 'after-sb-1pri', 'discard-secondary')),
     {},
-    'warning: after-sb-1pri discard-secondary in DRBD: it may throw away what the present Secondary has written, however much that is, and asks nobody (write after-sb-1pri disconnect; in the section net, then drbdadm adjust all)',
+    'warning: with after-sb-1pri discard-secondary, DRBD may automatically discard any amount of data written by the current Secondary (set after-sb-1pri disconnect; in the net section, then run drbdadm adjust all)',
   ],
   [
     'a copy that is missing',
     GOOD_84,
     { nodes: [...NODES, { name: 'node3', ips: ['10.0.0.3'], runs: true }] },
-    'error: the service may run on node3, where DRBD has no copy of web0 (add "on node3" to /etc/drbd.d/web0.res, or keep the service off by a restricted failoverdomain)',
+    'error: the service may run on node3, where DRBD has no copy of web0 (add "on node3" to /etc/drbd.d/web0.res, or exclude the node with a restricted failoverdomain)',
   ],
   [
-    'a copy too many',
+    'an extra copy',
     GOOD_84,
     {
       nodes: [
@@ -153,13 +153,13 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
         { name: 'node2', ips: [], runs: false },
       ],
     },
-    'error: DRBD has a copy on node2, where the service may not run: nobody brings it up there (take it out of /etc/drbd.d/web0.res, or add node2 to the failoverdomain)',
+    'error: DRBD has a copy on node2, where the service is not allowed to run, so Picket does not bring it up there (remove the host from /etc/drbd.d/web0.res, or add node2 to the failoverdomain)',
   ],
   [
     'other names and addresses',
     GOOD_84.replaceAll('node2', 'beta').replaceAll('10.0.0.2', '10.9.0.2'),
     {},
-    'error: DRBD has its copies on beta, and nothing tells that node2 is meant (write "on node2" in /etc/drbd.d/web0.res, as cluster.xml has it, or replicate over addresses of heartbeat links)',
+    'error: DRBD has copies on beta, which cannot be matched to node2 (use "on node2" in /etc/drbd.d/web0.res, as in cluster.xml, or replicate over the addresses of the heartbeat links)',
   ],
   ['other names, but addresses of heartbeats', GOOD_84.replaceAll('node2', 'beta'), {}, ''],
   ['names with the domain', GOOD_84.replaceAll(/name="(node\d)"/g, 'name="$1.example.com"'), {}, ''],
@@ -167,45 +167,47 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
     'a name and an address that contradict each other',
     GOOD_84.replaceAll('10.0.0.2', '10.0.0.1'),
     {},
-    `error: DRBD's "on node2" could be node2 and node1: with the peer lost, nobody would be fenced (name and address in /etc/drbd.d/web0.res must mean the same node of cluster.xml)`,
+    `error: DRBD's "on node2" matches node2 and node1, so no node would be fenced if the peer were lost (the name and the address in /etc/drbd.d/web0.res must refer to the same node in cluster.xml)`,
   ],
-])('%s', (_, text, use, line) => expect(said(text, use)).toBe(line));
+])('%s', (_, text, use, line) => expect(messagesFor(text, use)).toBe(line));
 
 test('more than two copies are untested', () => {
   const threeDisks = ODD_9.replaceAll('>none<', '>/dev/vdb<');
-  expect(said(threeDisks, {}, 'r0')).toContain(
-    'warning: DRBD has 3 copies, but Picket is tested with two only',
+  expect(messagesFor(threeDisks, {}, 'r0')).toContain(
+    'warning: DRBD has 3 copies, but Picket is tested only with two',
   );
-  expect(said(ODD_9, {}, 'r0')).not.toContain('3 copies');
+  expect(messagesFor(ODD_9, {}, 'r0')).not.toContain('3 copies');
 });
 
-test('what other hosts have: names of the host itself, stacked resources, a third copy', () => {
-  expect(said(ODD_84, {}, 'r1', ['r0'])).toContain(
-    `error: DRBD does not take this host for "on node1.example.com"`,
+test('unusual setups: host names, stacked resources and a third copy', () => {
+  expect(messagesFor(ODD_84, {}, 'r1', ['r0'])).toContain(
+    `error: DRBD does not recognize this host as "on node1.example.com"`,
   );
-  expect(said(ODD_84, {}, 's1')).toContain('error: the DRBD resource is stacked on another one');
-  expect(said(ODD_9, {}, 'r0')).toContain('error: DRBD has a copy on node3, which is no node of cluster.xml');
-  expect(said(ODD_9, {}, 'r0')).toContain('warning: fencing is dont-care in DRBD');
+  expect(messagesFor(ODD_84, {}, 's1')).toContain('error: the DRBD resource is stacked on another resource');
+  expect(messagesFor(ODD_9, {}, 'r0')).toContain(
+    'error: DRBD has a copy on node3, which is not a node in cluster.xml',
+  );
+  expect(messagesFor(ODD_9, {}, 'r0')).toContain('warning: DRBD fencing is dont-care');
 });
 
-test('all that may discard data is told, with what is lost', () => {
-  const lost = [...said(ODD_84, {}, 'r0').matchAll(/it may throw away (.*?), and asks/g)].map(
-    ([, what]) => what,
-  );
+test('every setting that can discard data is reported with the data at risk', () => {
+  const lost = [
+    ...messagesFor(ODD_84, {}, 'r0').matchAll(/DRBD may automatically discard (.*?) \(set /g),
+  ].map(([, what]) => what);
   expect(lost).toEqual([
-    'what node1 has written',
-    'what the present Secondary has written, however much that is',
-    'what one node has written, after a reboot',
-    'what one node has written, beneath a running guest',
+    'the writes of node1',
+    'any amount of data written by the current Secondary',
+    'the writes of one node after rebooting it',
+    'the writes of one node while a guest is running on it',
   ]);
-  expect(said(ODD_84, {}, 'r0')).toContain('always-asbp');
+  expect(messagesFor(ODD_84, {}, 'r0')).toContain('always-asbp');
 });
 
-test('what is common to all resources is told once', () => {
+test('a problem that all resources share is reported once', () => {
   const definitions = parseDefinitions(GOOD_84.replace('resource-and-stonith', 'dont-care')) ?? [];
   const used = definitions.map((definition) => ({ definition, use: USE }));
   const [found, ...more] = resourceComplaints(used, undefined);
   expect(more).toEqual([]);
   expect(found?.resource).toBe('web0');
-  expect(found?.complaint.message).toMatch(/; the same for web1$/);
+  expect(found?.complaint.message).toMatch(/; this also applies to web1$/);
 });

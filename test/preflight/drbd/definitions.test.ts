@@ -1,4 +1,4 @@
-/** What is read of `drbdadm dump-xml`, also of one that is damaged or cut. */
+/** Parsing the output of `drbdadm dump-xml`, including damaged and truncated output. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseDefinitions, valuesOf } from '#src/preflight/drbd/definitions.ts';
@@ -39,15 +39,15 @@ test('hosts without a name, and a stacked resource', () => {
 });
 
 test.each(['', 'no resources defined!', '<resource name="r0"/>', '<config><resource/></config>'])(
-  '%j is another program’s',
+  '%j is not drbdadm output',
   (text) => expect(parseDefinitions(text)).toBeUndefined(),
 );
 
-test('without any resource there is none', () => {
+test('a dump without resources yields an empty list', () => {
   expect(parseDefinitions('<config file="/etc/drbd.conf">\n</config>\n')).toEqual([]);
 });
 
-test('a damaged dump is none, or names its resources, hosts and devices', () => {
+test('a damaged dump is rejected, or has names for its resources, hosts and devices', () => {
   forAll(damaged(GOOD_84, GOOD_9, ODD_84, ODD_9), (xml) => {
     for (const { name, file, hosts, connections } of parseDefinitions(xml) ?? []) {
       expect(name).not.toBe('');
@@ -61,7 +61,7 @@ test('a damaged dump is none, or names its resources, hosts and devices', () => 
   });
 });
 
-test('a dump that was cut off does not pass for fewer resources', () => {
+test('a truncated dump is not mistaken for one with fewer resources', () => {
   forAll(fc.nat({ max: GOOD_84.length - 3 }), (end) =>
     expect(parseDefinitions(GOOD_84.slice(0, end))).toBeUndefined(),
   );

@@ -1,4 +1,4 @@
-/** What `picket check` finds out about DRBD on a host, and what it says where a program does not tell. */
+/** The DRBD checks of `picket check` on a host, and its messages when a program fails. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -49,7 +49,7 @@ function file(guests: readonly string[]): string {
 </clusternodes><heartbeat><link name="a"/></heartbeat><rm>${services.join('\n')}</rm></cluster>`;
 }
 
-async function look(host: PretendedHost, guests = GUESTS) {
+async function check(host: PretendedHost, guests = GUESTS) {
   const text = file(guests);
   const { config, fencePlaces } = loadConfig(text, 'f', agents);
   if (config === undefined || fencePlaces === undefined) throw new Error('refused');
@@ -65,8 +65,8 @@ async function look(host: PretendedHost, guests = GUESTS) {
   return { lines, ran: ports.ran.map((command) => command.file) };
 }
 
-test('a host that is set up as docs/drbd.md has it', async () => {
-  expect((await look(HOST)).lines).toEqual([]);
+test('a host that is set up according to docs/drbd.md', async () => {
+  expect((await check(HOST)).lines).toEqual([]);
 });
 
 const unit = (name: string, state: string): PretendedHost => ({ ...HOST, units: { [name]: state } });
@@ -81,108 +81,108 @@ const fails = (code: number, stderr: string): PretendedHost => ({
 
 test.each<[string, PretendedHost, string]>([
   [
-    'a resource that DRBD does not know',
+    'an undefined resource',
     dump(GOOD_84.replace('"web1"', '"wbe1"')),
-    'error: drbd "web1": this host sees no DRBD resource "web1" (did you mean "wbe1"?)',
+    'error: drbd "web1": DRBD resource "web1" is not defined on this host (did you mean "wbe1"?)',
   ],
   [
-    'a resource like no other',
+    'an undefined resource without a similar name',
     dump(GOOD_84.replace('"web1"', '"mail"')),
-    'error: drbd "web1": this host sees no DRBD resource "web1" (copy /etc/drbd.d/web1.res from the node that has it)',
+    'error: drbd "web1": DRBD resource "web1" is not defined on this host (copy /etc/drbd.d/web1.res from the node that has it)',
   ],
   [
     'a configuration that drbdadm refuses',
     fails(10, "drbd.d/web0.res:4: Parse error: 'foo' expected,\n\tbut got 'hunter22'\n"),
-    'error: drbd "web0": drbdadm refuses the configuration of this host at drbd.d/web0.res:4, and brings no resource up (drbdadm dump tells why)',
+    'error: drbd "web0": drbdadm rejects the configuration on this host at drbd.d/web0.res:4, so no resource can be brought up (run drbdadm dump for details)',
   ],
   [
     'no drbdadm',
     fails(127, 'sh: 1: exec: drbdadm: not found\n'),
-    'error: drbd "web0": this host has no drbdadm (apt-get install drbd-utils)',
+    'error: drbd "web0": drbdadm is not installed on this host (apt-get install drbd-utils)',
   ],
   [
-    'a dump that was cut',
+    'a truncated dump',
     dump(GOOD_84.slice(0, 1_000)),
-    'error: drbd "web0": what drbdadm dump-xml prints on this host is not understood: DRBD is not checked (see drbdadm dump)',
+    'error: drbd "web0": DRBD was not checked because the output of drbdadm dump-xml on this host cannot be parsed (see drbdadm dump)',
   ],
   [
-    'a handler that is not there',
+    'a missing handler',
     { ...HOST, paths: { '/usr/bin/picket-drbd-unfence-peer': 'program' } },
-    'warning: drbd "web0": this host has no /usr/bin/picket-drbd-fence-peer, which DRBD calls (ln -s /usr/lib/picket/bin/picket-drbd-fence-peer /usr/bin/picket-drbd-fence-peer)',
+    'warning: drbd "web0": the DRBD handler /usr/bin/picket-drbd-fence-peer does not exist on this host (ln -s /usr/lib/picket/bin/picket-drbd-fence-peer /usr/bin/picket-drbd-fence-peer)',
   ],
   [
-    'a handler that may not be executed',
+    'a handler that is not executable',
     { ...HOST, paths: { ...HOST.paths, '/usr/bin/picket-drbd-fence-peer': 'file' } },
-    'warning: drbd "web0": /usr/bin/picket-drbd-fence-peer, which DRBD calls, may not be executed (chmod +x /usr/bin/picket-drbd-fence-peer)',
+    'warning: drbd "web0": the DRBD handler /usr/bin/picket-drbd-fence-peer is not executable (chmod +x /usr/bin/picket-drbd-fence-peer)',
   ],
   [
     'drbd.service',
     unit('drbd.service', 'loaded enabled active'),
-    'warning: drbd "web0": drbd.service is enabled on this host: the boot waits there for the peer, and its reload disturbs migrations; Picket brings up what cluster.xml names (systemctl disable drbd)',
+    'warning: drbd "web0": drbd.service is enabled on this host. It waits for the peer during boot, and reloading it disrupts migrations. Picket brings up the resources in cluster.xml itself (systemctl disable drbd)',
   ],
   [
     'another cluster manager',
     unit('pacemaker.service', 'loaded enabled active'),
-    'warning: drbd "web0": pacemaker.service runs on this host: it promotes DRBD, starts guests and fences nodes itself (systemctl disable --now pacemaker, which also stops what it runs)',
+    'warning: drbd "web0": pacemaker.service is running on this host: Pacemaker promotes DRBD, starts guests and fences nodes independently of Picket (systemctl disable --now pacemaker, which also stops everything it manages)',
   ],
   [
     'one that starts at the next boot',
     unit('heartbeat.service', 'loaded enabled inactive'),
-    'warning: drbd "web0": heartbeat.service is enabled on this host: it promotes DRBD and starts services itself (systemctl disable heartbeat)',
+    'warning: drbd "web0": heartbeat.service is enabled on this host: Heartbeat promotes DRBD and starts services independently of Picket (systemctl disable heartbeat)',
   ],
   [
     'a target for one resource',
     unit('drbd@web1.target', 'loaded enabled inactive'),
-    `warning: drbd "web0": drbd@web1.target is enabled on this host: a shutdown takes the disk down before Picket has moved the service (systemctl disable 'drbd@web1.target')`,
+    `warning: drbd "web0": drbd@web1.target is enabled on this host, so a shutdown takes the disk down before Picket has moved the service (systemctl disable 'drbd@web1.target')`,
   ],
   [
     'a unit that promotes',
     unit('drbd-promote@web0.service', 'loaded static active'),
-    'warning: drbd "web0": drbd-promote@web0.service runs on this host: it makes this node Primary, wherever the service runs (systemctl disable --now drbd-promote@web0, which also stops what it runs)',
+    'warning: drbd "web0": drbd-promote@web0.service is running on this host: it promotes this node regardless of where the service runs (systemctl disable --now drbd-promote@web0, which also stops everything it manages)',
   ],
   [
     'libvirt-guests',
     unit('libvirt-guests.service', 'loaded enabled inactive'),
-    'warning: drbd "web0": libvirt-guests is enabled: it starts and stops guests at boot and shutdown, which is for Picket to do (systemctl disable libvirt-guests, without --now: that would stop the guests)',
+    'warning: drbd "web0": libvirt-guests is enabled: it starts and stops guests at boot and shutdown, which conflicts with Picket (systemctl disable libvirt-guests, but without --now, which would stop the guests)',
   ],
-])('%s', async (_, host, line) => expect((await look(host)).lines).toEqual([line]));
+])('%s', async (_, host, line) => expect((await check(host)).lines).toEqual([line]));
 
 test.each<[string, string, string]>([
-  ['leaves DRBD alone by itself', MULTIPATH, ''],
+  ['ignores DRBD by default', MULTIPATH, ''],
   [
-    'of old did not',
+    'is too old to ignore DRBD',
     MULTIPATH.replace(/"!.*"/, '"^(ram|raw|loop|fd|md|dm-|sr|scd|st)[0-9]*"'),
-    'write blacklist { devnode "^drbd" }',
+    'add blacklist { devnode "^drbd" }',
   ],
   [
-    'is told to look at it',
+    'is configured to scan DRBD',
     MULTIPATH.replace('property "', 'devnode "^drbd|'),
-    'take them out of blacklist_exceptions',
+    'remove them from blacklist_exceptions',
   ],
   ['prints something else', 'error receiving packet\n', ''],
 ])('a multipathd that %s', async (_, settings, hint) => {
   const running = unit('multipathd.service', 'loaded enabled active');
-  const { lines } = await look({ ...running, prints: { ...HOST.prints, 'multipath -t': settings } });
+  const { lines } = await check({ ...running, prints: { ...HOST.prints, 'multipath -t': settings } });
   expect(lines).toEqual(hint === '' ? [] : [expect.stringContaining(hint)]);
 });
 
 test('drbd.service stays where DRBD has resources that are not in cluster.xml', async () => {
-  expect((await look(unit('drbd.service', 'loaded enabled active'), ['web0'])).lines).toEqual([]);
+  expect((await check(unit('drbd.service', 'loaded enabled active'), ['web0'])).lines).toEqual([]);
 });
 
 test.each(['drbdadm', 'systemctl', 'lvmconfig', 'readlink', 'sh'])(
-  '%s that hangs: it is said that not all was checked',
+  'if %s hangs, the check is reported as incomplete',
   async (program) => {
-    expect((await look({ ...HOST, hangs: [program] })).lines).toEqual([
-      expect.stringContaining('not checked in full'),
+    expect((await check({ ...HOST, hangs: [program] })).lines).toEqual([
+      expect.stringContaining('the check is incomplete'),
     ]);
   },
 );
 
-test('thirty guests cost no more programs than two', async () => {
+test('thirty guests require no more program runs than two', async () => {
   const many = Array.from({ length: 30 }, (_, index) => `web${index}`);
   const whole = GOOD_84.slice(GOOD_84.indexOf('<resource'), GOOD_84.indexOf('</resource>') + 11);
   const all = many.map((name) => whole.replaceAll('web0', name)).join('');
   const host = { ...dump(GOOD_84.replace(/<resource.*<\/resource>/s, all)), replicas: many };
-  expect((await look(host, many)).ran).toEqual((await look(HOST)).ran);
+  expect((await check(host, many)).ran).toEqual((await check(HOST)).ran);
 });

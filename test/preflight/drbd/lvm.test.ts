@@ -1,4 +1,4 @@
-/** What LVM of a host sees of the disks that guests have, by its settings as `lvmconfig` prints them. */
+/** Which guest disks the host's LVM scans, according to the settings that `lvmconfig` prints. */
 import { expect, test } from 'vitest';
 import { lvmComplaints } from '#src/preflight/drbd/lvm-check.ts';
 import { parseLvmSettings } from '#src/preflight/drbd/lvm-settings.ts';
@@ -19,9 +19,9 @@ const ON_VOLUMES = [
 const ON_PARTITION = [{ minor: 0, resource: 'web0', beneath: ['/dev/disk/by-partlabel/web0', '/dev/sdb1'] }];
 const UNTOUCHED = { listed: undefined, all: true };
 const RISK =
-  "where guests have their data: it may activate a volume group of a guest, and then DRBD can't become Secondary";
+  "where guest data is stored. LVM may activate a guest's volume group, which prevents DRBD from becoming Secondary";
 
-function said(
+function messagesFor(
   settings: string,
   disks = ON_VOLUMES,
   about: Parameters<typeof lvmComplaints>[2] = UNTOUCHED,
@@ -35,44 +35,46 @@ function said(
 
 const filter = (line: string): string => SETTINGS.replace(/global_filter=.*/, () => `global_filter=${line}`);
 const conf = (line: string): string =>
-  `(in the section devices of /etc/lvm/lvm.conf: global_filter = [ ${line} ])`;
+  `(in the devices section of /etc/lvm/lvm.conf, set global_filter = [ ${line} ])`;
 
 test.each([
   [
-    'all is looked at',
+    'all devices are scanned',
     SETTINGS,
-    `LVM of this host looks into /dev/drbd0, /dev/drbd1, ${RISK} ${conf('"r|^/dev/drbd|"')}`,
+    `LVM on this host scans /dev/drbd0, /dev/drbd1, ${RISK} ${conf('"r|^/dev/drbd|"')}`,
   ],
   ['a filter of one pattern', filter('"r|^/dev/drbd|"'), ''],
   ['only its own disks', filter('["a|^/dev/sda[0-9]*$|","r|.*|"]'), ''],
   [
-    'a pattern that fits too late',
+    'a pattern that matches too late',
     filter('["a|^/dev/|","r|^/dev/drbd|"]'),
-    `LVM of this host looks into /dev/drbd0, /dev/drbd1, ${RISK} ${conf('"r|^/dev/drbd|", "a|^/dev/|", "r|^/dev/drbd|"')}`,
+    `LVM on this host scans /dev/drbd0, /dev/drbd1, ${RISK} ${conf('"r|^/dev/drbd|", "a|^/dev/|", "r|^/dev/drbd|"')}`,
   ],
-  ['a pattern that only LVM can try', filter('["r|(a*)*b|"]'), ''],
-  ['something else', 'Cannot clone NULL config node.\n', 'unread'],
-  ['half of it', SETTINGS.slice(0, 20), 'unread'],
-])('%s', (_, settings, line) => expect(said(settings)).toBe(line));
+  ['a pattern that only LVM can evaluate', filter('["r|(a*)*b|"]'), ''],
+  ['unrelated output', 'Cannot clone NULL config node.\n', 'unread'],
+  ['truncated output', SETTINGS.slice(0, 20), 'unread'],
+])('%s', (_, settings, line) => expect(messagesFor(settings)).toBe(line));
 
-test('disks beneath DRBD count, logical volumes only where LVM looks into them', () => {
-  expect(said(SETTINGS, ON_PARTITION)).toContain(
+test('DRBD backing disks are included, and logical volumes only if LVM scans them', () => {
+  expect(messagesFor(SETTINGS, ON_PARTITION)).toContain(
     conf('"r|^/dev/drbd|", "r|^(/dev/disk/by-partlabel/web0)$|"'),
   );
-  expect(said(filter('["r|^/dev/drbd|","r|^/dev/sdb|"]'), ON_PARTITION)).toBe('');
-  expect(said(filter('"r|^/dev/drbd|"').replace('scan_lvs=0', 'scan_lvs=1'))).toContain('/dev/vg0/web0');
+  expect(messagesFor(filter('["r|^/dev/drbd|","r|^/dev/sdb|"]'), ON_PARTITION)).toBe('');
+  expect(messagesFor(filter('"r|^/dev/drbd|"').replace('scan_lvs=0', 'scan_lvs=1'))).toContain(
+    '/dev/vg0/web0',
+  );
 });
 
-test('DRBD devices that are no guest’s stay in', () => {
-  expect(said(SETTINGS, ON_VOLUMES, { listed: undefined, all: false })).toContain(
+test('DRBD devices that no guest uses are not filtered out', () => {
+  expect(messagesFor(SETTINGS, ON_VOLUMES, { listed: undefined, all: false })).toContain(
     conf('"r|^/dev/drbd(0|1)$|"'),
   );
 });
 
-test('with a devices file the filters do not count', () => {
-  expect(said(SETTINGS, ON_VOLUMES, { listed: DEVICES, all: true })).toBe('');
+test('filters are ignored if there is a devices file', () => {
+  expect(messagesFor(SETTINGS, ON_VOLUMES, { listed: DEVICES, all: true })).toBe('');
   const listed = `${DEVICES}IDTYPE=devname IDNAME=/dev/drbd1 DEVNAME=/dev/drbd1 PVID=def\n`;
-  expect(said(filter('"r|.*|"'), ON_VOLUMES, { listed, all: true })).toBe(
-    `LVM of this host uses /dev/drbd1, ${RISK} (lvmdevices --deldev /dev/drbd1, and so for each)`,
+  expect(messagesFor(filter('"r|.*|"'), ON_VOLUMES, { listed, all: true })).toBe(
+    `LVM on this host uses /dev/drbd1, ${RISK} (run lvmdevices --deldev /dev/drbd1, and repeat for each device)`,
   );
 });

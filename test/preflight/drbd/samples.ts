@@ -1,6 +1,6 @@
 /** What drbd-utils 9.22 prints for `drbdadm dump-xml` on node1: `drbdadm-84` with a module 8.4, `drbdadm` with 9. */
 
-/** Two guests, set up as packaging/drbd has it; with DRBD 9 also `auto-promote no`. */
+/** Two guests, set up according to packaging/drbd. DRBD 9 also has `auto-promote no`. */
 export const GOOD_84 = `<config file="/etc/drbd.conf">
     <common>
         <section name="disk">
@@ -112,7 +112,7 @@ export const GOOD_9 = `<config file="/etc/drbd.conf">
 </config>
 `;
 
-/** Policies that discard data, names with a domain, a stacked resource, and hosts that only an address tells. */
+/** Policies that discard data, qualified host names, a stacked resource, and hosts identified only by address. */
 export const ODD_84 = `<config file="/etc/drbd.conf">
     <common>
         <section name="net">

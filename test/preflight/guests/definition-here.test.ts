@@ -1,4 +1,4 @@
-/** A definition of another host, which has no passwords, is put in the place of this host's own. */
+/** Replacing this host's guest definition with one from another host, which contains no passwords. */
 import { expect, test } from 'vitest';
 import { defineHere, libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
@@ -6,7 +6,7 @@ import { virshPorts } from '#test/libvirt/ports.ts';
 const domain = (memory: number, ...graphics: readonly string[]): string =>
   `<domain type='kvm'>\n  <memory>${memory}</memory>\n    ${graphics.join('\n    ')}\n</domain>\n`;
 
-/** What libvirt is given, when it answers a question for secrets like that. */
+/** The definition that libvirt receives if it responds to the query for secrets with `own`. */
 async function defined(own: { code: number; stdout: string; stderr: string }, text: string): Promise<string> {
   let given = '';
   const run = async ({ args, input }: { readonly args: readonly string[]; readonly input?: string }) => {
@@ -23,7 +23,7 @@ async function defined(own: { code: number; stdout: string; stderr: string }, te
   );
 }
 
-test('the consoles keep the passwords that they have here', async () => {
+test('consoles keep their local passwords', async () => {
   const secret = " passwd='a&gt;b' passwdValidTo='2030-01-01T00:00:00'";
   const own = domain(1, `<graphics type='vnc' port='-1'${secret}>`, `<graphics type='spice' port='1'/>`);
   const text = domain(2, `<graphics type='spice'/>`, `<graphics type='vnc' port='-1'>`);
@@ -36,10 +36,10 @@ test('the consoles keep the passwords that they have here', async () => {
   );
 });
 
-test('a host without the guest takes it as it is; one that does not answer keeps its own', async () => {
+test('a host without the guest uses the definition unchanged, and an unresponsive libvirt keeps its own', async () => {
   const text = domain(2, `<graphics type='vnc'/>`);
   const unknown = { code: 1, stdout: '', stderr: "error: failed to get domain 'web'\n" };
   expect(await defined(unknown, text)).toBe(text);
   const silent = { code: 1, stdout: '', stderr: 'error: failed to connect to the hypervisor\n' };
-  expect(await defined(silent, text)).toBe('libvirt does not answer: failed to connect to the hypervisor');
+  expect(await defined(silent, text)).toBe('libvirt does not respond: failed to connect to the hypervisor');
 });

@@ -1,4 +1,4 @@
-/** Which disk a path really is, from what the tools of a host print. The answers are those of drbd-utils 9.22 and util-linux 2.38. */
+/** Identifying the disk behind a path. The sample output is from drbd-utils 9.22 and util-linux 2.38. */
 
 import { expect, test } from 'vitest';
 import { guestsOf } from '#src/config/guests.ts';
@@ -14,7 +14,7 @@ const exited = (code: number, stdout: string): CommandOutcome => ({
   stderr: '',
 });
 
-/** `devices`: what lsblk says of a block device; `mounts`: what findmnt says of a file. */
+/** `devices` is the lsblk output for each block device, and `mounts` is the findmnt output for each file. */
 function host(
   devices: Readonly<Record<string, string>>,
   mounts: Readonly<Record<string, string>> = {},
@@ -74,31 +74,31 @@ test('a file is the same elsewhere only on a shared file system', async () => {
   expect(shared).toMatchObject({ disks: [{ identity: 'nfs4 nas:/vm /s/a.raw', size: 7 }], findings: [] });
   const local = await disksHere(ports, noVolumes, guest(file('/l/a.raw')), []);
   expect(local.findings.map(({ text }) => text)).toEqual([
-    'disk vda: /l/a.raw lies on a file system of this host alone (ext4 at /l)',
+    'disk vda: /l/a.raw is on a local file system (ext4 at /l)',
   ]);
 });
 
 test.each([
-  ['r1', ['no disk of the guest is the DRBD resource r1 (/dev/drbd5, /dev/drbd6)']],
-  ['r9', ['drbdadm does not know the resource r9 here']],
+  ['r1', ["none of the guest's disks is on DRBD resource r1 (/dev/drbd5, /dev/drbd6)"]],
+  ['r9', ['DRBD resource r9 is not defined on this host']],
   ['r0', []],
-])('the resource %s that was named', async (resource, said) => {
+])('the configured resource %s', async (resource, said) => {
   const ports = host({ '/dev/drbd0': '147:0 1024' });
   const { findings } = await disksHere(ports, noVolumes, guest(block('/dev/drbd0')), [resource]);
   expect(findings.map(({ text }) => text)).toEqual(said);
 });
 
-test('a disk that is not there, unless the guest starts without it', async () => {
+test('a missing disk is reported, unless the guest can start without it', async () => {
   const optional = "<disk type='file' device='cdrom'><source file='/x.iso' startupPolicy='optional'/></disk>";
   const volume = "<disk type='volume'><source pool='p' volume='v'/><target dev='vdb'/></disk>";
   const { findings } = await disksHere(host({}), noVolumes, guest(block('/dev/x'), optional, volume), []);
   expect(findings.map(({ text }) => text)).toEqual([
-    'disk vda: there is no /dev/x',
+    'disk vda: /dev/x does not exist',
     'disk vdb: no pools here',
   ]);
 });
 
-test('a logical volume that only the service of the guest makes visible is not missed before', async () => {
+test("a logical volume that the guest's service activates is not reported as missing", async () => {
   const vm = { type: 'vm', name: 'web0', attributes: {}, children: [] };
   const volume = {
     type: 'clvm',

@@ -1,4 +1,4 @@
-/** What of a host endangers its guests: a hook that is missing, asleep or of another version, and libvirt-guests. */
+/** Host settings that endanger guests: a missing, inactive or mismatched hook, and libvirt-guests. */
 import { expect, test } from 'vitest';
 import { asFindings, checkHost, HOOK_VERSION } from '#src/preflight/guests/host-check.ts';
 
@@ -21,16 +21,16 @@ const CURRENT = `#!/bin/sh\nversion=${HOOK_VERSION}\n`;
 test.each([
   [{ 'qemu.d/picket': CURRENT }, /^$/],
   [{ qemu: 'exec /opt/picket/packaging/libvirt/picket "$@"' }, /^$/],
-  [{}, /^libvirt's hook of Picket is not installed/],
-  [{ qemu: '#!/bin/sh\n' }, /^libvirt's hook of Picket is not installed/],
+  [{}, /^Picket's libvirt hook is not installed/],
+  [{ qemu: '#!/bin/sh\n' }, /^Picket's libvirt hook is not installed/],
   [{ 'qemu.d/picket': '#!/bin/sh\n' }, /is older than picketd/],
   [{ 'qemu.d/picket': 'version=99\n' }, /is newer than picketd/],
 ])('%j', async (hooks, words) => {
   expect(await findings(hooks as Readonly<Record<string, string>>)).toMatch(words);
 });
 
-test('a hook that nobody may execute, and a libvirt-guests that starts guests', async () => {
-  expect(await findings({ 'qemu.d/picket': CURRENT }, { mode: 0o644 })).toMatch(/may not be executed/);
+test('a hook that is not executable, and a libvirt-guests that starts guests', async () => {
+  expect(await findings({ 'qemu.d/picket': CURRENT }, { mode: 0o644 })).toMatch(/is not executable/);
   expect(await findings({ 'qemu.d/picket': CURRENT }, { guests: 'enabled' })).toMatch(
     /^libvirt-guests is enabled/,
   );
@@ -46,7 +46,7 @@ test('a Xen host has a hook and a service of its own', async () => {
 });
 
 const SYSCTL = '/proc/sys/vm/unprivileged_userfaultfd';
-const WARNING = /^vm\.unprivileged_userfaultfd is 0: .* \(web0, web1\)$/;
+const WARNING = /^vm\.unprivileged_userfaultfd is 0, .* \(web0, web1\)$/;
 
 test.each<[string, Readonly<Record<string, string>>, readonly string[], RegExp]>([
   ['is warned of', { [SYSCTL]: '0\n' }, ['web0', 'web1'], WARNING],

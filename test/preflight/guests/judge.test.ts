@@ -1,4 +1,4 @@
-/** What no host can see alone: other disks under one path, other guests under one name, two copies. */
+/** Problems that require comparing hosts: different disks at one path, different guests with one name, duplicates. */
 import { describe, expect, test } from 'vitest';
 import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
 import { judge, type NodeFits, type NodeGuests } from '#src/preflight/guests/judge.ts';
@@ -38,66 +38,66 @@ function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {},
 }
 
 describe('on the other host', () => {
-  test('nothing speaks against it, whether it is defined there or not', () => {
+  test('reports no problem, whether or not the guest is defined there', () => {
     for (const there of [undefined, {}])
       expect(judged(there)).toMatchObject({ starts: true, migrates: true, said: [] });
   });
 
   test.each([
-    [vda({ identity: 'WWN 0x2' }), 'is another disk than on n1: WWN 0x2, not WWN 0x1'],
-    [vda({ size: 99 }), 'has 99 bytes, and 100 on n1: another disk'],
+    [vda({ identity: 'WWN 0x2' }), 'is not the same disk as on n1: WWN 0x2 instead of WWN 0x1'],
+    [vda({ size: 99 }), 'is not the same disk as on n1: 99 bytes instead of 100'],
   ])('another disk under the path: %o', (fit, words) => {
-    const { starts, said } = judged(undefined, fit);
+    const { starts, said: messagesFor } = judged(undefined, fit);
     expect(starts).toBe(false);
-    expect(said).toEqual([`disk vda (/dev/vg/web) ${words}`]);
+    expect(messagesFor).toEqual([`disk vda (/dev/vg/web) ${words}`]);
   });
 
-  test('a disk that nobody can tell apart is a warning', () => {
-    const { starts, said } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
+  test('a disk that cannot be identified is a warning', () => {
+    const { starts, said: messagesFor } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
     expect(starts).toBe(true);
-    expect(said).toEqual(["disk vda (/dev/vg/web): whether it is the same disk as on n1 can't be seen"]);
+    expect(messagesFor).toEqual(['cannot verify that disk vda (/dev/vg/web) is the same disk as on n1']);
   });
 
   test('another guest has its name', () => {
     expect(judged({ uuid: 'u2' })).toMatchObject({
       starts: false,
-      said: ['another guest there has its name (u2; the other one is u1)'],
+      said: ['a different guest on that node has the same name (UUID u2 instead of u1)'],
     });
   });
 
-  test('a source that does not reach it stops migration, not a start', () => {
+  test('a source that cannot reach the host prevents migration, but not a start', () => {
     const uri = 'qemu+ssh://10.0.0.2/system';
     const peers = [{ node: 'n2', uri, why: 'no route' }];
     const { report, starts, migrates } = judged(undefined, {}, { peers });
     expect([starts, migrates]).toEqual([true, false]);
     expect(report.nodes[1]?.findings[0]).toMatchObject({
-      text: `n1 can't reach libvirt of n2 (${uri}): no route`,
+      text: `n1 cannot reach libvirt on n2 (${uri}): no route`,
       fix: expect.stringContaining('on n1 as root: ssh-copy-id 10.0.0.2;'),
     });
   });
 
-  test('a libvirt that does not answer in time is no matter of keys', () => {
+  test('a libvirt timeout is not reported as a key problem', () => {
     const uri = 'qemu+ssh://10.0.0.2/system';
     const peers = [{ node: 'n2', uri, why: 'libvirt does not answer (within 10 s)' }];
     expect(judged(undefined, {}, { peers }).report.nodes[1]?.findings[0]).toMatchObject({
-      text: `libvirt of n2 did not answer n1 within 10 s (${uri})`,
+      text: `libvirt on n2 did not respond to n1 within 10 s (${uri})`,
       fix: `on n1: virsh -c '${uri}' uri`,
     });
   });
 });
 
-describe('wherever', () => {
+describe('on any host', () => {
   test('two copies, and a start by libvirt itself, are errors', () => {
     const { report } = judged({ state: 'paused', autostart: true });
     expect(report.findings.map(({ text }) => text)).toEqual([
-      'it runs on n1 and n2 at once',
-      'libvirt of n2 starts it by itself when the host boots, perhaps for the second time',
+      'the guest is running on n1 and n2 at the same time',
+      'libvirt on n2 starts the guest automatically at boot, even if it is running elsewhere',
     ]);
   });
 
   test('a console that would be open elsewhere', () => {
     const guests = [{ ...WEB, guarded: ['vnc'] }];
-    const said = (own: readonly HostGuest[]): readonly string[] =>
+    const messagesFor = (own: readonly HostGuest[]): readonly string[] =>
       judge(
         'web',
         null,
@@ -107,30 +107,32 @@ describe('wherever', () => {
         ],
         [{ node: 'n2', problem: '' }],
       ).nodes.flatMap(({ findings }) => findings.map(({ text }) => text));
-    const open = ['started here, its vnc console has no password, unlike on n1'];
-    expect(said([])).toEqual(open);
-    expect(said([{ ...WEB, guarded: [] }])).toEqual(open);
-    expect(said(guests)).toEqual([]);
-    // An older version does not tell.
-    expect(said([WEB])).toEqual([]);
+    const open = ["on this node, the guest's vnc console would have no password, unlike on n1"];
+    expect(messagesFor([])).toEqual(open);
+    expect(messagesFor([{ ...WEB, guarded: [] }])).toEqual(open);
+    expect(messagesFor(guests)).toEqual([]);
+    // An older version does not report this.
+    expect(messagesFor([WEB])).toEqual([]);
   });
 
-  test('a guest that nobody knows', () => {
+  test('a guest that is not defined on any host', () => {
     const hosts = [{ node: 'n1', problem: '', guests: [{ ...WEB, name: 'web0' }] }];
-    const said = (name: string, more: readonly NodeGuests[] = []): string | undefined => {
+    const messagesFor = (name: string, more: readonly NodeGuests[] = []): string | undefined => {
       const report = judge(name, null, [...hosts, ...more], [{ node: 'n1', problem: '' }]);
       expect(report.nodes).toEqual([]);
       return report.findings[0]?.text;
     };
-    expect(said('mail')).toBe('libvirt knows no guest mail on any node');
-    expect(said('wbe0')).toBe('libvirt knows no guest wbe0 on any node: did you mean web0?');
-    expect(said('vm:web0')).toBe('libvirt knows no guest vm:web0 on any node: did you mean web0?');
-    expect(said('mail', [{ node: 'n2', problem: 'no answer', guests: [] }])).toMatch(
-      /\(n2 did not answer\)$/,
+    expect(messagesFor('mail')).toBe('guest mail is not defined in libvirt on any node');
+    expect(messagesFor('wbe0')).toBe('guest wbe0 is not defined in libvirt on any node; did you mean web0?');
+    expect(messagesFor('vm:web0')).toBe(
+      'guest vm:web0 is not defined in libvirt on any node; did you mean web0?',
+    );
+    expect(messagesFor('mail', [{ node: 'n2', problem: 'no answer', guests: [] }])).toMatch(
+      /\(no response from n2\)$/,
     );
   });
 
-  test('a node that says nothing can not run it', () => {
+  test('a node that does not respond cannot run the guest', () => {
     const hosts = [{ node: 'n1', problem: 'no answer within 15 s', guests: [] }];
     const report = judge('web', null, hosts, [{ node: 'n1', problem: '' }]);
     expect(report.nodes).toMatchObject([{ starts: false, findings: [{ text: 'no answer within 15 s' }] }]);
