@@ -47,7 +47,7 @@ test('the node hands over its services, leaves, reboots and rejoins', async () =
   const { code, stdout, stderr } = await ran;
   expect(code, stderr).toBe(0);
   expect(stdout).toMatch(/^n1 has rejoined and can run services again\n {2}service:a is running on n2\n/);
-  expect(stderr).toContain('n1 has no services and is leaving the cluster to reboot\n');
+  expect(stderr).toContain('n1 has no services left and is leaving the cluster to reboot\n');
   expect(await cluster.shots()).toEqual([]);
   const { nodes, waits } = await n2.status();
   expect(nodes[0]?.standby).toBeUndefined();

@@ -70,7 +70,7 @@ test('the archive covers both nodes, contains no secrets, and shows the command 
   });
   const { top: half } = unpack(`${cluster.folder}/second.tar.gz`, `${cluster.folder}/half`);
   expect(readFileSync(`${half}/README.txt`, 'utf8')).toMatch(
-    /n2 {2}MISSING: .*\n\n.*does not require picketd:\n {2}picket report --local/,
+    /n2 {2}MISSING: .*\n\n.*requires no daemon:\n {2}picket report --local/,
   );
   expect(readdirSync(cluster.folder).filter((name) => name.startsWith('.'))).toEqual([]);
 });
