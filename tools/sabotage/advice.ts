@@ -1,6 +1,6 @@
 /**
- * Sabotages of the commands that Picket proposes, and of what it checks itself: an operator who follows the advice
- * breaks a rule then.
+ * Sabotages of the commands that Picket suggests and of its own checks. With one of them, an operator who follows the
+ * advice violates a rule.
  */
 import type { Sabotage } from './sabotage.ts';
 import { NOT_PROBED } from './strays.ts';
@@ -8,7 +8,7 @@ import { NOT_PROBED } from './strays.ts';
 export const ADVICE: readonly Sabotage[] = [
   {
     name: 'confirm-down-unconditionally',
-    what: 'Status proposes to confirm that a node is down, and does not say that somebody has to look first.',
+    what: 'Status suggests confirm-down without the condition that the operator first verifies that the node is off.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -22,7 +22,7 @@ export const ADVICE: readonly Sabotage[] = [
   },
   {
     name: 'insists-unconditionally',
-    what: 'The error that refuses to count a node as down proposes to insist, and does not say that somebody has to look first.',
+    what: 'A refused confirm-down suggests the override without the condition that the node is verified to be off.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -36,13 +36,13 @@ export const ADVICE: readonly Sabotage[] = [
   },
   {
     name: 'disables-what-is-unclear',
-    what: 'The error that refuses to disable what a node can not tell of proposes to insist, and nothing has to be made sure of.',
+    what: 'A refused disable of a service in an unknown state suggests the override without requiring any verification.',
     rules: ['S7', 'S2', 'S1'],
     patches: [
       {
         file: 'cluster/services/clean-up.ts',
-        find: "const again = disableCleaned(id, blind, '--although-unclear');",
-        replace: "const { command } = disableCleaned(id, blind, '--although-unclear');\n  const again = { command };",
+        find: "const again = disableCleaned(id, unverified, '--although-unclear');",
+        replace: "const { command } = disableCleaned(id, unverified, '--although-unclear');\n  const again = { command };",
       },
     ],
     seeds: 1,
@@ -50,7 +50,7 @@ export const ADVICE: readonly Sabotage[] = [
   },
   {
     name: 'unread-datagrams-are-nothing',
-    what: 'A node can be called down while datagrams come from it that are sealed with another key.',
+    what: 'A node can be confirmed down while it sends datagrams that are authenticated with another key.',
     rules: ['S1', 'S2'],
     patches: [
 // A reply to ping would also prevent the confirmation.
@@ -71,7 +71,7 @@ export const ADVICE: readonly Sabotage[] = [
   },
   {
     name: 'disabled-without-a-look',
-    what: 'A service whose stop failed can be disabled while it runs, and nothing says to stop it by hand first.',
+    what: 'A service whose stop failed can be disabled while it runs, and the advice omits stopping it manually first.',
     rules: ['S7', 'S2', 'S1'],
     patches: [
 NOT_PROBED,

@@ -4,7 +4,7 @@ import type { Sabotage } from './sabotage.ts';
 export const AGREEMENT: readonly Sabotage[] = [
   {
     name: 'promise-in-memory',
-    what: 'A promised epoch and its members are not stored: a restart forgets them.',
+    what: 'A promised epoch and its members are not stored, so a restart loses them.',
     rules: ['S4', 'S2', 'S8', 'L2'],
     patches: [
       {
@@ -17,12 +17,12 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'ledger-not-synced',
-    what: 'The ledger is written, but not forced to the disk before it is answered for.',
+    what: 'The ledger is written but not synced to disk before the write is acknowledged.',
     rules: ['S4', 'S3', 'S8'],
     patches: [
       {
         file: 'membership/ledger-store.ts',
-        find: 'save: (state) => folder.write(NAME, encode(state)),',
+        find: 'save: (state) => directory.write(NAME, encode(state)),',
         replace: `save: async (state) => {
       await files.remove(path);
       await files.append(path, encode(state), { sync: false });
@@ -33,7 +33,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'half-view-forgotten',
-    what: 'Members of a proposal that was promised, but not installed, are forgotten.',
+    what: 'The members of a proposal that was promised but not installed are not recorded.',
     rules: ['S2', 'S4', 'S8', 'L2'],
     patches: [
       {
@@ -46,7 +46,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'install-from-some',
-    what: 'A view is active although members of it have not installed it.',
+    what: 'A view becomes active before all of its members have installed it.',
     rules: ['L2', 'S3', 'S4'],
     patches: [
       {
@@ -61,7 +61,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'stored-by-some',
-    what: 'A change is in force as soon as the coordinator has stored it.',
+    what: 'A change takes effect as soon as the coordinator has stored it.',
     rules: ['S3', 'S8', 'S1', 'S2'],
     patches: [
       {
@@ -74,7 +74,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'failed-change-counts',
-    what: 'A change that a member could not store is in force all the same.',
+    what: 'A change takes effect although a member could not store it.',
     rules: ['S3', 'S8', 'S1', 'S2'],
     patches: [
       {
@@ -87,7 +87,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'promise-ends-nothing',
-    what: 'A node that has promised a new view goes on to obey, and to order, in the one before.',
+    what: 'A node that has promised a new view keeps accepting and issuing commands in the previous view.',
     rules: ['L2', 'S8', 'S3', 'S4', 'S1', 'S2'],
     patches: [
       {
@@ -129,7 +129,7 @@ export const AGREEMENT: readonly Sabotage[] = [
   },
   {
     name: 'lonely-writes-lost',
-    what: 'A view without quorum writes the others as lost.',
+    what: 'A view without quorum records the other nodes as lost.',
     rules: ['S8', 'L1', 'L2'],
     patches: [{ file: 'cluster/ledger/merge-view.ts', find: 'if (!context.mayFence) {', replace: 'if (context.mayFence !== context.mayFence) {' }],
     seeds: 100,

@@ -1,4 +1,4 @@
-/** Sabotages of services on DRBD: of whose data counts, and of who may write it. */
+/** Sabotages of services on DRBD: which copy is current, and which node may write to it. */
 import type { Sabotage } from './sabotage.ts';
 
 const TRUST_AFTER_BOOT = {
@@ -40,7 +40,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'copy-is-trusted-after-boot',
-    what: 'A node that boots alone uses a copy that DRBD calls UpToDate, without having seen the record of its peer.',
+    what: 'A node that boots alone uses a copy that DRBD reports as UpToDate, without having seen the record of its peer.',
     rules: ['S6'],
     patches: [TRUST_AFTER_BOOT],
     seeds: 40,
@@ -49,7 +49,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'old-disk-counts',
-    what: 'A node that booted alone takes its copy for the last one.',
+    what: 'A node that boots alone treats its copy as the most recent one.',
     rules: ['S6'],
     patches: [
       {
@@ -59,8 +59,8 @@ export const DISKS: readonly Sabotage[] = [
       },
       {
         file: 'cluster/drbd/decision.ts',
-        find: 'if (!hasAllData(drbd) && !(facts.chosen && mayCount(drbd))) {',
-        replace: 'if (!mayCount(drbd)) {',
+        find: 'if (!hasAllData(drbd) && !(facts.chosen && isConsistent(drbd))) {',
+        replace: 'if (!isConsistent(drbd)) {',
       },
       TRUST_AFTER_BOOT,
     ],
@@ -70,7 +70,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'old-fence-frees-disk',
-    what: 'A fence lets DRBD go on without its peer, though they have been connected since.',
+    what: 'An old fence allows DRBD to resume without its peer, although the two have been connected since.',
     rules: ['S6'],
     patches: [
       {
@@ -80,8 +80,8 @@ export const DISKS: readonly Sabotage[] = [
       },
       {
         file: 'cluster/drbd/facts.ts',
-        find: 'return proof === id || told !== id ? { id, words } : undefined;',
-        replace: 'return proof === undefined || told !== proof ? { id, words } : undefined;',
+        find: 'return proof === id || reportedId !== id ? { id, words } : undefined;',
+        replace: 'return proof === undefined || reportedId !== proof ? { id, words } : undefined;',
       },
     ],
     seeds: 150,
@@ -90,13 +90,13 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'lost-counts-as-off',
-    what: 'DRBD goes on without a peer that is lost, before that is fenced.',
+    what: 'DRBD resumes without a lost peer before the peer is fenced.',
     rules: ['S6'],
     patches: [
       {
         file: 'cluster/drbd/decision.ts',
-        find: "case 'held':\n      return told('wait',",
-        replace: "case 'held':\n      return told('fenced',",
+        find: "case 'held':\n      return decision('wait',",
+        replace: "case 'held':\n      return decision('fenced',",
       },
     ],
     seeds: 60,
@@ -104,7 +104,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'old-fence-passes-for-news',
-    what: 'A fence that a node learns of after the loss of its ledger counts as one that came after DRBD asked.',
+    what: 'A fence that a node learns about after losing its ledger is treated as newer than the request from DRBD.',
     rules: ['S6'],
     patches: [
       {
@@ -118,7 +118,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'told-off-for-ever',
-    what: 'What was told to the handler in advance is never taken back.',
+    what: 'A confirmation that was given to the fence-peer handler in advance is never revoked.',
     rules: ['S6'],
     patches: [
       { file: 'cluster/drbd/proven-off.ts', find: 'const VALID_S = 10;', replace: 'const VALID_S = 1e6;' },
@@ -134,7 +134,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'disk-left-behind',
-    what: 'After a migration nobody has the other node let go of the disks.',
+    what: 'After a migration, the other node is not asked to release the disks.',
     rules: ['L1'],
     patches: [
       {
@@ -149,7 +149,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'two-primaries-for-good',
-    what: 'Two Primaries stay allowed after a migration.',
+    what: 'Dual-primary mode stays enabled after a migration.',
     rules: ['L1'],
     patches: [
       {
@@ -159,8 +159,8 @@ export const DISKS: readonly Sabotage[] = [
       },
       {
         file: 'resources/node/prerequisites.ts',
-        find: 'else if (kept.due && clock.now() >= kept.tryAt) await restore(kept);',
-        replace: 'else if (kept.due && kept.unready === UNKNOWN) await restore(kept);',
+        find: 'else if (prerequisite.due && clock.now() >= prerequisite.tryAt) await restore(prerequisite);',
+        replace: 'else if (prerequisite.due && prerequisite.unready === UNKNOWN) await restore(prerequisite);',
       },
     ],
     seeds: 40,
@@ -169,7 +169,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'guest-judged-by-disk',
-    what: 'Where a guest runs after its migration is judged by its disks, too.',
+    what: 'The location of a guest after a migration is also inferred from its disks.',
     rules: ['L1', 'S1'],
     patches: [
       {
@@ -184,13 +184,13 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'disk-not-shared',
-    what: 'A guest migrates to a node where its disk can not be written.',
+    what: 'A guest migrates to a node where its disk is not writable.',
     rules: ['L1'],
     patches: [
       {
         file: 'resources/node/migration.ts',
-        find: 'for (const resource of beneath) {',
-        replace: 'for (const resource of beneath.slice(0, 0)) {',
+        find: 'for (const resource of storage) {',
+        replace: 'for (const resource of storage.slice(0, 0)) {',
       },
     ],
     seeds: 40,
@@ -199,7 +199,7 @@ export const DISKS: readonly Sabotage[] = [
   },
   {
     name: 'old-fence-is-news',
-    what: 'A node that has lost its ledger takes an old fence, of which the others tell it, for one of the peer that DRBD has just lost.',
+    what: 'A node that has lost its ledger applies an old fence, reported by other nodes, to the peer that DRBD has just lost.',
     rules: ['S6'],
     patches: [{ file: 'cluster/drbd/call.ts', find: ' && agreement.knowsPast', replace: '' }],
     seeds: 0,

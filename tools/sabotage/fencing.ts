@@ -1,10 +1,10 @@
-/** Sabotages of fencing: who counts as off, and who may shoot. */
+/** Sabotages of fencing: when a node is confirmed off, and which node may fence. */
 import type { Sabotage } from './sabotage.ts';
 
 export const FENCING: readonly Sabotage[] = [
   {
     name: 'start-before-fenced',
-    what: 'What a lost node owned is started elsewhere when its fence begins, not when it is confirmed.',
+    what: 'The services of a lost node are started elsewhere when its fence begins instead of when it is confirmed.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -23,7 +23,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'starts-while-lost',
-    what: 'A lost node that is not fenced yet keeps nobody from starting what no record gives to it.',
+    what: 'A lost node that is not fenced yet does not block the start of services that are not recorded on it.',
     rules: ['S1', 'S2', 'S3'],
     patches: [
       {
@@ -36,7 +36,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'shot-counts-as-off',
-    what: 'The command to the fence device is proof enough; nobody reads the status after it.',
+    what: 'The power-off command is accepted as proof, without reading the power status afterward.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -50,7 +50,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'ping-ignored',
-    what: 'A device that reports off is believed although the host answers ping.',
+    what: 'A device that reports off is trusted although the host responds to ping.',
     rules: ['S1', 'S2'],
     patches: [
       { file: 'cluster/fencing/liveness.ts', find: 'if (reply !== undefined) return reply;', replace: 'void reply;' },
@@ -60,7 +60,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'heartbeats-ignored',
-    what: 'A device that reports off is believed although the heartbeats of the node still arrive.',
+    what: 'A device that reports off is trusted although heartbeats still arrive from the node.',
     rules: ['S1', 'S2'],
     patches: [{ file: 'cluster/fencing/liveness.ts', find: 'age < took)', replace: 'age < -took)' }],
     seeds: 20,
@@ -68,7 +68,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'restarted-bmc-believed',
-    what: 'A BMC that was silent is believed as soon as it reports off.',
+    what: 'A BMC that was unresponsive is trusted as soon as it reports off.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -82,7 +82,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'old-fence-counts',
-    what: 'That a node was fenced once counts for its later starts too.',
+    what: 'A fence of one incarnation of a node also applies to its later incarnations.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -100,7 +100,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'fence-outlives-view',
-    what: 'A fence that was begun in one view goes on in the next, and counts there.',
+    what: 'A fence that began in one view continues in the next view, and its result is accepted there.',
     rules: ['L2', 'S1', 'S2', 'S8'],
     patches: [
       { file: 'cluster/fencing/controller.ts', find: 'if (stopped) return;', replace: '' },
@@ -114,7 +114,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'helper-outlives-view',
-    what: 'A member goes on fencing for a coordinator whose view is over, and obeys one that it does not have.',
+    what: 'A member keeps fencing after the view has ended, and accepts requests from a node that is not its coordinator.',
     rules: ['L2'],
     patches: [
       {
@@ -134,13 +134,13 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'let-in-at-once',
-    what: 'A lost node that is heard again is let in although a device may still carry out the last shot at it.',
+    what: 'A lost node that returns is admitted although a device may still execute the last power-off command.',
     rules: ['L2'],
     patches: [
       {
         file: 'fencing/comeback.ts',
-        find: 'lastShot + landingTime(methods) - clock.now()',
-        replace: '0 * lastShot * landingTime(methods)',
+        find: 'lastCommandAt + landingTime(methods) - clock.now()',
+        replace: '0 * lastCommandAt * landingTime(methods)',
       },
     ],
     seeds: 20,
@@ -148,7 +148,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'no-is-silence',
-    what: 'A node that is kept out while its fence comes to an end takes the refusals for a grey failure, and shoots.',
+    what: 'A node that is excluded until its fence completes treats the refusals as a gray failure, and fences its peer.',
     rules: ['L2'],
     patches: [
       {
@@ -162,7 +162,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'no-quorum',
-    what: 'Every view may fence and start, however few votes it has.',
+    what: 'Every view may fence nodes and start services, regardless of its votes.',
     rules: ['L2', 'S3', 'S1', 'S2'],
     patches: [
       {
@@ -176,7 +176,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'race-without-delay',
-    what: 'Two nodes that lose each other shoot at the same time.',
+    what: 'Two nodes that lose contact fence each other simultaneously.',
     rules: ['L2'],
     patches: [
       {
@@ -196,7 +196,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'power-taken-for-quick',
-    what: 'Before anybody has seen it, power is taken to go as soon as the device says ok.',
+    what: 'Until the delay has been measured, power is assumed to be cut as soon as the device reports success.',
     rules: ['L2'],
     patches: [
       {
@@ -210,7 +210,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'cut-off-goes-first',
-    what: 'A node that is cut off from all shoots as early as any other.',
+    what: 'An isolated node fences as early as any other node.',
     rules: ['L2'],
     patches: [
       { file: 'fencing/race.ts', find: 'Math.max(missed, cutOff ? 1 : 0)', replace: 'Math.max(missed, 0)' },
@@ -220,7 +220,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'goes-on-from-old-knowledge',
-    what: 'A daemon goes on alone within one boot however long the one before it has been gone.',
+    what: 'A daemon continues alone within the same boot, regardless of how long ago its predecessor exited.',
     rules: ['S8'],
     patches: [
       {
@@ -234,7 +234,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'powers-on-what-was-left-off',
-    what: 'A node that is back alone switches on the others, whoever left them off.',
+    what: 'A node that returns alone powers on the other nodes, even if they were left off deliberately.',
     rules: ['L2'],
     patches: [
       {
@@ -248,7 +248,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'powers-on-what-was-shut-down-later',
-    what: 'A node that was shut down first, and is back alone, switches on the others, which were shut down after it.',
+    what: 'A node that was shut down first and returns alone powers on the nodes that were shut down after it.',
     rules: ['L2'],
     patches: [
       {
@@ -262,7 +262,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'old-boot-trusted',
-    what: 'At start-up a node believes what its disk says of the missing: fenced then is fenced now.',
+    what: 'At startup, a node trusts its stored record that a missing node is fenced.',
     rules: ['S1', 'S2', 'S8', 'L2'],
     patches: [
       {
@@ -281,7 +281,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'missing-count-as-gone',
-    what: 'A node that is alone at start-up goes on after initdead, without a fence of the missing.',
+    what: 'A node that is alone at startup continues after initdead without fencing the missing nodes.',
     rules: ['S1', 'S2', 'S3'],
     patches: [
       {
@@ -304,7 +304,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'wait-for-nobody',
-    what: 'A node of two that is alone at start-up shoots the other one after initdead, though it may have gone on.',
+    what: 'One of two nodes, alone at startup, fences its peer after initdead, although the peer may have continued without it.',
     rules: ['L2'],
     patches: [
       {

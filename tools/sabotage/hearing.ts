@@ -1,4 +1,4 @@
-/** Sabotages of what heartbeats prove. */
+/** Sabotages of heartbeat validation. */
 import type { Sabotage } from './sabotage.ts';
 
 const ALIVE = 'alive = Math.max(alive, Math.min(heardAt, echoedAt + keepalive));';
@@ -8,7 +8,7 @@ const LINK_UP =
 export const HEARING: readonly Sabotage[] = [
   {
     name: 'one-way-is-up',
-    what: 'A link counts as up as long as the peer is heard, whether or not the peer hears this node.',
+    what: 'A link is treated as up while heartbeats arrive, even if the peer receives none from this node.',
     rules: ['L2', 'L1', 'S9'],
     patches: [
       { file: 'membership/detector.ts', find: ALIVE, replace: 'alive = Math.max(alive, heardAt);' },
@@ -19,7 +19,7 @@ export const HEARING: readonly Sabotage[] = [
   },
   {
     name: 'unproven-incarnation',
-    what: 'A peer is believed to have started anew without a proof that it hears this node: a recording will do.',
+    what: 'A new incarnation of a peer is accepted without proof that it receives this node, so a replay is sufficient.',
     rules: ['S9', 'L2', 'L1'],
     patches: [
       {
@@ -38,7 +38,7 @@ export const HEARING: readonly Sabotage[] = [
   },
   {
     name: 'later-start-supplanted',
-    what: 'A recording of a start of the daemon that was never heard here is taken for a new one.',
+    what: 'A replay from an earlier daemon that this node never saw is accepted as a new incarnation.',
     rules: ['L1'],
     patches: [
       {
@@ -52,7 +52,7 @@ export const HEARING: readonly Sabotage[] = [
   },
   {
     name: 'replays-count',
-    what: 'Recorded heartbeats count as new ones.',
+    what: 'Replayed heartbeats are accepted as new ones.',
     rules: ['S9'],
     patches: [
       {
@@ -68,7 +68,7 @@ export const HEARING: readonly Sabotage[] = [
   },
   {
     name: 'unsealed',
-    what: 'Datagrams are read without a look at their authentication tag.',
+    what: 'Datagrams are accepted without verifying their authentication tag.',
     rules: ['S9', 'L1'],
     patches: [
       {

@@ -1,6 +1,6 @@
 /**
- * For `node --import`: loads the product's modules with the patches of the sabotage that PICKET_SABOTAGE names. Without
- * this hook the product runs as it is: there is no switch in it.
+ * A hook for `node --import` that applies the patches of the sabotage named by PICKET_SABOTAGE as modules load. The
+ * product itself contains no switch for sabotages.
  */
 import { registerHooks } from 'node:module';
 import { findSabotage } from './list.ts';

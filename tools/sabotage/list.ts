@@ -30,9 +30,9 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...WATCHDOGS,
 ];
 
-/** Finds a sabotage by its name. Throws when there is none. */
+/** Throws if no sabotage has this name. */
 export function findSabotage(name: string): Sabotage {
   const found = SABOTAGES.find((sabotage) => sabotage.name === name);
-  if (found === undefined) throw new Error(`there is no sabotage "${name}"`);
+  if (found === undefined) throw new Error(`unknown sabotage "${name}"`);
   return found;
 }

@@ -1,10 +1,10 @@
-/** Sabotages of file systems that several nodes have mounted: of who may go on with one, and with what. */
+/** Sabotages of cluster file systems: when a node may resume one, and which journals are replayed. */
 import type { Sabotage } from './sabotage.ts';
 
 export const LOCKS: readonly Sabotage[] = [
   {
     name: 'lockspace-goes-on-unfenced',
-    what: 'A file system goes on while a lost node may still write it.',
+    what: 'A file system resumes while a lost node may still write to it.',
     rules: ['S2'],
     patches: [
       {
@@ -18,7 +18,7 @@ export const LOCKS: readonly Sabotage[] = [
   },
   {
     name: 'journal-of-the-fenced-skipped',
-    what: "The kernels are not told that a node is dead: it counts as one that has left, and its journal isn't replayed.",
+    what: 'The kernels are not notified that a node is dead, so they treat it as having left and do not replay its journal.',
     rules: ['S6'],
     patches: [
       {
@@ -32,7 +32,7 @@ export const LOCKS: readonly Sabotage[] = [
   },
   {
     name: 'journal-of-an-earlier-boot-skipped',
-    what: 'A node that has booted since passes for the one that it was before.',
+    what: 'A node that has rebooted is mistaken for its previous boot.',
     rules: ['S6'],
     patches: [
       {
@@ -46,7 +46,7 @@ export const LOCKS: readonly Sabotage[] = [
   },
   {
     name: 'journal-before-a-leave-skipped',
-    what: 'A node that left passes for one that had unmounted, though it left in a later boot than it wrote.',
+    what: 'A node that left is treated as having unmounted, although it wrote in an earlier boot than the one that left.',
     rules: ['S6'],
     patches: [
       {
@@ -60,12 +60,12 @@ export const LOCKS: readonly Sabotage[] = [
   },
   {
     name: 'first-to-mount-asks-nobody',
-    what: 'Who mounts a file system that no member has does not wait for a lost node, which may have it.',
+    what: 'The first member to mount a file system does not wait for a lost node that may have it mounted.',
     rules: ['S2'],
     patches: [
       {
         file: 'cluster/lockspaces/plan.ts',
-        find: 'anybody ? [...unclear] : before',
+        find: 'mayBeAnywhere ? [...unclear] : before',
         replace: 'before',
       },
     ],
@@ -74,7 +74,7 @@ export const LOCKS: readonly Sabotage[] = [
   },
   {
     name: 'leaves-with-a-mount',
-    what: 'A node counts as left with a file system that it has mounted: the others go on without it.',
+    what: 'A node is recorded as left while it has a file system mounted, and the other nodes continue without it.',
     rules: ['S2'],
     patches: [
       {
@@ -104,7 +104,7 @@ export const LOCKS: readonly Sabotage[] = [
  scenario: 'withdrawn-journal-waits-for-the-fence' },
   {
  name: 'withdrawal-forgotten-by-a-restart',
- what: 'A new daemon does not read the withdrawals that its predecessor noted.',
+ what: 'A new daemon does not read the withdrawals that its predecessor recorded.',
  rules: ['S6'],
  patches: [{
  file: 'cluster/lockspaces/notes.ts', find: '{ ...NO_NOTES, ...stored }', replace: '{ ...NO_NOTES, ...stored, withdrawn: [] }' }],

@@ -1,12 +1,8 @@
-/**
- * Sabotages of live migrations: of which node may run a guest meanwhile, and of how Picket finds out which one does.
- */
+/** Sabotages of live migration: which node may run the guest, and how Picket determines which one does. */
 import type { Patch, Sabotage } from './sabotage.ts';
 
-/**
- * Turns off the search for guests on all members before a start, which would keep other mistakes from being noticed.
- */
-const NOT_LOOKED_FOR: Patch = {
+/** Disables the search for a guest on all members before a start, which would hide other faults. */
+const NO_GUEST_SEARCH: Patch = {
   file: 'resources/migratable.ts',
   find: 'registry.find(type)?.migration !== undefined);',
   replace: 'registry.find(type) === undefined);',
@@ -15,7 +11,7 @@ const NOT_LOOKED_FOR: Patch = {
 export const MIGRATIONS: readonly Sabotage[] = [
   {
     name: 'target-forgotten',
-    what: 'The node to which a service migrates does not count as one that may run it.',
+    what: 'The target of a migration is not treated as a node that may be running the service.',
     rules: ['S1', 'S2', 'L1'],
     patches: [
       {
@@ -29,7 +25,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'target-not-asked',
-    what: 'When the source of a migration has been fenced, the service is started without a question to the target.',
+    what: 'After the source of a migration is fenced, the service is started without probing the target.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -48,7 +44,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'migration-answer-believed',
-    what: 'What the source answers about a migration is believed, and nobody is asked who runs it.',
+    what: 'The migration result reported by the source is trusted without probing where the guest runs.',
     rules: ['S1', 'S2', 'S7', 'L1'],
     patches: [
       {
@@ -63,10 +59,10 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'gone-from-the-source-is-gone',
-    what: 'What is stopped at the source of a migration is started there again, wherever else it runs.',
+    what: 'A guest that is stopped on the source of a migration is restarted there, even if it runs elsewhere.',
     rules: ['S1', 'S2'],
     patches: [
-      NOT_LOOKED_FOR,
+      NO_GUEST_SEARCH,
       {
         file: 'cluster/services/migration-verdict.ts',
         find: "if (target === 'running') return over('moved');",
@@ -78,7 +74,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'source-not-released',
-    what: 'A migration is over when the target runs it, whatever is left at the source.',
+    what: 'A migration is complete as soon as the guest runs on the target, regardless of what remains on the source.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -114,10 +110,10 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'stopped-on-one-side',
-    what: 'A service that migrates is stopped at its source alone.',
+    what: 'A migrating service is stopped only on its source.',
     rules: ['S1', 'S2'],
     patches: [
-      NOT_LOOKED_FOR,
+      NO_GUEST_SEARCH,
       {
         file: 'cluster/services/order-runner.ts',
         find: 'return to === undefined ? stopOne(id, node, current) : stopBoth(id, node, to, current);',
@@ -129,14 +125,14 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'guests-go-one-by-one',
-    what: 'A service of two guests migrates, by the last of them.',
+    what: 'A service with two guests is migrated by migrating only the last guest.',
     rules: ['S1', 'S2'],
     patches: [
       {
         file: 'resources/migratable.ts',
-        find: 'const beneath = order.slice(0, -1);',
+        find: 'const storage = order.slice(0, -1);',
         replace:
-          'const beneath = order.slice(0, -1).filter(({ type }) => registry.find(type)?.migration === undefined);',
+          'const storage = order.slice(0, -1).filter(({ type }) => registry.find(type)?.migration === undefined);',
       },
     ],
     seeds: 1,
@@ -144,13 +140,13 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'moved-by-hand-unnoticed',
-    what: 'A guest is started where it has gone, though another member is found to run it.',
+    what: 'A guest is restarted on the node it disappeared from, although it is found running on another member.',
     rules: ['S1', 'S2'],
     patches: [
       {
         file: 'cluster/services/order-runner.ts',
-        find: "if (look.state === 'running' || look.active) resolve(member);",
-        replace: "if (look.active) resolve(member);",
+        find: "if (probe.state === 'running' || probe.active) resolve(member);",
+        replace: "if (probe.active) resolve(member);",
       },
     ],
     seeds: 1,
@@ -158,10 +154,10 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'uncancellable-taken-for-cancelled',
-    what: 'A guest whose migration nobody waits for any more counts as staying, where that can not be cancelled.',
+    what: 'A guest whose migration was abandoned is assumed to stay on the source, although the migration cannot be canceled.',
     rules: ['S1', 'S2'],
     patches: [
-      NOT_LOOKED_FOR,
+      NO_GUEST_SEARCH,
       {
         file: 'sim/services.ts',
         find: 'if (guests.isBusy(service, node)) {',
@@ -173,12 +169,12 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'on-its-way-and-given-up',
-    what: 'A guest that is on its way is stopped on both hosts, because nobody can tell for half a minute where it is.',
+    what: 'A migrating guest is stopped on both hosts because its location is unknown for 30 seconds.',
     rules: ['L1'],
     patches: [
       {
         file: 'cluster/services/migration-verdict.ts',
-        find: 'if (looks.migrating) return AGAIN;',
+        find: 'if (probes.migrating) return AGAIN;',
         replace: '',
       },
     ],
@@ -187,7 +183,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'refusal-not-taken-for-an-answer',
-    what: 'A target that refused a migration is asked on, and what it can not tell of is stopped there.',
+    what: 'A target that refused a migration is still probed, and a guest whose state it cannot report is stopped there.',
     rules: ['L1'],
     patches: [
       {
@@ -201,13 +197,13 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'leaves-without-patience',
-    what: 'On a host that shuts down a guest is stopped at once where nothing may be started at that moment.',
+    what: 'On a host that is shutting down, a guest is stopped immediately if starts are temporarily blocked.',
     rules: ['L1'],
     patches: [
       {
         file: 'cluster/services/relocation.ts',
-        find: 'const LEAVE_PATIENCE_MS: Millis = 30_000;',
-        replace: 'const LEAVE_PATIENCE_MS: Millis = 0;',
+        find: 'const LEAVE_TIMEOUT_MS: Millis = 30_000;',
+        replace: 'const LEAVE_TIMEOUT_MS: Millis = 0;',
       },
     ],
     seeds: 1,
@@ -215,7 +211,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
   },
   {
     name: 'stopped-for-what-is-left',
-    what: 'A guest that has arrived is stopped because its source can not be cleared.',
+    what: 'A guest that has arrived on the target is stopped because the source cannot be cleaned up.',
     rules: ['L1'],
     patches: [
       {

@@ -1,10 +1,10 @@
-/** Sabotages of operators' directives: success that is told too early, and directives that are forgotten. */
+/** Sabotages of operator directives: success that is reported too early, and directives that are lost. */
 import type { Sabotage } from './sabotage.ts';
 
 export const OPERATORS: readonly Sabotage[] = [
   {
     name: 'success-before-stored',
-    what: 'An operator is told of success before every member has stored it.',
+    what: 'A command reports success before every member has stored the directive.',
     rules: ['S8'],
     patches: [
       {
@@ -18,7 +18,7 @@ export const OPERATORS: readonly Sabotage[] = [
   },
   {
     name: 'restrictions-lost',
-    what: 'A merge takes only the higher stamp: what an operator disabled or froze on the other side is forgotten.',
+    what: 'A merge keeps only the higher stamp, so a disable or freeze from the other partition is lost.',
     rules: ['S8'],
     patches: [
       {
@@ -32,7 +32,7 @@ export const OPERATORS: readonly Sabotage[] = [
   },
   {
     name: 'words-of-the-higher-stamp',
-    what: 'A merge takes the words that the side with the higher stamp knows of, not those of all.',
+    what: 'A merge keeps only the directives known to the partition with the higher stamp.',
     rules: ['S8'],
     patches: [
       {
@@ -46,7 +46,7 @@ export const OPERATORS: readonly Sabotage[] = [
   },
   {
     name: 'untold-word-returns',
-    what: 'A word that only the dead coordinator had stored, and no operator was told of, counts when that node is back.',
+    what: 'An unacknowledged directive that only the dead coordinator had stored takes effect when that node returns.',
     rules: ['S8'],
     patches: [
       {
@@ -60,7 +60,7 @@ export const OPERATORS: readonly Sabotage[] = [
   },
   {
     name: 'reboot-never-over',
-    what: 'A node that an operator had rebooted stays in standby, although it is back in a new boot.',
+    what: 'A node that an operator rebooted stays in standby after it returns with a new boot.',
     rules: ['L1'],
     patches: [
       {
@@ -74,7 +74,7 @@ export const OPERATORS: readonly Sabotage[] = [
   },
   {
     name: 'reboot-with-guests',
-    what: 'A node is told to reboot before it is empty, does not look itself, and does not wait to have left.',
+    what: 'A node is asked to reboot before it is drained, does not check that itself, and reboots before it has left.',
     rules: ['S8'],
     patches: [
       {

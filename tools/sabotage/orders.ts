@@ -1,10 +1,10 @@
-/** Sabotages of orders: of what they have to wait for, and of what their outcome is taken for. */
+/** Sabotages of start and stop commands: their ordering, and the interpretation of their results. */
 import type { Sabotage } from './sabotage.ts';
 
 export const ORDERS: readonly Sabotage[] = [
   {
     name: 'failed-stop-is-stopped',
-    what: 'A stop that failed counts as a stop.',
+    what: 'A failed stop is treated as a successful one.',
     rules: ['S7', 'S1', 'S2'],
     patches: [
       {
@@ -18,7 +18,7 @@ export const ORDERS: readonly Sabotage[] = [
   },
   {
     name: 'failed-start-is-stopped',
-    what: 'After a start that failed half-way, the service is started elsewhere without a stop.',
+    what: 'After a partially failed start, the service is started elsewhere without being stopped first.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -32,7 +32,7 @@ export const ORDERS: readonly Sabotage[] = [
   },
   {
     name: 'stopped-beneath-others',
-    what: 'A service is stopped without waiting for what depends on it there.',
+    what: 'A service is stopped without waiting for its dependents on that node.',
     rules: ['order'],
     patches: [
       {
@@ -46,7 +46,7 @@ export const ORDERS: readonly Sabotage[] = [
   },
   {
     name: 'pending-forgotten',
-    what: 'A new coordinator does not ask what became of the orders of the one before.',
+    what: 'A new coordinator does not check the outcome of the commands of its predecessor.',
     rules: ['L1'],
     patches: [
       {
@@ -60,7 +60,7 @@ export const ORDERS: readonly Sabotage[] = [
   },
   {
     name: 'leaves-while-owning',
-    what: 'A node has left although services may run on it.',
+    what: 'A node is recorded as left although services may be running on it.',
     rules: ['S1', 'S2'],
     patches: [
       {

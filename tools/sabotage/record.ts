@@ -1,4 +1,4 @@
-/** `node tools/sabotage/record.ts [NAME..]`: looks for the first seed that notices each sabotage, and keeps it in seeds.json. */
+/** `node tools/sabotage/record.ts [NAME..]` stores the first seed that detects each sabotage in seeds.json. */
 import { writeFileSync } from 'node:fs';
 import { readSeeds, runSabotages } from './run.ts';
 

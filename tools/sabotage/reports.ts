@@ -1,4 +1,4 @@
-/** Sabotages of members' reports of what they run, and of what they remember for them. */
+/** Sabotages of the service states that members report, and of the records behind those reports. */
 import type { Sabotage } from './sabotage.ts';
 
 export const REPORTS: readonly Sabotage[] = [
@@ -28,7 +28,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'may-run-is-stopped',
-    what: 'A member that does not know whether it runs a service reports it as stopped.',
+    what: 'A member reports a service in an unknown state as stopped.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -42,7 +42,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'failed-look-is-stopped',
-    what: 'A look that failed counts as having found nothing.',
+    what: 'A failed probe is treated as having found the service stopped.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -62,7 +62,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'orphans-ignored',
-    what: 'A daemon that comes back leaves the operations of its predecessor alone and forgets them.',
+    what: 'A restarted daemon ignores the operations that its predecessor left running.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -76,7 +76,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'operations-not-noted',
-    what: 'Operations are not noted in the run folder, so that a daemon that comes back knows nothing of them.',
+    what: 'Operations are not recorded in the run directory, so a restarted daemon has no record of them.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -90,7 +90,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'restart-forgets',
-    what: 'A daemon started again in the same boot reports everything as stopped, without a look.',
+    what: 'A daemon that restarts within the same boot reports all services as stopped without probing them.',
     rules: ['S1', 'S2', 'S7'],
     patches: [
       {
@@ -109,7 +109,7 @@ export const REPORTS: readonly Sabotage[] = [
   },
   {
     name: 'cut-off-node-overrules',
-    what: 'What a node noted while it was cut off counts by its stamp, whatever those with quorum did meanwhile.',
+    what: 'The records of an isolated node win by their stamp, regardless of what the quorate nodes did in the meantime.',
     rules: ['S2', 'S3'],
     patches: [
       {

@@ -1,20 +1,20 @@
-/** The result of one sabotage; a trial's process prints it as a line for the process that started it. */
+/** The result of one sabotage. The trial process prints it as one line for its parent. */
 import type { Rule } from './sabotage.ts';
 
 export interface Trial {
   readonly name: string;
-  /** The rule that the sabotage was seen to break; undefined when nobody noticed. */
+  /** The violated rule, or undefined if the sabotage was not detected. */
   readonly rule: Rule | undefined;
   /** Description of the violation. */
   readonly words: string;
-  /** Scenario that showed it: `seed 7` or the name of a file. */
+  /** The scenario that detected it: `seed 7` or a file name. */
   readonly where: string;
-  /** Seed of the random scenario that showed it. */
+  /** The seed of the random scenario that detected it. */
   readonly seed: number | undefined;
-  /** Number of scenarios that were played. */
+  /** Number of scenarios that were run. */
   readonly simulations: number;
   readonly ms: number;
-  /** How often scenarios ended in another way than the sabotage promises: `S7`, `error`. */
+  /** Counts of unexpected outcomes, such as `S7` or `error`. */
   readonly others: Readonly<Record<string, number>>;
 }
 
@@ -23,6 +23,6 @@ export function trialLine({ name, rule, words, where, simulations, ms, others }:
   const found = rule === undefined ? 'MISSED' : `${rule} ${where}`;
   const effort = `${simulations} ${simulations === 1 ? 'simulation' : 'simulations'}, ${Math.round(ms)} ms`;
   const rest = Object.entries(others).map(([what, count]) => `${what}: ${count}`);
-  const aside = rest.length === 0 ? '' : ` (besides ${rest.join(', ')})`;
+  const aside = rest.length === 0 ? '' : ` (also ${rest.join(', ')})`;
   return `${name.padEnd(28)} ${found.padEnd(16)} ${effort.padEnd(22)} ${words.split('\n')[0] ?? ''}${aside}`.trimEnd();
 }

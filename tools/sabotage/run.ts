@@ -1,6 +1,6 @@
 /**
- * Tries sabotages, each in a process of its own, and tells whether the simulator noticed. A seed that noticed before is
- * tried first (seeds.json): it makes no difference to what is proven, only to how long it takes.
+ * Runs each sabotage in its own process and reports whether the simulator detected it. A seed that detected it before
+ * (seeds.json) is tried first, which only saves time.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,11 +10,11 @@ import { type Trial, trialLine } from './result.ts';
 import type { Sabotage } from './sabotage.ts';
 
 export interface SabotageOptions {
-  /** Number of processes side by side. */
+  /** Number of concurrent processes. */
   readonly jobs?: number;
-  /** Tries the seeds from 1 on, without those in seeds.json. */
+  /** Ignores seeds.json and starts at seed 1. */
   readonly forgetSeeds?: boolean;
-  /** Called with the line of each sabotage when it ends. */
+  /** Called with the result line of each finished sabotage. */
   readonly told?: (line: string) => void;
 }
 
@@ -34,7 +34,7 @@ const SEEDS = new URL('seeds.json', import.meta.url);
 /** Time limit of a trial, longer than any search over all of its seeds takes. */
 const LONGEST_TRIAL_MS = 40 * 60_000;
 
-/** `names`: names of sabotages, or `all`. Throws Error for an unknown name; a trial that fails counts as missed. */
+/** `names` lists sabotages, or `all`. Throws for an unknown name. A trial that crashes is reported as missed. */
 export async function runSabotages(
   names: readonly string[],
   options: SabotageOptions = {},
@@ -56,7 +56,7 @@ export async function runSabotages(
   return { summary: { sabotages: chosen.length, caught, missed }, trials };
 }
 
-/** A seed for each sabotage that noticed it once. */
+/** For each sabotage, a seed that has detected it before. */
 export function readSeeds(): Readonly<Record<string, number>> {
   return JSON.parse(readFileSync(SEEDS, 'utf8'));
 }
@@ -84,7 +84,7 @@ function tryOne({ name }: Sabotage, seed: number | undefined): Promise<Trial> {
     if (code === 0) return resolve(JSON.parse(last) as Trial);
     const words = errors.trim().split('\n').at(-1) ?? '';
     const ms = performance.now() - began;
-    const others = { [`its process ended: ${words}`]: 1 };
+    const others = { [`process exited: ${words}`]: 1 };
     resolve({ name, rule: undefined, words: '', where: '', seed: undefined, simulations: 0, ms, others });
   });
   return promise;

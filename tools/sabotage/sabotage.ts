@@ -1,13 +1,13 @@
 /**
- * A sabotage is one safety measure of the product switched off, by a patch of its source that only a process of the
- * simulator ever sees. A simulator that does not notice it proves nothing. Pure.
+ * A sabotage disables one safety measure with a source patch that is applied only in a simulator process. A simulator
+ * that does not detect the sabotage proves nothing about that measure.
  */
 
-/** The safety rules and promises of ARCHITECTURE.md; `order`: of services that depend on each other. */
+/** The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services. */
 export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'order';
 
 export interface Patch {
-  /** Path below src. */
+  /** Path relative to src. */
   readonly file: string;
   /** Text that occurs exactly once in the file. */
   readonly find: string;
@@ -16,20 +16,20 @@ export interface Patch {
 
 export interface Sabotage {
   readonly name: string;
-  /** Which measure is off, in one sentence. */
+  /** The effect of the sabotage, in one sentence. */
   readonly what: string;
-  /** Rules of which the sabotage breaks at least one. */
+  /** The sabotage must violate at least one of these rules. */
   readonly rules: readonly Rule[];
   readonly patches: readonly Patch[];
-  /** Number of random scenarios after which it has to be noticed. */
+  /** Number of random scenarios within which it must be detected. */
   readonly seeds: number;
-  /** Size of the clusters; any without it. */
+  /** Cluster size. By default, any size. */
   readonly nodes?: number;
-  /** A scenario of test/scenarios that shows it: where chance alone would take too long. */
+  /** A scenario in test/scenarios that detects it, for cases where a random search would take too long. */
   readonly scenario?: string;
 }
 
-/** The source of a file with the patches of a sabotage. Throws when one does not fit exactly once. */
+/** Applies the patches of a sabotage to a file. Throws unless each patch matches exactly once. */
 export function sabotaged({ name, patches }: Sabotage, file: string, source: string): string {
   return patches
     .filter((patch) => patch.file === file)
@@ -41,7 +41,7 @@ export function sabotaged({ name, patches }: Sabotage, file: string, source: str
     }, source);
 }
 
-/** Every file that the sabotage changes, once. */
+/** The files that the sabotage changes, without duplicates. */
 export function filesOf({ patches }: Sabotage): readonly string[] {
   return [...new Set(patches.map(({ file }) => file))];
 }

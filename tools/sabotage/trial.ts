@@ -1,6 +1,6 @@
 /**
- * The process of one sabotage: plays scenarios with the sabotaged product until one of the promised rules breaks. To be
- * started by run.ts, with hook.ts loaded before it. The last line of its output is a Trial as JSON.
+ * Runs scenarios against the sabotaged product until one of the expected rules is violated. run.ts starts this process
+ * with hook.ts preloaded. The last line of output is a Trial as JSON.
  */
 import { readFileSync } from 'node:fs';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
@@ -24,15 +24,15 @@ function trial(broken: Broken | undefined, where: string, seed?: number): Trial 
   return { name, rule, words: broken?.words ?? '', where, seed, simulations, ms, others };
 }
 
-/** The violation, if it is one of those that were promised. */
-function promised(broken: Broken | undefined): Broken | undefined {
+/** Returns the violation if it is of an expected rule. */
+function expected(broken: Broken | undefined): Broken | undefined {
   if (broken === undefined || sabotage.rules.some((rule) => rule === broken.rule)) return broken;
   others[broken.rule] = (others[broken.rule] ?? 0) + 1;
   if (process.env['PICKET_TELL'] === 'all') console.log(broken.rule, broken.words);
   return undefined;
 }
 
-/** Plays a scenario file. A claim that does not hold any more counts as a violation of the first promised rule. */
+/** Runs a scenario file. A failed check is treated as a violation of the first expected rule. */
 async function tryScenario(name: string): Promise<Broken | undefined> {
   const file = `${name}.scenario`;
   const read = (path: string): string => readFileSync(new URL(path, SCENARIOS), 'utf8');
@@ -41,15 +41,15 @@ async function tryScenario(name: string): Promise<Broken | undefined> {
   simulations++;
   const [claim] = refuted;
   const [rule] = sabotage.rules;
-  if (claim === undefined || rule === undefined) return promised(violation);
-  return promised(violation) ?? { rule, at: 0, words: `line ${claim.line}: ${claim.words}` };
+  if (claim === undefined || rule === undefined) return expected(violation);
+  return expected(violation) ?? { rule, at: 0, words: `line ${claim.line}: ${claim.words}` };
 }
 
 async function trySeed(seed: number): Promise<Broken | undefined> {
   const options = sabotage.nodes === undefined ? {} : { nodes: sabotage.nodes };
   const { violation } = await runSimulation(randomSimulation(seed, options));
   simulations++;
-  return promised(violation);
+  return expected(violation);
 }
 
 async function attempt(): Promise<Trial> {

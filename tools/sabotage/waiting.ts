@@ -1,13 +1,10 @@
-/**
- * Sabotages of caution: towards a daemon that restarts, after a standstill, with the witness's one vote, in a fence
- * loop.
- */
+/** Sabotages of the precautions for a restarting daemon, a stall, the witness vote and a fence loop. */
 import type { Sabotage } from './sabotage.ts';
 
 export const WAITING: readonly Sabotage[] = [
   {
     name: 'restarting-is-gone',
-    what: 'What runs on a node whose daemon restarts is started elsewhere while it is waited for.',
+    what: 'The services of a node whose daemon is restarting are started elsewhere during the wait.',
     rules: ['S2', 'S1', 'S3'],
     patches: [
       {
@@ -26,7 +23,7 @@ export const WAITING: readonly Sabotage[] = [
   },
   {
     name: 'no-self-doubt',
-    what: 'A node that stood still for longer than deadtime goes on as if nothing had been.',
+    what: 'A node that stalled for longer than deadtime continues as if nothing had happened.',
     rules: ['L2', 'S1', 'S2', 'S3'],
     patches: [
       {
@@ -40,12 +37,12 @@ export const WAITING: readonly Sabotage[] = [
   },
   {
     name: 'witness-gives-twice',
-    what: 'The witness gives its vote to whoever asks, also while the other side has it.',
+    what: 'The witness grants its vote to any node that requests it, even while the other partition holds it.',
     rules: ['L2', 'S3'],
     patches: [
       {
         file: 'membership/witness/rule.ts',
-        find: "return refuse('the other side has the vote, and is heard');",
+        find: "return refuse('another partition holds the vote and is still alive');",
         replace: 'return grant;',
       },
     ],
@@ -54,7 +51,7 @@ export const WAITING: readonly Sabotage[] = [
   },
   {
     name: 'fence-loop-goes-on',
-    what: 'However often two nodes have fenced each other, the one that comes back is let in.',
+    what: 'A returning node is admitted regardless of how often the two nodes have fenced each other.',
     rules: ['L2'],
     patches: [
       {

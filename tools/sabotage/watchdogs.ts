@@ -1,10 +1,10 @@
-/** Sabotages of watchdogs: when a node feeds its own, and when the others reckon that it has been reset. */
+/** Sabotages of watchdogs: when a node feeds its watchdog, and when the other nodes treat it as reset. */
 import type { Sabotage } from './sabotage.ts';
 
 export const WATCHDOGS: readonly Sabotage[] = [
   {
     name: 'shoots-after-standing-still',
-    what: 'A node that has not fed the watchdog of its BMC for long shoots in its turn all the same.',
+    what: 'A node that has not fed its BMC watchdog for a long time still fences after its usual delay.',
     rules: ['L2'],
     patches: [
       {
@@ -18,7 +18,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'unfed-since-its-shot',
-    what: 'A peer that has not fed the watchdog of its BMC for long counts as harmless, also if it has shot before.',
+    what: 'A peer that has not fed its BMC watchdog for a long time is treated as harmless, even if it may have fenced before.',
     rules: ['L2'],
     patches: [
       {
@@ -32,7 +32,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'self-fence-too-early',
-    what: 'A silent node counts as reset by its watchdog after a deadtime.',
+    what: 'An unresponsive node is treated as reset by its watchdog after only one deadtime.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -46,7 +46,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'secondary-outlasts-its-fence',
-    what: 'A node that runs nothing feeds its watchdog without a majority, though its DRBD devices are up.',
+    what: 'A node without services feeds its watchdog without a majority, although its DRBD devices are up.',
     rules: ['S6'],
     patches: [
       {
@@ -60,7 +60,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'silence-of-the-coordinator-alone',
-    what: 'A node counts as reset when the coordinator has not heard it for long, whoever else answers it.',
+    what: 'A node is treated as reset based on the coordinator alone, even if other members acknowledge its heartbeats.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -74,7 +74,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'fed-without-a-majority',
-    what: 'A watchdog is fed while services run here, whether or not anybody hears this node.',
+    what: 'The watchdog is fed while services run on this node, even if no other node receives its heartbeats.',
     rules: ['S1', 'S2'],
     patches: [
       {
@@ -84,7 +84,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
       {
         file: 'cluster/quorum/watchdog-policy.ts',
-        find: "if (mustStop) return { feed: false, why: 'there is no quorum, and what runs here has not stopped' };",
+        find: "if (mustStop) return { feed: false, why: 'quorum is lost, and the services on this node have not stopped' };",
         replace: 'if (mustStop) return { feed: true };',
       },
     ],
@@ -93,13 +93,13 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'opened-again-and-again',
-    what: 'Each new daemon opens the watchdog, which feeds it, with a majority or without.',
+    what: 'Every new daemon opens the watchdog, and thereby feeds it, even without a majority.',
     rules: ['S1', 'S2'],
     patches: [
       {
         file: 'cluster/quorum/watchdog-controller.ts',
-        find: 'if (note === undefined || note.heard || !care.strict) inHand = open(care);',
-        replace: 'inHand = open(care);',
+        find: 'if (note === undefined || note.heard || !settings.strict) pendingOpen = open(settings);',
+        replace: 'pendingOpen = open(settings);',
       },
     ],
     seeds: 20,
@@ -107,7 +107,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'any-boot-is-answered',
-    what: 'A node that is told that another boot of it was heard counts as answered, and is never waited out.',
+    what: 'An echo of another boot of a node is treated as an acknowledgment, so the wait for its watchdog never ends.',
     rules: ['L1'],
     patches: [
       {
@@ -121,7 +121,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'old-news-is-an-answer',
-    what: 'A daemon that was heard once, and proved nothing, counts as heard whenever it is told so again.',
+    what: 'Every repeated echo of a single old, unproven heartbeat is treated as a fresh acknowledgment.',
     rules: ['L1'],
     patches: [
       {
