@@ -1,4 +1,4 @@
-/** Everything that can happen to a simulated cluster really happens, and is counted only when it changed anything. */
+/** Every action changes the simulated cluster, and is counted only if it changed something. */
 import { describe, expect, test } from 'vitest';
 import { decode } from '#src/membership/ledger-store.ts';
 import type { Action } from '#src/sim/action.ts';
@@ -12,8 +12,8 @@ const A = 'service:a';
 const passes = (world: World, from: number, to: number, link = 0): boolean =>
   world.network.passes(from, to, link);
 
-/** What happens, and what is so right afterwards. The service runs on node 1. */
-const AT_ONCE: readonly (readonly [Action, (world: World) => boolean])[] = [
+/** Each action with the condition that holds right after it. The service runs on node 1. */
+const IMMEDIATE: readonly (readonly [Action, (world: World) => boolean])[] = [
   [{ kind: 'power-off', node: 1 }, (world) => !world.host(1).powered && world.where(A).length === 0],
   [{ kind: 'reset', node: 1 }, (world) => world.host(1).powered && !world.host(1).hasDaemon],
   [
@@ -38,12 +38,12 @@ const AT_ONCE: readonly (readonly [Action, (world: World) => boolean])[] = [
   [{ kind: 'device', node: 2, mode: 'hangs' }, (world) => world.power.mode(2) === 'hangs'],
 ];
 
-describe('what happens', () => {
-  test.each(AT_ONCE)('%o', async (what, isSo) => {
+describe('an action', () => {
+  test.each(IMMEDIATE)('%o', async (what, holds) => {
     const world = await runningCluster(THREE);
     expect(world.where(A)).toEqual([1]);
     world.apply(what);
-    expect(isSo(world)).toBe(true);
+    expect(holds(world)).toBe(true);
     expect([...world.faults]).toEqual([[what.kind, 1]]);
   });
 
@@ -61,15 +61,15 @@ describe('what happens', () => {
     { kind: 'witness', up: false },
     { kind: 'ping-target', up: false },
     { kind: 'tear', node: 1 },
-  ])('%o does not count when it changes nothing', async (what) => {
+  ])('%o is not counted if it changes nothing', async (what) => {
     const world = await runningCluster(THREE);
     world.apply(what);
     expect([...world.faults]).toEqual([]);
   });
 });
 
-describe('a host that stands still', () => {
-  test('for less than deadtime is late, and nothing comes of it', async () => {
+describe('a stalled host', () => {
+  test('is only late if the stall is shorter than deadtime', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'pause', node: 3, ms: 3_500 });
     await world.run(10_000);
@@ -78,7 +78,7 @@ describe('a host that stands still', () => {
     expect(world.counts.fences).toBe(0);
   });
 
-  test('has its services stand still too: what it was starting starts later', async () => {
+  test('stalls its services too, so a start in progress completes later', async () => {
     const world = await runningCluster(THREE);
     const disable = asked(world, world.host(1).daemon?.service({ verb: 'disable', service: 'a' }));
     await disable;
@@ -90,7 +90,7 @@ describe('a host that stands still', () => {
     await world.until('it runs', () => world.where(A).length === 1, 2_000);
   });
 
-  test('that is switched off does not wake up', async () => {
+  test('does not resume after it is powered off', async () => {
     const world = await runningCluster(THREE);
     world.power.setMode(3, 'fails');
     world.apply({ kind: 'pause', node: 3, ms: 3_000 });
@@ -102,7 +102,7 @@ describe('a host that stands still', () => {
 });
 
 describe('disks', () => {
-  test('that tear leave a part of what was being written, and the node goes on as one that knows nothing', async () => {
+  test('keep part of a torn write, and the node continues with an empty ledger', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'tear', node: 3 });
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: A });
@@ -116,7 +116,7 @@ describe('disks', () => {
     expect(statusOf(world, 3).warnings.join()).toContain('was corrupt');
   });
 
-  test('that hang do what they were told when they hang no more', async () => {
+  test('complete their pending writes when a hang ends', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'disk', node: 3, mode: 'hangs' });
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: A });
@@ -128,11 +128,11 @@ describe('disks', () => {
 });
 
 describe('intruders', () => {
-  test('recordings of an earlier life and strangers change nothing', async () => {
+  test('cannot change anything with replayed or forged datagrams', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'reset', node: 3 });
     await world.mend();
-    const told = eventsOf(world, 1).length;
+    const lines = eventsOf(world, 1).length;
     for (const node of [1, 2, 3]) {
       world.apply({ kind: 'replay', node });
       world.apply({ kind: 'unauthenticated-peer', node });
@@ -140,10 +140,10 @@ describe('intruders', () => {
     await world.run(10_000);
     expect(world.faults.get('replay')).toBe(3);
     expect(world.faults.get('unauthenticated-peer')).toBe(3);
-    expect(eventsOf(world, 1)).toHaveLength(told);
+    expect(eventsOf(world, 1)).toHaveLength(lines);
   });
 
-  test('recordings of a node that is off do not bring it back', async () => {
+  test('cannot revive a powered-off node by replaying its datagrams', async () => {
     const world = await runningCluster({ ...THREE, unfenced: [3], fencing: { allowNone: true } });
     world.apply({ kind: 'power-off', node: 3 });
     await world.until('it is dead', () => statusOf(world, 1).nodes[2]?.peer === 'dead');
@@ -154,18 +154,18 @@ describe('intruders', () => {
 });
 
 describe('fence devices', () => {
-  test('that share the power of their host are silent without it', async () => {
+  test('that share power with their host do not respond when it loses power', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'device', node: 3, mode: 'shares-power' });
     world.apply({ kind: 'power-off', node: 3 });
     await world.run(30_000);
     expect(statusOf(world, 1).nodes[2]?.standing).toBe('lost');
     world.apply({ kind: 'confirm-down', node: 1, target: 3 });
-    // The device is asked before, and does not answer.
+    // The device is queried first, and does not respond.
     await world.until('it is recorded', () => statusOf(world, 1).nodes[2]?.standing === 'fenced', 15_000);
   });
 
-  test('carry out what they were told though the one who told them is gone', async () => {
+  test('execute a command even if its sender has died', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'fence', node: 2, target: 3, action: 'off' });
     await world.until('it is shot', () => world.power.shots.length > 0);
@@ -176,17 +176,17 @@ describe('fence devices', () => {
   });
 });
 
-test('the story of a run holds what the daemons told and what was really so, in order', async () => {
+test('the log of a run lists daemon events and actual state changes in order', async () => {
   const world = await runningCluster(THREE);
   world.apply({ kind: 'power-off', node: 1 });
   await world.until('it runs elsewhere', () => world.where(A).length === 1);
-  const told = world.events.map(({ who, text }) => `${who} ${text.split(':')[0]}`);
+  const lines = world.events.map(({ who, text }) => `${who} ${text.split(':')[0]}`);
   const order = [
     'world node1 loses power',
     'node2 peer.dead node1 is dead',
-    'node2 node.fenced node1 is fenced',
+    'node2 node.fenced node1 is confirmed off',
     'node2 service.starting service',
-  ].map((line) => told.lastIndexOf(line));
+  ].map((line) => lines.lastIndexOf(line));
   expect(order).toEqual(order.toSorted((a, b) => a - b));
   expect(order).not.toContain(-1);
   expect(world.events.at(-1)?.text).toMatch(/^service:a is active on node[23]$/);

@@ -1,4 +1,4 @@
-/** The same scenario is the same run, byte for byte, in another process too. */
+/** A scenario produces the same run, byte for byte, in any process. */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -31,7 +31,7 @@ async function run(...seeds: readonly string[]): Promise<readonly string[]> {
   return stdout.trim().split(' ');
 }
 
-test('two processes tell the same, whatever they ran before', async () => {
+test('two processes produce the same output, regardless of what they ran before', async () => {
   const [one, other] = await Promise.all([run('4', '17'), run('17', '4')]);
   expect(one.slice(0, 2)).toEqual(other.slice(2));
   expect(one.slice(2)).toEqual(other.slice(0, 2));

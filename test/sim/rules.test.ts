@@ -1,4 +1,4 @@
-/** The rules that the simulator asserts can be broken: each is seen when the world, or a daemon's disk, is tampered with. */
+/** The simulator detects a violation of each rule when the world or the disk of a daemon is tampered with. */
 import { describe, expect, test } from 'vitest';
 import type { View } from '#src/membership/types.ts';
 import type { DeviceMode } from '#src/sim/action.ts';
@@ -21,11 +21,11 @@ async function violationOf(run: Promise<unknown>): Promise<Violation> {
     (reason: unknown) => reason,
   );
   if (error instanceof Violation) return error;
-  throw new Error(`no rule was broken: ${String(error)}`);
+  throw new Error(`no rule was violated: ${String(error)}`);
 }
 
-/** What a program does when somebody starts it by hand. */
-function byHand(
+/** Simulates a manual start of a service. */
+function startManually(
   args: readonly string[],
   input = '',
 ): Parameters<ReturnType<World['services']['program']>>[0] {
@@ -37,8 +37,8 @@ function byHand(
   };
 }
 
-/** Runs on node 1, and node 3 is alone. */
-async function lonelyThird(): Promise<World> {
+/** Returns a cluster with the service on node 1 and with node 3 isolated. */
+async function isolatedThird(): Promise<World> {
   const world = await runningCluster(THREE);
   world.power.setMode(3, 'fails');
   world.apply({ kind: 'isolate', node: 3 });
@@ -47,7 +47,7 @@ async function lonelyThird(): Promise<World> {
 }
 
 describe('S3', () => {
-  /** Node 3 has stored its start, which is about to begin. */
+  /** Node 3 has stored the start, which is about to begin. */
   async function startingCluster(): Promise<World> {
     const world = await runningCluster(THREE);
     await asked(world, world.host(1).daemon?.service({ verb: 'disable', service: 'a' }));
@@ -56,43 +56,43 @@ describe('S3', () => {
     return world;
   }
 
-  test('is broken by a start that a member has not stored', async () => {
+  test('is violated by a start that a member has not stored', async () => {
     const world = await startingCluster();
     tamper(world.host(3), 'service:a', (value) => ({ ...value, state: 'disabled', owner: 0 }));
     const { rule, words } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toContain('node 3 has not stored that it starts there, but disabled on 0');
+    expect(words).toContain('node 3 has stored disabled on 0 instead of that start');
   });
 
-  test('is kept by a start that a member has stored, and after it already that it is to be stopped', async () => {
+  test('holds if a member has stored the start and a later stop', async () => {
     const world = await startingCluster();
     tamper(world.host(3), 'service:a', (value) => ({ ...value, state: 'stopping' }), 1);
     await world.run(5_000);
     expect(world.where('service:a')).toHaveLength(1);
   });
 
-  test('is broken by a start of which a member has stored only a stop from before', async () => {
+  test('is violated by a start if a member has stored only an earlier stop', async () => {
     const world = await startingCluster();
     tamper(world.host(3), 'service:a', (value) => ({ ...value, state: 'stopping' }), -1);
     const { rule, words } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toMatch(/node 3 has not stored that it starts there, but stopping on \d$/);
+    expect(words).toMatch(/node 3 has stored stopping on \d instead of that start$/);
   });
 
-  test('is broken by a member that acknowledges what is not on its disk', async () => {
+  test('is violated by a member that acknowledges a change that is not on its disk', async () => {
     const world = await runningCluster(THREE);
     world.host(3).disk.put = () => {};
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
     const { rule, words } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toMatch(/^node 3 says that it has version \d+ of view .* its disk does not have it$/);
+    expect(words).toMatch(/^node 3 reports that it has version \d+ of view .* that is not on its disk$/);
   });
 
-  test('is broken by a start without quorum', async () => {
-    const world = await lonelyThird();
-    world.services.program(3)(byHand(['start', 'service:a']));
+  test('is violated by a start without quorum', async () => {
+    const world = await isolatedThird();
+    world.services.program(3)(startManually(['start', 'service:a']));
     expect((await violationOf(world.run(10))).message).toMatch(
-      /S3 broken .* on node 3 in view .* without quorum/,
+      /S3 violated .* on node 3 in view .* without quorum/,
     );
   });
 });
@@ -128,42 +128,42 @@ describe('S4', () => {
     return undefined;
   }
 
-  test('stands while epochs grow and mean the same everywhere', () => {
+  test('holds while epochs increase and have the same members on every node', () => {
     expect(look([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2)])).toBeUndefined();
   });
 
-  test('is broken by a promise that is on no disk', async () => {
+  test('is violated by a promise that is not on disk', async () => {
     const world = createWorld(1, THREE);
     world.host(3).disk.put = () => {};
     world.powerOnAll();
     const { rule, words } = await violationOf(world.run(30_000));
     expect(rule).toBe('S4');
-    expect(words).toMatch(/^node 3 says that it accepts epoch .* no such promise is on its disk$/);
+    expect(words).toMatch(/^node 3 reports that it accepts epoch .* no such promise is on its disk$/);
   });
 
-  test('is broken by an epoch that means two sets of members', () => {
-    expect(look([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2, 3)])).toContain('S4 broken');
+  test('is violated by an epoch with two different sets of members', () => {
+    expect(look([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2, 3)])).toContain('S4 violated');
   });
 
-  test('is broken by a node that goes back', () => {
-    expect(look([view(2, 1, 2), view(1, 1, 2)])).toMatch(/S4 broken .*back to 1/);
+  test('is violated by a node that returns to an earlier epoch', () => {
+    expect(look([view(2, 1, 2), view(1, 1, 2)])).toMatch(/S4 violated .*back to 1/);
   });
 
-  test('is broken by a node that acts in a view without itself', () => {
-    expect(look([view(1, 1), view(1, 1)], [view(1, 1), view(1, 1)])).toMatch(/S4 broken .*node 2/);
+  test('is violated by a node that is not a member of its active view', () => {
+    expect(look([view(1, 1), view(1, 1)], [view(1, 1), view(1, 1)])).toMatch(/S4 violated .*node 2/);
   });
 });
 
 describe('S7', () => {
-  test('is broken by a start elsewhere after a stop that failed', () => {
+  test('is violated by a start on another node after a failed stop', () => {
     const invariants = createInvariants(() => 0);
     invariants.startBegan('web', 1);
     invariants.stopFailed('web', 1);
     invariants.startBegan('web', 2);
-    expect(invariants.check).toThrow('S7 broken');
+    expect(invariants.check).toThrow('S7 violated');
   });
 
-  test('is kept once the node reads off', () => {
+  test('holds once the node is confirmed off', () => {
     const invariants = createInvariants(() => 0);
     invariants.startBegan('web', 1);
     invariants.stopFailed('web', 1);
@@ -174,27 +174,27 @@ describe('S7', () => {
 });
 
 describe('S8', () => {
-  test('is broken when a member does not hold what was told to be done', async () => {
+  test('is violated if a member has not stored an acknowledged directive', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
     await stepUntil(world, () => entryOn(world.host(2), 'service:a')['frozen'] === true);
     tamper(world.host(2), 'service:a', (value) => ({ ...value, frozen: false }));
     const { rule, words } = await violationOf(world.run(5_000));
     expect(rule).toBe('S8');
-    expect(words).toContain('the freeze of service:a was told to be done, but the disk of node 2');
+    expect(words).toContain('the freeze of service:a was acknowledged, but the disk of node 2');
   });
 
-  test('is broken when it is forgotten at the end', async () => {
+  test('is violated if a directive is lost by the end of the run', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'operator', node: 1, verb: 'disable', service: 'service:a' });
     await world.run(5_000);
     tamper(world.host(2), 'service:a', (value) => ({ ...value, state: 'stopped' }));
     const { rule, words } = await violationOf(world.mend());
     expect(rule).toBe('S8');
-    expect(words).toContain('at the end node 2 has it stopped');
+    expect(words).toContain('at the end node 2 records it as stopped');
   });
 
-  test('stands through a loss of power everywhere', async () => {
+  test('holds through a power failure on all nodes', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'operator', node: 1, verb: 'disable', service: 'service:a' });
     await world.run(5_000);
@@ -225,19 +225,19 @@ describe('S9', () => {
     return invariants.check;
   }
 
-  test('is broken by a node that counts as up without a daemon', () => {
-    expect(heard(50_000, 'peer.up')).toThrow('S9 broken');
+  test('is violated if a node without a daemon is declared up', () => {
+    expect(heard(50_000, 'peer.up')).toThrow('S9 violated');
     expect(heard(99_000, 'peer.up')).not.toThrow();
   });
 
-  test('is broken by one that stays up for ever', () => {
-    expect(heard(0, 'peer.up', 'peer.dead')).toThrow('calls node 2 up');
+  test('is violated if a node without a daemon stays up forever', () => {
+    expect(heard(0, 'peer.up', 'peer.dead')).toThrow('declared node 2 up');
     expect(heard(0, 'peer.up')).toThrow('shows node 2 as up');
   });
 });
 
 describe('L1', () => {
-  test('is broken when a node never comes back', async () => {
+  test('is violated if a node never returns', async () => {
     const world = await runningCluster(THREE);
     const { disk } = world.host(3);
     disk.writes = 'fail';
@@ -248,7 +248,7 @@ describe('L1', () => {
     expect(words).toMatch(/node/);
   });
 
-  test('holds after a stop that failed, once an operator has cleaned up', async () => {
+  test('holds after a failed stop once an operator has cleaned up', async () => {
     const world = await runningCluster(THREE);
     const [owner = 0] = world.where('service:a');
     world.apply({ kind: 'behave', service: 'service:a', node: owner, operation: 'stop', manner: 'fail' });
@@ -261,22 +261,22 @@ describe('L1', () => {
 });
 
 describe('L2', () => {
-  test('is broken by a shot of a node that sees nobody', async () => {
-    const world = await lonelyThird();
-    world.power.program(3)(byHand([], 'nodename=node1\naction=off\n'));
+  test('is violated if an isolated node fences another node', async () => {
+    const world = await isolatedThird();
+    world.power.program(3)(startManually([], 'nodename=node1\naction=off\n'));
     const { rule, words } = await violationOf(world.run(10));
     expect(rule).toBe('L2');
-    expect(words).toMatch(/node 3 shoots node 1, though its view .* has no quorum/);
+    expect(words).toMatch(/node 3 is fencing node 1 although its view .* has no quorum/);
   });
 
   test.each([
-    ['is broken when two nodes switch each other off', 'ok', 0],
-    ['is broken when they do so by devices that are late, as many are', 'late', 4_000],
+    ['is violated if two nodes power each other off', 'ok', 0],
+    ['is violated if they do so through devices with a typical delay', 'late', 4_000],
   ] as const)('%s', (_, mode, lateness) => {
-    expect(bothSwitchedOff(mode, lateness)).toThrow('L2 broken');
+    expect(bothSwitchedOff(mode, lateness)).toThrow('L2 violated');
   });
 
-  test('excuses nodes whose devices are later than that', () => {
+  test('exempts nodes whose devices have a longer delay', () => {
     expect(bothSwitchedOff('late', 9_000)).not.toThrow();
   });
 
@@ -314,7 +314,7 @@ describe('L2', () => {
   }
 });
 
-test('a device that lies excuses its node, and only until that is really off', () => {
+test('a device that falsely reports off exempts its node only until the node is really off', () => {
   const invariants = createInvariants(() => 0);
   invariants.startBegan('web', 1);
   invariants.excuse(1);
@@ -322,5 +322,5 @@ test('a device that lies excuses its node, and only until that is really off', (
   expect(invariants.check).not.toThrow();
   invariants.off(1);
   invariants.startBegan('web', 1);
-  expect(invariants.check).toThrow('S2 broken');
+  expect(invariants.check).toThrow('S2 violated');
 });

@@ -1,5 +1,5 @@
 /**
- * The simulator must be able to fail: with one safety measure switched off, it has to report the rule that the measure
+ * The simulator must be able to fail. With one safety measure disabled, it must report the rule that the measure
  * protects. Each sabotage runs in its own process; see tools/sabotage.
  */
 import { availableParallelism } from 'node:os';
@@ -14,13 +14,13 @@ import { runSabotages } from '../../tools/sabotage/run.ts';
 const NAMES = SABOTAGES.map(({ name }) => name).filter((_, index) => thorough || index % 5 === 0);
 
 describe('the simulator', () => {
-  test('notices every sabotage, by a rule that it breaks', { timeout: 3_000_000 }, async () => {
+  test('detects every sabotage as a violation of an expected rule', { timeout: 3_000_000 }, async () => {
     const { summary, trials } = await runSabotages(NAMES, { jobs: availableParallelism() });
     expect(summary.missed.map((name) => trials.find((trial) => trial.name === name))).toEqual([]);
     expect(summary).toMatchObject({ sabotages: NAMES.length, caught: NAMES.length });
   });
 
-  test('notices nothing where nothing is wrong', async () => {
+  test('reports no violation without a sabotage', async () => {
     const { violation } = await runSimulation(randomSimulation(1));
     expect(violation).toBeUndefined();
   });

@@ -18,7 +18,7 @@ const PLAIN: Sabotage = {
 };
 
 describe('a sabotage', () => {
-  test('changes its text where it stands, and nothing else', () => {
+  test('replaces only the matching text in the named file', () => {
     expect(sabotaged(PLAIN, 'a.ts', 'if (x) return x;\n')).toBe('if (x) return $&;\n');
     expect(sabotaged(PLAIN, 'b.ts', 'return x;')).toBe('return x;');
   });
@@ -26,24 +26,24 @@ describe('a sabotage', () => {
   test.each([
     ['is gone', 'return y;', /occurs 0 times in a\.ts: return x;/],
     ['is ambiguous', 'return x; return x;', /occurs 2 times/],
-  ])('is no sabotage when its text %s', (_, source, words) => {
-    expect(() => sabotaged(PLAIN, 'a.ts', source)).toThrow(words);
+  ])('is rejected if its text %s', (_, source, message) => {
+    expect(() => sabotaged(PLAIN, 'a.ts', source)).toThrow(message);
   });
 
-  test('that nobody knows is an error', () => {
-    expect(() => findSabotage('none')).toThrow('there is no sabotage "none"');
+  test('cannot be found by an unknown name', () => {
+    expect(() => findSabotage('none')).toThrow('unknown sabotage "none"');
   });
 });
 
 describe('the list of sabotages', () => {
-  test('has at least the twenty that were promised, each once', () => {
+  test('has at least twenty entries, with unique names', () => {
     const names = SABOTAGES.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
     expect(names.length).toBeGreaterThanOrEqual(20);
     expect(Object.keys(readSeeds()).filter((name) => !names.includes(name))).toEqual([]);
   });
 
-  test.each(SABOTAGES)('is in step with the code: $name', (sabotage) => {
+  test.each(SABOTAGES)('applies to the current code: $name', (sabotage) => {
     for (const file of filesOf(sabotage)) {
       const source = readFileSync(`src/${file}`, 'utf8');
       const changed = sabotaged(sabotage, file, source);
@@ -52,22 +52,22 @@ describe('the list of sabotages', () => {
     }
   });
 
-  test('is in step with the types of the code', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'picket-sabotage-'));
+  test('passes the type check', () => {
+    const directory = mkdtempSync(join(tmpdir(), 'picket-sabotage-'));
     try {
-      const files = writeChanged(folder);
-      const checked = spawnSync(join(process.cwd(), 'node_modules/.bin/tsc'), ['--noEmit', '-p', folder]);
-      // Whatever else may be wrong with src is told by the check of types itself.
+      const files = writeChanged(directory);
+      const checked = spawnSync(join(process.cwd(), 'node_modules/.bin/tsc'), ['--noEmit', '-p', directory]);
+      // Errors in the unpatched sources are left to the regular type check.
       const wrong = checked.stdout.toString().split('\n');
       expect(wrong.filter((line) => files.some((file) => line.startsWith(file)))).toEqual([]);
     } finally {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 
-  test('is known to nobody in the product', () => {
-    const knowing = sources().filter((path) => /sabotage/i.test(readFileSync(`src/${path}`, 'utf8')));
-    expect(knowing).toEqual([]);
+  test('is not referenced by the product', () => {
+    const referring = sources().filter((path) => /sabotage/i.test(readFileSync(`src/${path}`, 'utf8')));
+    expect(referring).toEqual([]);
   });
 });
 
@@ -75,18 +75,18 @@ function sources(): readonly string[] {
   return readdirSync('src', { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'));
 }
 
-/** Every changed file, beside the original ones in a copy of src; nothing imports them. Their paths from `folder`. */
-function writeChanged(folder: string): readonly string[] {
-  cpSync('src', join(folder, 'src'), { recursive: true });
-  for (const file of ['package.json', 'docs/openapi.json']) cpSync(file, join(folder, file));
-  symlinkSync(join(process.cwd(), 'node_modules'), join(folder, 'node_modules'));
+/** Writes each patched file next to its original in a copy of src, and returns the paths relative to that copy. */
+function writeChanged(directory: string): readonly string[] {
+  cpSync('src', join(directory, 'src'), { recursive: true });
+  for (const file of ['package.json', 'docs/openapi.json']) cpSync(file, join(directory, file));
+  symlinkSync(join(process.cwd(), 'node_modules'), join(directory, 'node_modules'));
   const compilerOptions = { noUnusedLocals: false, noUnusedParameters: false };
   const config = { extends: join(process.cwd(), 'tsconfig.json'), compilerOptions, include: ['src'] };
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
+  writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify(config));
   return SABOTAGES.flatMap((sabotage) =>
     filesOf(sabotage).map((file) => {
       const path = `src/${file.replace(/\.ts$/, `.${sabotage.name}.ts`)}`;
-      writeFileSync(join(folder, path), sabotaged(sabotage, file, readFileSync(`src/${file}`, 'utf8')));
+      writeFileSync(join(directory, path), sabotaged(sabotage, file, readFileSync(`src/${file}`, 'utf8')));
       return path;
     }),
   );

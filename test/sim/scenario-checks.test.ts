@@ -1,4 +1,4 @@
-/** Claims of scenarios: each can hold and can fail, and says what is so instead; none is waved through. */
+/** Every scenario check can pass and can fail, and reports the actual state when it fails. */
 import { describe, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type DurableState, NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
@@ -81,7 +81,7 @@ function verdict(claim: string): string | undefined {
   return judge(check, WORLD);
 }
 
-describe('a claim', () => {
+describe('a check', () => {
   test.each([
     'service web runs on node2',
     'service web runs on one of node1 node2',
@@ -112,7 +112,7 @@ describe('a claim', () => {
     'event node.lost once at node2',
     'event node.lost often',
     'event peer.late never',
-  ])('that is so holds: %s', (claim) => {
+  ])('passes if it is true: %s', (claim) => {
     expect(verdict(claim)).toBeUndefined();
   });
 
@@ -122,44 +122,44 @@ describe('a claim', () => {
     ['service db runs exactly once', 'service:db runs nowhere'],
     ['service web runs nowhere', 'service:web runs on node2'],
     ['every service runs exactly once', 'service:db runs nowhere'],
-    ['service web is failed', 'node1 says started; node2 says started'],
+    ['service web is failed', 'node1 reports started; node2 reports started'],
     ['node3 is on', 'it is off'],
     ['node1 is off', 'it is on'],
     ['exactly one of node1 node2 is on', 'node1 and node2 are on'],
     ['exactly one of node3 is on', 'all are off'],
-    ['exactly one of node1 node2 was shot', 'none was'],
-    ['daemon of node3 runs', 'it is down'],
-    ['daemon of node1 is-down', 'it runs'],
+    ['exactly one of node1 node2 was shot', 'no node was fenced'],
+    ['daemon of node3 runs', 'the daemon is down'],
+    ['daemon of node1 is-down', 'the daemon is running'],
     ['shots at node3 1', '2'],
     ['shots: none', 'off node3, reboot node3'],
-    ['node3 is fenced', 'node1 says lost; node2 says lost'],
+    ['node3 is fenced', 'node1 reports lost; node2 reports lost'],
     ['node1 says node3 is left', 'lost'],
-    ['node3 says node1 is member', 'its daemon does not run'],
-    ['view is node1', 'node1 says node1 node2; node2 says node1 node2'],
-    ['view is node1 node3', 'node1 says node1 node2; node2 says node1 node2'],
-    ['view has 3 members', 'node1 says node1 node2; node2 says node1 node2'],
+    ['node3 says node1 is member', 'its daemon is not running'],
+    ['view is node1', 'node1 reports node1 node2; node2 reports node1 node2'],
+    ['view is node1 node3', 'node1 reports node1 node2; node2 reports node1 node2'],
+    ['view has 3 members', 'node1 reports node1 node2; node2 reports node1 node2'],
     ['node1 has view node1', 'node1 node2'],
-    ['node1 has no view', 'it has node1 node2'],
-    ['node2 waits', 'it waits for nothing'],
+    ['node1 has no view', 'its view is node1 node2'],
+    ['node2 waits', 'it reports no waits'],
     ['nobody waits', 'node1: the fence of node3'],
     ['status of node2 lacks "does not answer"', 'its status is'],
     ['status of node1 says "all is well"', 'its status is'],
-    ['disk of node1 has view node1 node3', 'it has node1 node2'],
-    ['disk of node2 has promised another view', 'the last view promised is installed'],
-    ['disk of node1 has service web started', 'it has starting'],
-    ['disk of node1 has service db started', 'it has no record'],
-    ['disk of node1 has node node3 fenced', 'it has lost'],
-    ['disk of node3 has node node3 lost', 'there is no ledger on it'],
+    ['disk of node1 has view node1 node3', 'the disk has node1 node2'],
+    ['disk of node2 has promised another view', 'the last promised view is installed'],
+    ['disk of node1 has service web started', 'the disk has starting'],
+    ['disk of node1 has service db started', 'the disk has no record'],
+    ['disk of node1 has node node3 fenced', 'the disk has lost'],
+    ['disk of node3 has node node3 lost', 'the disk has no ledger'],
     ['event node.lost once', '2 times'],
     ['event node.lost never at node1', '1 times'],
     ['event peer.late often', '0 times'],
-  ])('that is not so says what is: %s', (claim, words) => {
-    expect(verdict(claim)).toContain(words);
+  ])('reports the actual state if it is false: %s', (claim, message) => {
+    expect(verdict(claim)).toContain(message);
   });
 
-  test('about what the acting views say fails when there is none', () => {
+  test('on the quorate views fails if there is none', () => {
     const nodes = WORLD.nodes.map((node) => ({ ...node, status: undefined }));
     const check = readCheck(wordsOf('node3 is lost'), NAMES);
-    expect(judge(check, { ...WORLD, nodes })).toBe('no node is in a view that may act');
+    expect(judge(check, { ...WORLD, nodes })).toBe('no node is in a quorate view');
   });
 });

@@ -1,4 +1,4 @@
-/** Random scenarios: the same for the same seed, of every size, with faults of every kind; and how a failing one gets smaller. */
+/** Random scenarios are reproducible, cover all cluster sizes and faults, and can be shrunk when they fail. */
 import { describe, expect, test } from 'vitest';
 import type { Action, Simulation } from '#src/sim/action.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
@@ -17,25 +17,25 @@ function sizeOf({ xml }: Simulation): number {
   return readSimulationConfig(xml, 'scenario').config.nodes.length;
 }
 
-describe('random stories', () => {
-  test('are the same for the same seed, and others for others', () => {
+describe('random scenarios', () => {
+  test('are identical for the same seed and differ between seeds', () => {
     expect(randomSimulation(5)).toEqual(randomSimulation(5));
     expect(randomSimulation(6)).not.toEqual(randomSimulation(5));
   });
 
-  test('are about clusters of every size, and of the size that is asked for', () => {
+  test('use clusters of every size, or of the requested size', () => {
     const sizes = counted(MANY.map(sizeOf));
     expect([...sizes.keys()].sort()).toEqual([2, 3, 4, 5, 6, 7]);
     expect(Math.min(...sizes.values())).toBeGreaterThan(MANY.length / 40);
     expect([1, 2, 3, 4].map((seed) => sizeOf(randomSimulation(seed, { nodes: 5 })))).toEqual([5, 5, 5, 5]);
   });
 
-  test('let everything happen that can happen', () => {
+  test('include every kind of action', () => {
     const kinds = counted(MANY.flatMap(({ plan }) => plan.map(({ what }) => what.kind)));
-    // A new kind does not compile here before somebody has thought of it.
-    // Moved to a host without a member, a guest would be found by nobody: libvirt's hook refuses that, and no hook is here.
-    // Who vouches without a look is wrong where Picket sees no more than he does.
-    // What Picket does not start, nobody unmounts for a node that leaves.
+    // A new kind does not compile until it is listed here. The kinds in Never are excluded for these reasons:
+    // A guest moved to a host without a member would not be found. The libvirt hook prevents that, but is not simulated.
+    // Picket cannot detect a false confirm-down if it has no evidence of its own.
+    // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
     type Never = 'by-hand' | 'manual-start' | 'confirm-blindly' | 'mount' | 'unmount' | 'kernel';
@@ -86,7 +86,7 @@ describe('random stories', () => {
     expect(Object.keys(all).filter((kind) => (kinds.get(kind as Action['kind']) ?? 0) < 5)).toEqual([]);
   });
 
-  test('tell of a few minutes in the order of time, dense with faults', () => {
+  test('span a few minutes in chronological order, with frequent faults', () => {
     for (const { plan, length } of MANY) {
       expect(length).toBeGreaterThanOrEqual(200_000);
       expect(length).toBeLessThanOrEqual(580_000);
@@ -98,9 +98,9 @@ describe('random stories', () => {
   });
 });
 
-describe('a failing story', () => {
+describe('a failing scenario', () => {
   function withCrash(): Simulation {
-    // What a service depends on can't be taken away.
+    // A service that another service depends on cannot be removed.
     const isAlone = (simulation: Simulation): boolean =>
       readSimulationConfig(simulation.xml, 'scenario').config.services.every(
         ({ depend }) => depend.length === 0,
@@ -114,7 +114,7 @@ describe('a failing story', () => {
   }
   const isCrash = ({ what }: Simulation['plan'][number]): boolean => what.kind === 'crash';
 
-  test('is reduced to what breaks the rule, with a small cluster', async () => {
+  test('is reduced to the actions that violate the rule, on a small cluster', async () => {
     const simulation = withCrash();
     const last = simulation.plan.findLast(isCrash);
     const small = await shrink(simulation, {
@@ -129,7 +129,7 @@ describe('a failing story', () => {
     expect(nodes).toHaveLength(1);
   });
 
-  test('stays as it is when nothing smaller breaks, or when there is no time', async () => {
+  test('is unchanged if no smaller scenario fails or if time runs out', async () => {
     const simulation = withCrash();
     const same = await shrink(simulation, {
       brokeAt: simulation.length,

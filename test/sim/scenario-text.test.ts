@@ -1,4 +1,4 @@
-/** Scenario files: what is written can be read, what is printed is what was meant, and a slip of the pen is named. */
+/** Scenario files survive printing and parsing, and mistakes in them are reported clearly. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Action, Simulation } from '#src/sim/action.ts';
@@ -25,7 +25,7 @@ function one<Kind extends Action['kind']>(
     .map((rest) => ({ kind, ...rest }) as unknown as Action);
 }
 
-/** One for every kind: a new kind does not compile here before it has one. */
+/** One generator per kind. A new kind does not compile until it has one. */
 const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'power-on': one('power-on', { node: NODE }),
   'power-off': one('power-off', { node: NODE }),
@@ -134,8 +134,8 @@ function simulation(...lines: readonly string[]): string {
   return ['# A title.', 'cluster two.xml', 'seed 7', ...lines].join('\n');
 }
 
-describe('a story', () => {
-  test('is printed so that it reads back as the same, whatever happens in it', () => {
+describe('a scenario', () => {
+  test('with any actions is unchanged by printing and parsing', () => {
     fc.assert(
       fc.property(STORY, (given) => {
         const text = printSimulation(given, 'Printed.');
@@ -144,17 +144,14 @@ describe('a story', () => {
     );
   });
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
-    'from seed %i is printed so that it reads back as the same',
-    (seed) => {
-      const given = randomSimulation(seed);
-      const text = printSimulation(given, `Seed ${seed}.`);
-      const scenario = read(text);
-      expect(scenario.simulation).toEqual(given);
-      expect(scenario.ending).toBe('mend');
-      expect(printScenario(scenario, namesOf(scenario.config))).toBe(text);
-    },
-  );
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('from seed %i is unchanged by printing and parsing', (seed) => {
+    const given = randomSimulation(seed);
+    const text = printSimulation(given, `Seed ${seed}.`);
+    const scenario = read(text);
+    expect(scenario.simulation).toEqual(given);
+    expect(scenario.ending).toBe('mend');
+    expect(printScenario(scenario, namesOf(scenario.config))).toBe(text);
+  });
 });
 
 describe('a scenario file', () => {
@@ -172,7 +169,7 @@ describe('a scenario file', () => {
     '',
   );
 
-  test('tells cluster, seed, happenings, claims and log', () => {
+  test('specifies the cluster, seed, actions, checks and log', () => {
     const scenario = read(FILE);
     expect(scenario.title).toBe('A title.');
     expect(scenario.ending).toBe('end');
@@ -193,7 +190,7 @@ describe('a scenario file', () => {
     expect(scenario.expected).toEqual(['30.0s  node1  peer.late  node2 is late']);
   });
 
-  test('keeps all that was written by hand when its log is recorded again', () => {
+  test('keeps all handwritten text when its log is recorded again', () => {
     const again = withExpected(FILE, ['1.0s  node1  new']);
     expect(again).toBe(`${FILE.slice(0, FILE.indexOf('    30.0s'))}     1.0s  node1  new\n`);
     expect(withExpected(again, ['1.0s  node1  new'])).toBe(again);
@@ -202,42 +199,42 @@ describe('a scenario file', () => {
   test.each([
     [
       simulation('  0s  bot node1', '1s end'),
-      'a.scenario:4: what is "bot"? There is: behave, break-sessions, by-hand, clock,',
+      'a.scenario:4: unknown keyword "bot"; expected one of: behave, break-sessions, by-hand, clock,',
     ],
     [
       simulation('  0s  power-off node3', '1s end'),
-      'a.scenario:4: there is no node "node3" (node1, node2); it is written: power-off NODE',
+      'a.scenario:4: unknown node "node3" (node1, node2); usage: power-off NODE',
     ],
     [
       simulation('  0s  device node1 dead', '1s end'),
-      '"dead" is none of ok, slow, fails, hangs, wrong-password, does-nothing, reads-on, late, lies, restarts, shares-power',
+      '"dead" is not one of ok, slow, fails, hangs, wrong-password, does-nothing, reads-on, late, lies, restarts, shares-power',
     ],
     [
       simulation('  0s  cut node1 - node2 on bcn', '1s end'),
-      'there is no link "bcn" (sn); it is written: cut NODE ->|- NODE [on LINK]',
+      'unknown link "bcn" (sn); usage: cut NODE ->|- NODE [on LINK]',
     ],
-    [simulation('  0s  heal it', '1s end'), 'nothing may follow, not "it"; it is written: heal'],
+    [simulation('  0s  heal it', '1s end'), 'unexpected "it" at the end; usage: heal'],
+    [simulation('  0s  pause node1', '1s end'), 'expected "for" at the end; usage: pause NODE for TIME'],
     [
-      simulation('  0s  pause node1', '1s end'),
-      '"for" is missing at the end; it is written: pause NODE for TIME',
+      simulation('  9s  heal', '  8s heal', '10s end'),
+      'a.scenario:5: 8s is earlier than the previous line (9s)',
     ],
-    [simulation('  9s  heal', '  8s heal', '10s end'), 'a.scenario:5: 8s is before 9s of the line above'],
-    [simulation('  soon  heal', '10s end'), 'a line begins with its time, such as 500ms or 30s, not "soon"'],
-    [simulation('  9s  heal'), 'the scenario has no end; write "90s end" or "90s mend"'],
-    [simulation('  9s  check service db runs nowhere', '10s end'), 'there is no service "db" (web)'],
+    [simulation('  soon  heal', '10s end'), 'a line must start with a time such as 500ms or 30s, not "soon"'],
+    [simulation('  9s  heal'), 'the scenario has no end; add a line such as "90s end" or "90s mend"'],
+    [simulation('  9s  check service db runs nowhere', '10s end'), 'unknown service "db" (web)'],
     [
       simulation('  9s  check node1 is dead', '10s end'),
-      '"dead" is none of member, left, lost, held, fenced, never',
+      '"dead" is not one of member, left, lost, held, fenced, never',
     ],
-    [simulation('10s end', 'log'), 'after the end stands "expect" or nothing, not "log"'],
-    ['cluster one.xml\nseed 1\n1s end', 'a.scenario:1: there is no clusters/one.xml'],
-    ['seed 1', 'a.scenario:1: here stands "cluster"'],
-    ['cluster two.xml\nseed x\n1s end', 'a.scenario:2: "x" is no seed; write a number'],
+    [simulation('10s end', 'log'), 'only "expect" may follow the end, but found "log"'],
+    ['cluster one.xml\nseed 1\n1s end', 'a.scenario:1: clusters/one.xml does not exist'],
+    ['seed 1', 'a.scenario:1: expected "cluster"'],
+    ['cluster two.xml\nseed x\n1s end', 'a.scenario:2: invalid seed "x"; expected a number'],
     [
       'cluster inline\n  <cluster name="c" config_version="1"/>\nseed 1\n1s end',
       'a.scenario (cluster):1:1: error: <clusternodes> is missing',
     ],
-  ])('with a slip is refused by file and line, with what is allowed', (text, message) => {
+  ])('with a mistake is rejected with the file, the line and the valid syntax', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
 });

@@ -1,4 +1,4 @@
-/** The situations that Picket handles, one file each in test/scenarios: claims hold, and the log is the expected one to the letter. */
+/** Runs every file in test/scenarios. Its checks must pass, and its log must match the expected log exactly. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS } from '#src/conditions/events/catalog.ts';
@@ -7,13 +7,13 @@ import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
 
 const FILES = scenarioFiles();
 
-/** Scope and fields of all events that the nodes have told, by name. */
-const told = new Map<string, Set<string>>();
+/** The scope and fields of all events that the nodes have emitted, by event name. */
+const emitted = new Map<string, Set<string>>();
 
 function record(_node: number, event: ClusterEvent, scope: string): void {
-  const known = told.get(event.name) ?? new Set();
+  const known = emitted.get(event.name) ?? new Set();
   for (const found of [`told by ${scope}`, ...fieldsOf(event)]) known.add(found);
-  told.set(event.name, known);
+  emitted.set(event.name, known);
 }
 
 function fieldsOf(event: ClusterEvent): readonly string[] {
@@ -21,7 +21,7 @@ function fieldsOf(event: ClusterEvent): readonly string[] {
 }
 
 describe('test/scenarios', () => {
-  test('tells at least forty situations', () => {
+  test('contains at least forty scenarios', () => {
     expect(FILES.length).toBeGreaterThanOrEqual(40);
   });
 
@@ -30,9 +30,9 @@ describe('test/scenarios', () => {
     expect(complaints.join('\n')).toBe('');
   });
 
-  test('has only events as docs/events.md describes them', () => {
-    expect(told.size).toBeGreaterThan(80);
-    for (const [name, found] of told) {
+  test('emits only events that match docs/events.md', () => {
+    expect(emitted.size).toBeGreaterThan(80);
+    for (const [name, found] of emitted) {
       const { scope, fields = [] } = EVENTS.get(name) ?? {};
       expect([name, ...[...found].sort()]).toEqual([name, ...[`told by ${scope}`, ...fields].sort()]);
     }

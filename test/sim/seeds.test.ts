@@ -1,6 +1,6 @@
 /**
- * Random clusters of 2 to 7 nodes in some minutes of trouble each: no safety rule ever breaks, and afterwards everything
- * runs. PICKET_SEEDS and PICKET_FIRST_SEED ask for more, or for others; what fails is printed as a scenario.
+ * Runs random clusters of 2 to 7 nodes through a few minutes of faults. No safety rule may be violated, and all services
+ * must run afterward. PICKET_SEEDS and PICKET_FIRST_SEED select the seeds. A failure is printed as a scenario.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -40,8 +40,8 @@ function summaryOf({ stdout }: Ended): Summary {
   return JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as Summary;
 }
 
-describe('random stories', () => {
-  test('break no rule, though nothing is spared them, and services really move', {
+describe('random scenarios', () => {
+  test('violate no rule under all kinds of faults, and cause real failovers', {
     timeout: DEADLINE_MS,
   }, async () => {
     const ended = await sim('--seeds', SEEDS, '--from', FIRST, '--jobs', '2');
@@ -50,19 +50,19 @@ describe('random stories', () => {
     expect(summary).toMatchObject({ seeds: Number(SEEDS), violations: 0 });
     expect(summary.failovers).toBeGreaterThan(summary.seeds);
     expect(summary.startsRefused).toBeGreaterThan(0);
-    // Every kind, also those that seldom find something to change.
+    // This includes the kinds of faults that rarely have an effect.
     expect(Object.keys(summary.faults).length).toBeGreaterThanOrEqual(28);
-    // What S7 is about: stops that really failed, in every other scenario or so.
+    // S7 needs stops that really fail, which happens in about every second scenario.
     expect(summary.faults['stop-failed']).toBeGreaterThan(summary.seeds / 4);
   });
 
-  test('are the same wherever and however often they are told', async () => {
+  test('produce the same trace on every run', async () => {
     const once = await sim('--seeds', '2', '--from', '11', '--nodes', '3', '--trace');
     expect(once.code, once.stdout).toBe(0);
     const again = await sim('--seeds', '2', '--from', '11', '--nodes', '3', '--trace');
-    const told = ({ stdout }: Ended): readonly string[] => stdout.trimEnd().split('\n').slice(0, -1);
-    expect(told(once).length).toBeGreaterThan(200);
-    expect(told(again)).toEqual(told(once));
+    const trace = ({ stdout }: Ended): readonly string[] => stdout.trimEnd().split('\n').slice(0, -1);
+    expect(trace(once).length).toBeGreaterThan(200);
+    expect(trace(again)).toEqual(trace(once));
   });
 });
 
@@ -72,10 +72,10 @@ describe('npm run sim', () => {
     [['--nodes', '1'], '--nodes must be a number from 2 to 16, not "1"'],
     [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
     [['--sed', '1'], "Unknown option '--sed'"],
-  ])('with %j says what is allowed', async (args, words) => {
+  ])('with %j reports the valid arguments', async (args, message) => {
     const { code, stderr } = await sim(...args);
     expect(code).toBe(2);
-    expect(stderr).toContain(words);
+    expect(stderr).toContain(message);
     expect(stderr).toContain('npm run sim -- [--seeds N]');
   });
 });

@@ -1,4 +1,4 @@
-/** What waits while somebody stands still: in which order it comes, and what is lost. */
+/** Timers and input during a stall: the order in which they are delivered afterward, and what is lost. */
 import { expect, test } from 'vitest';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { createLife } from '#src/sim/life.ts';
@@ -15,7 +15,7 @@ function bed() {
   return { timeline, host, daemon, life, clock, happened, note };
 }
 
-test('late timers fire first when it goes on, then what came in, each in its order', async () => {
+test('after a stall, overdue timers fire first and queued input follows, each in order', async () => {
   const { timeline, host, life, clock, happened, note } = bed();
   host.begin();
   life.enter(note('datagram'), 'packet');
@@ -27,7 +27,7 @@ test('late timers fire first when it goes on, then what came in, each in its ord
   expect(happened).toEqual(['first timer at 100', 'second timer at 100', 'datagram at 100', 'frame at 100']);
 });
 
-test('a timer that was called off meanwhile does not fire', async () => {
+test('a timer that was canceled during the stall does not fire', async () => {
   const { timeline, daemon, clock, happened, note } = bed();
   daemon.begin();
   const cancel = clock.after(10, note('cancelled'));
@@ -37,7 +37,7 @@ test('a timer that was called off meanwhile does not fire', async () => {
   expect(happened).toEqual([]);
 });
 
-test('with its host going on, a daemon that was stopped still waits', async () => {
+test('a stopped daemon stays stopped when its host resumes', async () => {
   const { timeline, host, daemon, clock, happened, note } = bed();
   host.begin();
   daemon.begin();
@@ -48,7 +48,7 @@ test('with its host going on, a daemon that was stopped still waits', async () =
   expect(happened).toEqual(['timer at 90']);
 });
 
-test('a socket holds only so many datagrams', async () => {
+test('a socket buffers a limited number of datagrams', async () => {
   const { timeline, daemon, life, happened, note } = bed();
   daemon.begin();
   for (let count = 0; count < 1_000; count++) life.enter(note('datagram'), 'packet');
@@ -59,7 +59,7 @@ test('a socket holds only so many datagrams', async () => {
   expect(happened.at(-1)).toBe('frame at 10');
 });
 
-test('nothing of it happens once its life is over', async () => {
+test('nothing is delivered after the process has exited', async () => {
   const { timeline, host, life, clock, happened, note } = bed();
   host.begin();
   clock.after(10, note('timer'));
@@ -69,7 +69,7 @@ test('nothing of it happens once its life is over', async () => {
   expect(happened).toEqual([]);
 });
 
-test('power is lost in the instant in which it goes on: nothing that waited happens', async () => {
+test('nothing is delivered if power is lost at the moment the stall ends', async () => {
   const { timeline, host, happened, note } = bed();
   host.begin();
   host.pass(note('boot'));

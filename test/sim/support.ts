@@ -1,19 +1,19 @@
-/** Looking at what a simulated node has on its disk, and ways to spoil it. */
+/** Helpers to inspect and tamper with the disk of a simulated node. */
 import { decode, encode } from '#src/membership/ledger-store.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { World } from '#src/sim/world-type.ts';
 
-/** Lets time pass in small steps: what is to be seen may last for a millisecond. Throws when it does not come. */
-export async function stepUntil(world: World, isSo: () => boolean): Promise<void> {
+/** Advances time in small steps, because the condition may hold for only a millisecond. Throws on timeout. */
+export async function stepUntil(world: World, holds: () => boolean): Promise<void> {
   for (let step = 0; step < 20_000; step++) {
-    if (isSo()) return;
+    if (holds()) return;
     await world.run(0.2);
   }
-  throw new Error('it did not come');
+  throw new Error('timed out waiting for the condition');
 }
 
-/** The value of that record; empty when there is none. */
+/** Returns the value of the record, or an empty object if there is none. */
 export function entryOn({ disk }: SimHost, key: string): Readonly<Record<string, unknown>> {
   const bytes = disk.files.get(LEDGER)?.safe;
   const state = bytes === undefined ? undefined : decode(bytes);
@@ -21,7 +21,7 @@ export function entryOn({ disk }: SimHost, key: string): Readonly<Record<string,
   return value as Readonly<Record<string, unknown>>;
 }
 
-/** Changes a record behind the daemon's back; with `later` as the change after so many others. Throws when there is none. */
+/** Changes a record without the daemon's knowledge, stamped `later` changes ahead. Throws if there is no record. */
 export function tamper(
   { disk }: SimHost,
   key: string,

@@ -1,4 +1,4 @@
-/** The simulated world itself: the same seed is the same scenario, time cascades, and broken rules are seen. */
+/** The simulated world: reproducible runs, event ordering, and detection of rule violations. */
 import { describe, expect, test } from 'vitest';
 import { createTimeline } from '#src/sim/clock.ts';
 import { createInvariants } from '#src/sim/invariants.ts';
@@ -9,7 +9,7 @@ import { createWorld, createWorldFrom } from '#src/sim/world.ts';
 
 const PLAN = { nodes: 3, services: [{ name: 'a' }, { name: 'b' }] };
 
-/** What all daemons said, to the letter. */
+/** Returns the exact output of all daemons. */
 async function simulation(seed: number): Promise<readonly string[]> {
   const { xml, plan } = randomSimulation(5, { nodes: 3 });
   const world = createWorldFrom(readSimulationConfig(xml, 'cluster.xml').config, seed);
@@ -21,22 +21,22 @@ async function simulation(seed: number): Promise<readonly string[]> {
 }
 
 describe('a world', () => {
-  test('tells the same story for the same seed, to the letter, and another one for another', async () => {
+  test('produces the same log for the same seed, and a different log for another seed', async () => {
     const first = await simulation(5);
     expect(first.length).toBeGreaterThan(50);
     expect(await simulation(5)).toEqual(first);
     expect(await simulation(6)).not.toEqual(first);
   });
 
-  test('names its seed and shows its log when something does not come true', async () => {
+  test('reports its seed and its log when a wait times out', async () => {
     const world = createWorld(7, PLAN);
     world.powerOnAll();
     await expect(world.until('pigs fly', () => false, 20_000)).rejects.toThrow(
-      /seed 7: pigs fly: not so after 20000 ms[\s\S]*view\.active/,
+      /seed 7: pigs fly: timed out after 20000 ms[\s\S]*view\.active/,
     );
   });
 
-  test('ends a run as soon as a rule is broken', async () => {
+  test('ends a run as soon as a rule is violated', async () => {
     const world = createWorld(8, PLAN);
     world.powerOnAll();
     await world.until('a runs', () => world.where('service:a').length === 1);
@@ -48,12 +48,12 @@ describe('a world', () => {
       exit: () => {},
       onKill: () => {},
     });
-    await expect(world.run(10_000)).rejects.toThrow(/seed 8:.*S2 broken[\s\S]*S1 broken/);
+    await expect(world.run(10_000)).rejects.toThrow(/seed 8:.*S2 violated[\s\S]*S1 violated/);
   });
 });
 
 describe('time', () => {
-  test('passes from event to event, in order, also for what an event plans', async () => {
+  test('advances from event to event in order, including events that other events schedule', async () => {
     const timeline = createTimeline();
     const happened: string[] = [];
     const note = (what: string): void => void happened.push(`${what} at ${timeline.now}`);
@@ -70,7 +70,7 @@ describe('time', () => {
     expect(timeline.now).toBe(50);
   });
 
-  test('stands still until promises have settled', async () => {
+  test('does not advance until promises have settled', async () => {
     const timeline = createTimeline();
     const happened: string[] = [];
     const work = async (): Promise<void> => {
@@ -83,7 +83,7 @@ describe('time', () => {
     expect(happened).toEqual(['promises at 10', 'next']);
   });
 
-  test('keeps the order among many', async () => {
+  test('keeps many events in order', async () => {
     const timeline = createTimeline();
     const dice = createDice(3);
     const times: number[] = [];
@@ -102,7 +102,7 @@ describe('the rules', () => {
     const made = invariants();
     made.active('web', 1, true);
     made.active('web', 2, true);
-    expect(made.check).toThrow('S1 broken at 0 ms: web is active on nodes 1 and 2');
+    expect(made.check).toThrow('S1 violated at 0 ms: web is active on nodes 1 and 2');
   });
 
   test.each([
@@ -125,7 +125,7 @@ describe('the rules', () => {
     else expect(made.check).toThrow(broken);
   });
 
-  test('S7: what still runs does not count as stopped', () => {
+  test('S7: a service that is still running is not treated as stopped', () => {
     const made = invariants();
     made.active('web', 1, true);
     made.proven('web', 1);
@@ -133,7 +133,7 @@ describe('the rules', () => {
   });
 });
 
-test('chance gives the same for the same seed, within its bounds', () => {
+test('random numbers are reproducible and within their bounds', () => {
   const [one, two] = [createDice(9), createDice(9)];
   const draw = (dice: typeof one) => [
     dice.below(10),
