@@ -1,4 +1,4 @@
-/** What one daemon leaves to the next of the same boot, also when that is another version. */
+/** State that a daemon leaves for its successor in the same boot, which may be a different version. */
 import { expect, test } from 'vitest';
 import { createWatchdogNotes, type WatchdogNote } from '#src/cluster/quorum/watchdog-note.ts';
 import { readableLog } from '#test/fencing/support/world.ts';
@@ -18,7 +18,7 @@ test.each([
   ['this version', {}, 0],
   ['the first release, which wrote no format', { format: undefined }, 0],
   ['a later version', { format: 2, colour: 'red' }, 1],
-])('a note of %s counts within its boot', async (_who, more, warnings) => {
+])('a note from %s is valid within its boot', async (_who, more, warnings) => {
   const { files, done } = testDisk();
   const log = readableLog();
   const notes = createWatchdogNotes(files, PATH, log);
@@ -28,5 +28,5 @@ test.each([
   await done(files.writeDurably(PATH, Buffer.from(JSON.stringify({ ...written, ...more }))));
   expect(await notes.read('a')).toMatchObject(NOTE);
   expect(await notes.read('b')).toBeUndefined();
-  expect(log.lines.filter((line) => line.includes('of a later version'))).toHaveLength(warnings);
+  expect(log.lines.filter((line) => line.includes('has a newer format'))).toHaveLength(warnings);
 });

@@ -1,4 +1,6 @@
-/** A leave announcement that is being recorded stands: whoever said it gets nothing to run any more, even if it changes its mind. */
+/**
+ * A leave announcement that is being recorded is final: the node gets no more services, even if it cancels its leave.
+ */
 import { expect, test } from 'vitest';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { incarnation, ledgerOf, nodeEntry, record } from '../membership/support/samples.ts';
@@ -7,7 +9,7 @@ import { coordinatorOn } from './support/coordinator.ts';
 
 const WEB = 'service:web';
 
-test('nothing is placed on a node whose departure is on its way to all disks', () => {
+test('nothing is placed on a node whose leave is being replicated', () => {
   let leaving = new Set([2]);
   const ledger = ledgerOf(
     record('node:1', nodeEntry('member', incarnation(1))),

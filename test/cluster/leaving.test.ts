@@ -1,4 +1,4 @@
-/** A node is recorded as left, which spares it the fence, only when nothing can run there any more. */
+/** A node is recorded as left, which exempts it from fencing, only when nothing can be running on it. */
 import { describe, expect, test } from 'vitest';
 import { createDeparture } from '#src/cluster/departure.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -10,7 +10,7 @@ import { ledgerOf, record, view } from '../membership/support/samples.ts';
 import { entry, NOW } from '../resources/service-samples.ts';
 import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from './support/cluster.ts';
 
-test('a node that may still run a service it does not own has not left before that is settled', async () => {
+test('a node that may be running a service that it does not own cannot leave until that is resolved', async () => {
   const world = await runningCluster({
     nodes: 3,
     services: [{ name: 'web', domain: 'first' }],
@@ -25,8 +25,8 @@ test('a node that may still run a service it does not own has not left before th
   void world
     .host(2)
     .leave()
-    .then((words) => {
-      left = { words };
+    .then((refusal) => {
+      left = { words: refusal };
     });
   await world.run(10_000);
   expect(left).toBeUndefined();
@@ -40,15 +40,15 @@ test('a node that may still run a service it does not own has not left before th
   expect(world.services.starts).toEqual(['service:web@1']);
 });
 
-test('while a service is in error nobody leaves, and whoever wants to is told which it is', async () => {
+test('no node can leave while a service is in the error state, and the message names the service', async () => {
   const timeline = createTimeline();
   const clock = createClock(timeline, NOW, { over: false });
-  const said: string[] = [];
+  const messages: string[] = [];
   const inView = view(3, 2, 1, 2);
   const ledger = ledgerOf(record('service:web', entry('error', { owner: 2, why: 'it runs twice' })));
   const membership = {
     agreement: { ledger, ledgerBeforeDoubt: undefined, view: inView, activeView: inView },
-    announce: (state: string) => void said.push(state),
+    announce: (state: string) => void messages.push(state),
     peers: () => [],
   } as unknown as Membership;
   const departure = createDeparture({
@@ -64,17 +64,17 @@ test('while a service is in error nobody leaves, and whoever wants to is told wh
     clock,
     log: SILENT,
   });
-  let words: string | undefined;
+  let refusal: string | undefined;
   void departure.leave().then((answer) => {
-    words = answer;
+    refusal = answer;
   });
   await timeline.run(30_000, () => {});
-  expect(words).toContain('service:web (it runs twice; stop what is left of it');
-  expect(said).toEqual(['leaving', 'member']);
+  expect(refusal).toContain('service:web (it runs twice; stop its remaining resources');
+  expect(messages).toEqual(['leaving', 'member']);
 });
 
 describe('a node whose `systemctl stop` has to wait', () => {
-  /** Node 1 is to leave, and `held` keeps it. */
+  /** Node 1 is asked to leave, but `held` prevents it. */
   async function waiting() {
     const world = await runningCluster({
       nodes: 3,
@@ -96,9 +96,9 @@ describe('a node whose `systemctl stop` has to wait', () => {
     return { world, left };
   }
 
-  test('is told by every member, with what it waits for', async () => {
+  test('is reported by every member, with the reason', async () => {
     const { world, left } = await waiting();
-    const text = 'is to leave, but service:held has to stay: frozen';
+    const text = 'cannot leave the cluster because service:held cannot be moved: frozen';
     expect([1, 2, 3].map((node) => statusOf(world, node).waits)).toEqual([
       [expect.objectContaining({ what: `this node ${text}`, ends: 'run: picket thaw service:held' })],
       [
@@ -116,21 +116,23 @@ describe('a node whose `systemctl stop` has to wait', () => {
     expect(statusOf(world, 2).nodes[0]?.standing).toBe('left');
   });
 
-  test('says that first, also after a reboot that came to nothing', async () => {
+  test('reports that first, even after an aborted reboot', async () => {
     const { world } = await waiting();
     const reboot = { verb: 'reboot', node: 'node1', who: 'root', wait: true, timeout: 5_000 } as const;
     expect(await asked(world, world.host(2).daemon?.restrict(reboot))).toMatchObject({ code: 'FAIL' });
-    const said = statusOf(world, 1).waits.map(({ what }) => what);
-    expect(said[0]).toBe('this node is to leave, but service:held has to stay: frozen');
-    expect(said[1]).toContain('node1 was not rebooted');
+    const messages = statusOf(world, 1).waits.map(({ what }) => what);
+    expect(messages[0]).toBe(
+      'this node cannot leave the cluster because service:held cannot be moved: frozen',
+    );
+    expect(messages[1]).toMatch(/^reboot of node1 .*was aborted/);
   });
 
-  test('takes no service that another node can run', async () => {
+  test('accepts no service that another node can run', async () => {
     const { world } = await waiting();
     const command = { verb: 'relocate', service: 'web', node: 'node1' } as const;
     expect(await asked(world, world.host(3).daemon?.service(command))).toMatchObject({
       code: 'NODE',
-      message: "node1 can't take service:web: it is to leave the cluster, as soon as it can",
+      message: 'node1 cannot run service:web: it will leave the cluster as soon as possible',
     });
     const explained = await asked(world, world.host(3).daemon?.explain('web'));
     expect(explained.explanations[0]?.nodes.find(({ node }) => node === 'node1')?.eligible).toBe(false);
@@ -139,7 +141,7 @@ describe('a node whose `systemctl stop` has to wait', () => {
     expect(world.where('service:web')).toEqual([3]);
   });
 
-  test('takes what would be down without it', async () => {
+  test('accepts a service that would otherwise be down', async () => {
     const { world } = await waiting();
     world.host(2).powerOff();
     await world.until('bound runs again', () => world.where('service:bound').length > 0);

@@ -1,4 +1,4 @@
-/** A daemon that comes back within one boot goes on as the one before it, if nobody can have gone on without its node. */
+/** A daemon that restarts within one boot continues as its predecessor, if no node can have continued without it. */
 import { expect, test } from 'vitest';
 import { createLifeSign, type LifeSign } from '#src/cluster/life-sign.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -34,7 +34,7 @@ function host(silence: Millis) {
   }
 
   return {
-    /** It lives for so long. */
+    /** Keeps the daemon running for this long. */
     async lives(ms: Millis): Promise<LifeSign> {
       const sign = await begin();
       for (let passed = 0; passed < ms; passed += 10) {
@@ -45,7 +45,7 @@ function host(silence: Millis) {
       return sign;
     },
     pass: (ms: Millis) => clock.advance(ms),
-    /** Its view becomes one that may act after its first look, and it is killed at once. */
+    /** The view becomes able to act after the first check, and the daemon is killed immediately. */
     async actsShortly(): Promise<void> {
       mayAct = false;
       const sign = await begin();
@@ -63,14 +63,17 @@ test.each([
   [1_000, 1_010, false],
   [10_000, 8_900, true],
   [10_000, 10_010, false],
-])('a peer waits for %i ms: a daemon that was gone for %i ms goes on: %s', async (silence, gone, goesOn) => {
-  const { lives, pass } = host(silence);
-  await lives(2_990);
-  pass(gone);
-  expect((await lives(0)).since() !== undefined).toBe(goesOn);
-});
+])(
+  'with a peer that waits %i ms, a daemon that was down for %i ms continues: %s',
+  async (silence, gone, goesOn) => {
+    const { lives, pass } = host(silence);
+    await lives(2_990);
+    pass(gone);
+    expect((await lives(0)).since() !== undefined).toBe(goesOn);
+  },
+);
 
-test('a daemon that dies as soon as its view may act has left a sign', async () => {
+test('a daemon that dies as soon as its view may act has left a sign of life', async () => {
   const { actsShortly, lives, pass } = host(10_000);
   await actsShortly();
   pass(500);

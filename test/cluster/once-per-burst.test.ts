@@ -1,4 +1,4 @@
-/** Calls in a row are served by two runs, of which the last sees all that they have done. */
+/** A burst of calls is served by two runs, and the second run sees the effects of all calls. */
 import { expect, test } from 'vitest';
 import { oncePerBurst } from '#src/cluster/services/once-per-burst.ts';
 

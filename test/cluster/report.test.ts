@@ -1,4 +1,4 @@
-/** How a part of a report travels: gathered once at a time, in pieces, also while views change. */
+/** Transferring the parts of a report: one at a time, in pieces, and across view changes. */
 import { expect, test } from 'vitest';
 import type { GatherReport, ReportAnswer } from '#src/api/types/report.ts';
 import {
@@ -39,11 +39,11 @@ function bench(
 }
 
 const data = (answer: ReportAnswer): Buffer => Buffer.from('data' in answer ? answer.data : '', 'base64');
-const nobody = (): Promise<unknown> => Promise.resolve(new Error('nobody'));
+const unreachable = (): Promise<unknown> => Promise.resolve(new Error('nobody'));
 
-test('a part is the same when its pieces are put together', async () => {
+test('a part is unchanged after its pieces are reassembled', async () => {
   const bytes = Buffer.alloc(2 * PIECE_BYTES + 5, 'abcdefg');
-  const { desk } = bench(async () => bytes, nobody);
+  const { desk } = bench(async () => bytes, unreachable);
   expect(await desk.ask('n1', SPAN)).toEqual({ part: 1, pieces: 3 });
   const pieces = [];
   for (const piece of [0, 1, 2]) pieces.push(data(await desk.ask('n1', { part: 1, piece })));
@@ -52,9 +52,9 @@ test('a part is the same when its pieces are put together', async () => {
   expect(await desk.ask('n1', { part: 1, piece: 3 })).toHaveProperty('problem');
 });
 
-test('a node gathers one part at a time, and gives up one that nobody fetches', async () => {
+test('a node collects one part at a time, and discards a part that is not fetched', async () => {
   const gathered = Promise.withResolvers<Uint8Array>();
-  const { desk, wait } = bench(() => gathered.promise, nobody);
+  const { desk, wait } = bench(() => gathered.promise, unreachable);
   const first = desk.answer(SPAN);
   const busy = { problem: expect.stringContaining('another report') };
   const other = { from: 1, to: 3 };
@@ -71,7 +71,7 @@ test('a node gathers one part at a time, and gives up one that nobody fetches', 
   expect(await desk.answer(SPAN)).toEqual({ part: 3, pieces: 1 });
 });
 
-test('whatever was asked is asked for again when the view ended meanwhile', async () => {
+test('a request is repeated if the view ended while it was in progress', async () => {
   let asked = 0;
   const { desk, wait } = bench(undefined, async () => {
     setImmediate(wait);
@@ -85,15 +85,17 @@ test('whatever was asked is asked for again when the view ended meanwhile', asyn
   expect(await desk.ask('n2', { part: 1, piece: 0 })).toEqual({ data: 'eA==' });
 });
 
-test('it says why there is no part', async () => {
+test('a missing part is reported with the reason', async () => {
   const older = { code: 'INVAL', message: 'the coordinator does not know "report"', owner: null };
   expect(await bench(undefined, async () => older).desk.ask('n2', SPAN)).toEqual({
-    problem: 'its Picket is of an older version, which gathers no report',
+    problem: 'it runs an older version of Picket that cannot collect reports',
   });
-  expect(await bench(undefined, nobody, [1]).desk.ask('n2', SPAN)).toEqual({
-    problem: 'it is no member of the cluster now',
+  expect(await bench(undefined, unreachable, [1]).desk.ask('n2', SPAN)).toEqual({
+    problem: 'it is not a member of the cluster',
   });
-  expect(await bench(undefined, nobody).desk.ask('n1', SPAN)).toHaveProperty('problem');
+  expect(await bench(undefined, unreachable).desk.ask('n1', SPAN)).toHaveProperty('problem');
   for (const nonsense of [{}, { from: 'x', to: 1 }, { part: 1, piece: -1 }])
-    expect(await bench(async () => Buffer.from(''), nobody).desk.answer(nonsense)).toHaveProperty('problem');
+    expect(await bench(async () => Buffer.from(''), unreachable).desk.answer(nonsense)).toHaveProperty(
+      'problem',
+    );
 });

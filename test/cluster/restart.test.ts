@@ -1,4 +1,4 @@
-/** `systemctl restart picket`: what runs goes on, nobody is fenced, and who stays away for too long is fenced all the same. */
+/** `systemctl restart picket` keeps services running. The node is fenced only if it stays away for too long. */
 import { describe, expect, test } from 'vitest';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, simulation, statusOf } from './support/cluster.ts';
@@ -9,7 +9,7 @@ const FIVE = { nodes: 5, services: IDS.map((id) => ({ name: `s${id}` })) };
 /** Longer than deadtime, shorter than restart_hold. */
 const AWAY_MS = 15_000;
 
-/** It says so, and ends. */
+/** The daemon announces its restart and exits. */
 async function endsToRestart(world: World, node: number): Promise<void> {
   await asked(world, world.host(node).daemon?.restarting());
   world.host(node).killDaemon();
@@ -19,7 +19,7 @@ function allRun(world: World, where: (nodes: readonly number[]) => boolean): boo
   return FIVE.services.every(({ name }) => where(world.where(`service:${name}`)));
 }
 
-/** What became of that node in the eyes of another, as the names of its events. */
+/** The names of the events that node `by` has emitted about the node. */
 function standings(world: World, by: number, node: number): readonly string[] {
   return simulation(world, by, { node: `node${node}` }).filter((name) => name.startsWith('node.'));
 }
@@ -29,13 +29,13 @@ function starts(world: World): number {
 }
 
 describe.each([1, 2])('node %i restarts its daemon', (node) => {
-  test('for longer than deadtime: its services go on, nothing starts or stops, nobody is fenced', async () => {
+  test('for longer than deadtime: its services keep running, and no node is fenced', async () => {
     const world = await runningCluster(TWO);
     const before = starts(world);
     await endsToRestart(world, node);
     await world.run(AWAY_MS);
     const [wait] = statusOf(world, 3 - node).waits;
-    expect(wait?.what).toBe(`node${node} restarts its daemon; what runs there goes on`);
+    expect(wait?.what).toBe(`node${node} is restarting its daemon; its services keep running`);
     expect((wait?.until ?? 0) - (wait?.since ?? 0)).toBe(30_000);
     expect(statusOf(world, 3 - node).view?.members).toHaveLength(2);
     world.host(node).startDaemon();
@@ -46,7 +46,7 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
     expect(statusOf(world, 3 - node).waits).toEqual([]);
   });
 
-  test('and does not come back: it is fenced when the hold is over, not before', async () => {
+  test('and does not come back: it is fenced when the hold expires, not before', async () => {
     const world = await runningCluster(TWO);
     await endsToRestart(world, node);
     await world.run(28_000);
@@ -58,7 +58,7 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
     expect(world.power.shots).not.toEqual([]);
   });
 
-  test('over and over, and is never fenced while it comes back', async () => {
+  test('repeatedly, and is never fenced as long as it comes back', async () => {
     const world = await runningCluster(TWO);
     const before = starts(world);
     for (let round = 0; round < 3; round++) {
@@ -72,7 +72,7 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
   });
 });
 
-test('a firewall drops the answers that nobody listens there: the node is waited for all the same', async () => {
+test('a restarting node is waited for even if a firewall drops the port-unreachable replies', async () => {
   const world = await runningCluster(TWO);
   await endsToRestart(world, 1);
   world.network.cut(1, 2, { oneWay: true });
@@ -84,7 +84,7 @@ test('a firewall drops the answers that nobody listens there: the node is waited
   expect(world.services.stops).toEqual([]);
 });
 
-test('both nodes restart their daemons at once: all goes on', async () => {
+test('services keep running when both nodes restart their daemons concurrently', async () => {
   const world = await runningCluster(TWO);
   const before = starts(world);
   await Promise.all([endsToRestart(world, 1), endsToRestart(world, 2)]);
@@ -96,7 +96,7 @@ test('both nodes restart their daemons at once: all goes on', async () => {
   expect([starts(world), world.services.stops]).toEqual([before, []]);
 });
 
-test('a command given meanwhile is carried out when the node is back', async () => {
+test('a command given during the restart is executed when the node is back', async () => {
   const world = await runningCluster(TWO);
   const epoch = statusOf(world, 1).view?.epoch;
   await endsToRestart(world, 2);
@@ -138,7 +138,7 @@ describe('another node dies while one restarts its daemon', () => {
       expect(standings(world, left, dead).slice(0, 3)).toEqual(['node.joined', 'node.lost', 'node.fenced']);
       const { view } = statusOf(world, left);
       expect(view?.mayStart).toBe(false);
-      expect(view?.reason).toContain(`node${restarting}: the daemon restarts, and is waited for`);
+      expect(view?.reason).toContain(`waiting for the daemon on node${restarting} to restart`);
       expect(starts(world)).toBe(before);
       world.host(restarting).startDaemon();
       await world.until('everything runs again', () => allRun(world, (nodes) => nodes.length === 1));
@@ -147,7 +147,7 @@ describe('another node dies while one restarts its daemon', () => {
     },
   );
 
-  test('and the one that is held does not come back: it is lost, fenced, and all runs on the others', async () => {
+  test('a held node that does not come back is lost and fenced, and its services fail over', async () => {
     const { world, left } = await death(2, 3);
     await world.until('node 2 is fenced', () => standings(world, left, 2).includes('node.fenced'));
     expect(standings(world, left, 2)).toEqual(['node.joined', 'node.held', 'node.lost', 'node.fenced']);
@@ -155,7 +155,7 @@ describe('another node dies while one restarts its daemon', () => {
   });
 });
 
-test('restart_hold="0" makes a restart like any other silence', async () => {
+test('restart_hold="0" treats a restart like any other outage', async () => {
   const world = await runningCluster({ ...TWO, heartbeat: { restartHold: 0 } });
   await endsToRestart(world, 2);
   await world.until('node 2 is fenced', () => world.power.shots.length > 0, 10_000);
@@ -169,7 +169,7 @@ test('an operator who does not want to wait can have a restarting node fenced', 
   expect(await asked(world, fenced)).toMatchObject({ code: 'SUCCESS' });
 });
 
-test('also one that the view was formed without', async () => {
+test('an operator can also fence a restarting node that is not in the view', async () => {
   const world = await runningCluster(FIVE);
   await endsToRestart(world, 2);
   world.host(3).powerOff();

@@ -1,4 +1,4 @@
-/** Daemons and hosts that come back: what they report is believed, and nobody starts anything on doubt. */
+/** Daemons and hosts that come back: their reports are trusted, and no service starts while its state is in doubt. */
 import { describe, expect, test } from 'vitest';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -7,7 +7,7 @@ import { confirmDown, isWhole, prefers, runningCluster, serviceOn, statusOf } fr
 const TWO = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] };
 
 describe('a daemon that was killed', () => {
-  test.each([1, 2])('and is started again within deadtime costs nothing (node %i)', async (node) => {
+  test.each([1, 2])('and restarts within deadtime causes no disruption (node %i)', async (node) => {
     const world = await runningCluster(TWO);
     world.host(node).killDaemon();
     await world.run(1_500);
@@ -37,7 +37,7 @@ describe('a daemon that was killed', () => {
     await world.until('it runs again', () => isWhole(world) && world.where(moved).length === 1);
   });
 
-  test('and stays away is fenced, though its services ran on', async () => {
+  test('and stays down is fenced, although its services kept running', async () => {
     const world = await runningCluster(TWO);
     world.host(1).killDaemon();
     await world.until('node 1 is off', () => !world.host(1).powered);
@@ -47,14 +47,14 @@ describe('a daemon that was killed', () => {
   });
 });
 
-/** Their BMCs have no power either, so nobody can read or switch it from afar. */
+/** The BMCs also lose power, so the power state cannot be read or switched remotely. */
 function cutMains(world: World): void {
   for (const { id } of world.hosts) world.power.setMode(id, 'shares-power');
   for (const host of world.hosts) host.powerOff();
 }
 
-describe('after a power cut of both', () => {
-  test('one that returns alone waits for the other, whatever it remembers', async () => {
+describe('after both nodes lose power', () => {
+  test('a node that returns alone waits for its peer, regardless of its stored state', async () => {
     const world = await runningCluster(TWO);
     cutMains(world);
     await world.run(5_000);
@@ -68,7 +68,7 @@ describe('after a power cut of both', () => {
     await world.until('everything runs', () => isWhole(world) && world.where('service:a').length === 1);
   });
 
-  test('one that returns alone switches the other on, and starts nothing before it is there', async () => {
+  test('a node that returns alone powers its peer on, and starts nothing until it joins', async () => {
     const world = await runningCluster(TWO);
     for (const host of world.hosts) host.powerOff();
     world.host(1).powerOn();
@@ -77,7 +77,7 @@ describe('after a power cut of both', () => {
     await world.until('everything runs', () => isWhole(world) && world.where('service:a').length === 1);
   });
 
-  test('an operator who confirms it for the other ends the wait', async () => {
+  test('an operator can end the wait by confirming that the peer is down', async () => {
     const world = await runningCluster(TWO);
     cutMains(world);
     world.host(1).powerOn();
@@ -95,12 +95,12 @@ describe('after a power cut of both', () => {
     });
   });
 
-  test('the last survivor returning alone fences the other and goes on by itself', async () => {
+  test('the last survivor fences its peer and continues automatically if it returns alone', async () => {
     const world = await runningCluster(TWO);
     world.host(2).powerOff();
     await world.until('node 2 is fenced', () => statusOf(world, 1).nodes[1]?.standing === 'fenced');
     await world.until('all runs on node 1', () => isAllOn(1));
-    // It is switched on again, and does not get far.
+    // The node is powered on again, but does not finish booting.
     await world.until('node 2 boots', () => world.host(2).powered);
     world.host(2).powerOff();
     world.host(1).powerOff();
@@ -113,7 +113,7 @@ describe('after a power cut of both', () => {
     }
   });
 
-  test('the one that did not survive waits, even if its own record is older', async () => {
+  test('the node that did not survive waits, even if its own record is older', async () => {
     const world = await runningCluster(TWO);
     world.host(2).powerOff();
     await world.until('all runs on node 1', () =>
@@ -128,7 +128,7 @@ describe('after a power cut of both', () => {
   });
 });
 
-test('a host that came back before it was missed joins with its new boot', async () => {
+test('a host that reboots before its loss is detected joins with its new boot ID', async () => {
   let quick = 0;
   for (let seed = 1; seed <= 12; seed++) {
     const world = await runningCluster(TWO, seed);
@@ -159,7 +159,7 @@ test('a coordinator that dies in the middle of a change leaves nothing undecided
   }
 });
 
-test('a full disk on one node costs no service', async () => {
+test('a full disk on one node does not interrupt any service', async () => {
   const world = await runningCluster(TWO);
   world.host(2).disk.fill();
   world.host(1).powerOff();
@@ -168,7 +168,7 @@ test('a full disk on one node costs no service', async () => {
   );
 });
 
-test('one of three that is confirmed by an operator still starts nothing without quorum', async () => {
+test('one node of three starts nothing without quorum, even after confirm-down', async () => {
   const world = createWorld(1, { ...TWO, nodes: 3 });
   world.host(1).powerOn();
   await world.until('it is up', () => world.host(1).daemon !== undefined);
@@ -181,7 +181,7 @@ test('one of three that is confirmed by an operator still starts nothing without
   expect(world.services.starts).toEqual([]);
 });
 
-test('a service that may run on a node that cannot tell is started nowhere else before that is settled', async () => {
+test('a service whose state is unknown on one node is not started elsewhere until that is resolved', async () => {
   const domains = [prefers('first', 1, 3)];
   const world = await runningCluster({ nodes: 3, services: [{ name: 'web', domain: 'first' }], domains });
   world.services.behave('service:web', 2, { monitor: 'fail', stop: 'hang' });

@@ -1,6 +1,6 @@
 /**
- * A different secret in every place that can hold one, and programs that tell all they know: none of the secrets is in
- * anything that leaves a daemon.
+ * Every setting that can hold a secret has a different one, and programs print all their input. No secret may appear in
+ * any output of a daemon.
  */
 import { expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -22,7 +22,7 @@ const ATTRIBUTES = {
   check: 'curl http://me:planted-6@localhost/',
 };
 
-test('no secret leaves the daemon, whatever its programs say', async () => {
+test('no secret leaves the daemon, regardless of what its programs print', async () => {
   const resource = { ...RESOURCE_DEFAULTS, type: 'sim', name: 'db', id: 'sim:db', attributes: ATTRIBUTES };
   const plain = clusterConfig({ nodes: 2, services: [{ name: 'web', resources: [resource] }] });
   const nodes = plain.nodes.map((node) => ({
@@ -36,7 +36,7 @@ test('no secret leaves the daemon, whatever its programs say', async () => {
     { name: 'disks', kind: 'script', target: '/bin/health', interval: 5_000, timeout: 1_000 } as const,
   ];
   const notify = [{ kind: 'program', target: '/bin/tell', events: ['*'], timeout: 1_000 } as const];
-  const told: string[] = [];
+  const outputs: string[] = [];
   const tellAll: Program = ({ command, exit }) => {
     const { args, env, input } = command;
     if (args[0] === 'monitor') exit(NOT_RUNNING);
@@ -49,7 +49,7 @@ test('no secret leaves the daemon, whatever its programs say', async () => {
     [
       '/bin/tell',
       ({ command, exit }) => {
-        told.push(JSON.stringify(command));
+        outputs.push(JSON.stringify(command));
         exit(0);
       },
     ],
@@ -68,10 +68,10 @@ test('no secret leaves the daemon, whatever its programs say', async () => {
   );
 
   const events = eventsOf(world, 1);
-  const all = JSON.stringify([statusOf(world, 1), events, answer, explained, told, world.log.lines]);
+  const all = JSON.stringify([statusOf(world, 1), events, answer, explained, outputs, world.log.lines]);
   for (const name of ['resource.start-failed', 'health.failed', 'fence.failed'])
     expect(events.find((event) => event.name === name)?.message, name).toContain('***');
-  expect(told.join('')).toContain('***');
+  expect(outputs.join('')).toContain('***');
   expect(all.match(/.{0,80}planted-\d/g) ?? []).toEqual([]);
   expect(all).not.toMatch(/\\u001b|\u202e/);
 });

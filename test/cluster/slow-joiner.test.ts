@@ -1,11 +1,11 @@
-/** Nodes that start together: the slow one is waited for, not shot. */
+/** When nodes start together, a slow node is waited for instead of fenced. */
 import { expect, test } from 'vitest';
 import { isWhole, runningCluster } from './support/cluster.ts';
 
-test('a node that is heard, but still looks at its services when initdead ends, is not fenced', async () => {
+test('a node that sends heartbeats but is still probing its services when initdead expires is not fenced', async () => {
   const heartbeat = { keepalive: 500, warntime: 1_000, deadtime: 2_000, initdead: 3_000 };
   const world = await runningCluster({ nodes: 3, services: [{ name: 'a' }, { name: 'b' }], heartbeat });
-  // The daemon that looks after the services' states begins again everywhere, and each look on node 3 takes its 5 s.
+  // The daemons restart on all nodes, and each probe on node 3 takes 5 s.
   for (const service of ['service:a', 'service:b']) world.services.behave(service, 3, { monitor: 'hang' });
   const before = world.power.shots.length;
   for (const host of world.hosts) host.killDaemon();

@@ -1,10 +1,10 @@
-/** A cold start that is cut short: a view that was stored and never became active ends nobody's wait. */
+/** An interrupted cold start: a view that was stored but never activated does not end the startup wait. */
 import { expect, test } from 'vitest';
 import { createWorld } from '#src/sim/world.ts';
 import { isWhole, statusOf } from './support/cluster.ts';
 import { storedOn } from './support/stored.ts';
 
-test('a node that has the first view on its disk, but not active, waits on when the other is gone', async () => {
+test('a node that stored the first view without activating it keeps waiting when its peer is gone', async () => {
   const world = createWorld(1, { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] });
   world.powerOnAll();
   while (!world.hosts.every(({ hasDaemon }) => hasDaemon)) await world.run(1);
@@ -14,7 +14,7 @@ test('a node that has the first view on its disk, but not active, waits on when 
   };
   for (let step = 0; step < 100_000 && !hasStored(); step++) await world.run(0.1);
   world.host(1).powerOff();
-  // Else node 2 would read that it is off, and switch it on.
+  // Otherwise node 2 would detect that node 1 is off and power it on.
   world.power.setPath(1, 2, false);
   expect(storedOn(world, 2).view?.members).toHaveLength(2);
   expect(statusOf(world, 2).view).toBeNull();

@@ -1,4 +1,4 @@
-/** What a member agrees to, and what it refuses: lower epochs, other incarnations, anything after it has promised more. */
+/** A member refuses lower epochs, other incarnations, and anything below an epoch that it has promised. */
 import { describe, expect, test } from 'vitest';
 import type { Log } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
@@ -8,7 +8,7 @@ import { epoch, heartbeat, incarnation, member, record } from './support/samples
 
 const MEMBERS = [member(1), member(2)];
 
-/** Takes node 2 into view `number` of node 1. */
+/** Adds node 2 to view `number` of node 1. */
 async function join(probe: Probe, number: number, ledger = [record('service:web', 'a')]): Promise<void> {
   const { agreement } = probe;
   const at = epoch(number, 1);
@@ -30,7 +30,7 @@ function replicate(number: number, version: number, value: unknown): Request {
   };
 }
 
-test('a member is in a view only after proposal, install and activation, and has written each first', async () => {
+test('a member joins a view only after proposal, install and activation, and stores each step first', async () => {
   const probe = node2();
   await join(probe, 3);
   expect(probe.agreement.activeView).toEqual({ epoch: epoch(3, 1), members: MEMBERS });
@@ -45,7 +45,7 @@ test('a member is in a view only after proposal, install and activation, and has
   expect(probe.agreement.ledger.get('service:web')?.value).toBe('b');
 });
 
-test('to a proposal it answers with what it knew before and what runs here', async () => {
+test('a member answers a proposal with its previous state and its running services', async () => {
   const probe = node2();
   await join(probe, 3);
   const proposal = { type: 'propose', epoch: epoch(4, 1), members: [...MEMBERS, member(3)] } as const;
@@ -59,7 +59,7 @@ test('to a proposal it answers with what it knew before and what runs here', asy
   expect(probe.ended()).toBe(1);
 });
 
-describe('refused is', () => {
+describe('a member refuses', () => {
   test.each([
     [
       'a proposal of a lower epoch',
@@ -72,12 +72,12 @@ describe('refused is', () => {
       member(1),
     ],
     [
-      'a proposal sent by somebody else',
+      'a proposal sent by another node than its proposer',
       { type: 'propose', epoch: epoch(9, 1), members: MEMBERS } as const,
       member(3),
     ],
     [
-      'a proposal for a former start of this daemon',
+      'a proposal for an earlier incarnation',
       { type: 'propose', epoch: epoch(9, 1), members: [member(1), member(2, incarnation(2, 9))] } as const,
       member(1),
     ],
@@ -89,8 +89,12 @@ describe('refused is', () => {
     ['an activation of another view', { type: 'activate', epoch: epoch(2, 1) } as const, member(1)],
     ['a change that skips one', replicate(3, 2, 'x'), member(1)],
     ['a change of an earlier view', replicate(2, 1, 'x'), member(1)],
-    ['a change from one that is not the coordinator', replicate(3, 1, 'x'), member(3)],
-    ['a change from another start of the coordinator', replicate(3, 1, 'x'), member(1, incarnation(1, 2))],
+    ['a change from a node that is not the coordinator', replicate(3, 1, 'x'), member(3)],
+    [
+      'a change from another incarnation of the coordinator',
+      replicate(3, 1, 'x'),
+      member(1, incarnation(1, 2)),
+    ],
   ])('%s', async (_, request, from) => {
     const probe = node2();
     await join(probe, 3);
@@ -100,7 +104,7 @@ describe('refused is', () => {
     expect(probe.saved).toHaveLength(before);
   });
 
-  test('everything of the old view, once a higher epoch has been promised', async () => {
+  test('all requests of the old view once it has promised a higher epoch', async () => {
     const probe = node2();
     await join(probe, 3);
     await probe.agreement.answer(member(1), { type: 'propose', epoch: epoch(4, 1), members: MEMBERS });
@@ -120,7 +124,7 @@ describe('refused is', () => {
   });
 });
 
-test('a later view of which a fellow member speaks ends the own one', async () => {
+test('a view ends when another member reports a later one', async () => {
   const from1 = (number: number) =>
     heartbeat({ sender: 1, incarnation: incarnation(1), view: epoch(number, 1) });
   const probe = node2();
@@ -133,7 +137,7 @@ test('a later view of which a fellow member speaks ends the own one', async () =
   expect(probe.agreement.activeView).toBeUndefined();
 });
 
-test('a change that is being written when this node goes on alone is not lost', async () => {
+test('a change that is being written when this node continues alone is not lost', async () => {
   const probe = node2();
   await join(probe, 3);
   probe.hold();
@@ -145,7 +149,7 @@ test('a change that is being written when this node goes on alone is not lost', 
   expect(probe.agreement.ledger.get('service:web')?.value).toBe('disabled');
 });
 
-test('a proposal that a member refuses does not come to be, and the next one goes above what it knew', async () => {
+test('a refused proposal fails, and the next one uses a higher epoch than the member reported', async () => {
   const refusal: Reply = { type: 'refused', reason: 'not now', promised: 41 };
   const { agreement } = node2({ answer: () => refusal });
   expect(await agreement.propose(MEMBERS, false)).toMatchObject({
@@ -157,7 +161,7 @@ test('a proposal that a member refuses does not come to be, and the next one goe
 });
 
 test.each([
-  { leaving: false, warned: ['a change could not be stored by all members'] },
+  { leaving: false, warned: ['failed to replicate a change to all members'] },
   { leaving: true, warned: [] },
 ])('a change that a member refuses ends the view; leaving: $leaving', async ({ leaving, warned }) => {
   const warnings: string[] = [];

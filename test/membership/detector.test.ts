@@ -1,4 +1,4 @@
-/** Who is alive, as one node sees it: in both directions, of which incarnation, and who is judged when. */
+/** The failure detector of one node: bidirectional liveness, incarnations, and the timing of verdicts. */
 import { describe, expect, test } from 'vitest';
 import { Detector } from '#src/membership/detector.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
@@ -15,12 +15,12 @@ function detector(): Detector {
   return made;
 }
 
-/** "I hear you": an echo of what node 1 sent at `at`. */
+/** An echo of the heartbeat that node 1 sent at `at`. */
 function echoOf(at: number): readonly Echo[] {
   return [{ node: 1, incarnation: OURS, sequence: Math.floor(at / 500) }];
 }
 
-/** Node 2 beats on a link at `at`, hearing us. */
+/** Node 2 sends a heartbeat with a current echo on a link at `at`. */
 function hear(
   made: Detector,
   at: number,
@@ -36,7 +36,7 @@ function stateAt(made: Detector, now: number): string | undefined {
 }
 
 describe('a peer', () => {
-  test('is unknown until it says that it hears this very incarnation', () => {
+  test('is unknown until it echoes this incarnation', () => {
     const made = detector();
     expect(hear(made, 1_000, { echoes: [] })).toMatchObject({ verdict: 'unproven', greet: true });
     const former = [{ node: 1, incarnation: incarnation(1, 99), sequence: 2 }];
@@ -46,31 +46,31 @@ describe('a peer', () => {
     expect(made.peer(2, 2_000)?.state).toBe('up');
   });
 
-  test('that echoes what was never sent is not believed', () => {
+  test('that echoes a heartbeat that was never sent is not trusted', () => {
     const made = detector();
     const invented = [{ node: 1, incarnation: OURS, sequence: 5_000 }];
     expect(hear(made, 1_000, { echoes: invented }).verdict).toBe('unproven');
   });
 
-  test('is echoed before it is believed, so that both sides can find each other', () => {
+  test('is echoed before it is trusted, so that both nodes can discover each other', () => {
     const made = detector();
     hear(made, 1_000, { echoes: [] });
     const echo = { node: 2, incarnation: incarnation(2), sequence: 1_000 };
     expect(made.echoes(0, 1_200)).toEqual([{ ...echo, keptUs: 200_000 }]);
     expect(made.echoes(1, 1_200)).toEqual([]);
-    // The same again is no news.
+    // A duplicate changes nothing.
     expect(hear(made, 3_000, { echoes: [], sequence: 1_000 }).verdict).toBe('unproven');
     expect(made.echoes(0, 4_000)).toEqual([{ ...echo, keptUs: 3_000_000 }]);
     expect(made.peer(2, 4_000)?.silentFor).toBe(3_000);
   });
 
-  test('counts as heard also when that was on the second link only', () => {
+  test('is treated as heard even if only the second link works', () => {
     const made = detector();
     expect(hear(made, 1_000, { echoes: [] }, 1).verdict).toBe('unproven');
     expect(made.peer(2, 4_000)?.silentFor).toBe(3_000);
   });
 
-  test('is late at warntime, dead at deadtime, and up again when it is heard', () => {
+  test('is late at warntime, dead at deadtime, and up again at its next heartbeat', () => {
     const made = detector();
     hear(made, 10_000);
     expect(stateAt(made, 11_999)).toBe('up');
@@ -80,7 +80,7 @@ describe('a peer', () => {
     expect(hear(made, 16_000).change).toMatchObject({ from: 'dead', to: 'up', renewed: false });
   });
 
-  test('is judged when nextCheck says so, and not before', () => {
+  test('is evaluated at the time that nextCheck returns, and not before', () => {
     const made = detector();
     expect(made.nextCheck()).toBeUndefined();
     hear(made, 10_000);
@@ -95,23 +95,23 @@ describe('a peer', () => {
     hear(made, 10_000, {}, 0);
     for (let at = 10_000; at <= 40_000; at += 500) hear(made, at, {}, 1);
     expect(stateAt(made, 40_000)).toBe('up');
-    expect(made.peer(2, 40_000)?.links).toMatchObject([{ up: false, reason: 'not heard' }, { up: true }]);
+    expect(made.peer(2, 40_000)?.links).toMatchObject([{ up: false, reason: 'no heartbeat' }, { up: true }]);
   });
 
-  test('that no longer hears us is dead, though we hear it', () => {
+  test('that no longer receives our heartbeats is dead, although its own arrive', () => {
     const made = detector();
     hear(made, 10_000);
     for (let at = 10_500; at <= 20_000; at += 500) hear(made, at, { echoes: echoOf(10_000) });
-    // What it last heard was sent at 10 s; it may say so a keepalive later.
+    // The last heartbeat that the peer received was sent at 10 s, and the echo may take another keepalive.
     expect(stateAt(made, 15_499)).not.toBe('dead');
     expect(stateAt(made, 15_500)).toBe('dead');
     expect(made.peer(2, 20_000)?.links[0]).toMatchObject({
       up: false,
-      reason: 'we hear it, it does not hear us',
+      reason: 'one-way link: the peer does not receive heartbeats from this node',
     });
   });
 
-  test('that stood still itself is excused for as long', () => {
+  test('that stalled gets additional time equal to its stall', () => {
     const made = detector();
     hear(made, 10_000, { pausedMs: 4_000 });
     hear(made, 10_001, { echoes: echoOf(6_000) });
@@ -121,7 +121,7 @@ describe('a peer', () => {
     expect(stateAt(longer, 15_000)).toBe('dead');
   });
 
-  test('that says it has left is neither up nor dead', () => {
+  test('that announces its leave is neither up nor dead', () => {
     const made = detector();
     hear(made, 10_000);
     expect(hear(made, 10_500, { state: 'left' })).toMatchObject({
@@ -132,7 +132,7 @@ describe('a peer', () => {
     expect(made.nextCheck()).toBeUndefined();
   });
 
-  test('says again when it begins to leave, once', () => {
+  test('is reported once more when it begins to leave', () => {
     const made = detector();
     hear(made, 10_000);
     expect(hear(made, 10_500, { state: 'leaving' }).announcementChanged).toBe(true);
@@ -141,13 +141,13 @@ describe('a peer', () => {
 });
 
 describe('a heartbeat', () => {
-  test('of nobody in cluster.xml, or on a link that is not there, is not counted', () => {
+  test('from an unknown node or on an unknown link is ignored', () => {
     const made = detector();
     expect(hear(made, 1_000, { sender: 9 }).verdict).toBe('unknown-sender');
     expect(hear(made, 1_000, {}, 7).verdict).toBe('unknown-sender');
   });
 
-  test('that was recorded counts for nothing: not twice, and not from an earlier start', () => {
+  test('that is replayed is ignored, whether it is a duplicate or from an earlier incarnation', () => {
     const made = detector();
     hear(made, 10_000);
     expect(hear(made, 12_000, { sequence: 10_000 }).verdict).toBe('replayed');
@@ -162,7 +162,7 @@ describe('a heartbeat', () => {
     expect(made.peer(2, 14_000)?.incarnation).toEqual(incarnation(77));
   });
 
-  test('recorded of a start that was never heard does not supplant a later one', () => {
+  test('replayed from an unseen incarnation does not replace a later one', () => {
     const made = detector();
     hear(made, 1_000);
     expect(hear(made, 9_000, { incarnation: incarnation(4) }).verdict).toBe('accepted');
@@ -175,13 +175,13 @@ describe('a heartbeat', () => {
     const made = detector();
     hear(made, 10_000, {}, 0);
     made.check(15_000);
-    // Never seen on link 1, so the number is new there; what it echoes is old.
+    // The sequence number is new on link 1, but the echo is old.
     made.heard(heartbeat({ sequence: 10_000, link: 0, echoes: echoOf(10_000) }), 1, 20_000);
     expect(stateAt(made, 20_000)).toBe('dead');
   });
 });
 
-test('a new start of the daemon is told as such, and begins with a fresh window', () => {
+test('from a new incarnation is reported as such, and starts a new replay window', () => {
   const made = detector();
   hear(made, 10_000);
   expect(hear(made, 10_500, { incarnation: incarnation(2, 2), sequence: 1 })).toMatchObject({
@@ -200,7 +200,7 @@ describe('a peer whose kernel refuses our heartbeats', () => {
     return made;
   }
 
-  test('on every link is late at once, dead only after deadtime', () => {
+  test('on every link is late immediately, but dead only after deadtime', () => {
     const made = heardOnBoth();
     expect(made.refused(2, 0, 10_100)).toBeUndefined();
     expect(made.refused(2, 1, 10_100)).toMatchObject({
@@ -215,7 +215,7 @@ describe('a peer whose kernel refuses our heartbeats', () => {
     expect(stateAt(made, 15_000)).toBe('dead');
   });
 
-  test('is dead after warntime with fast_death, unless it is heard again', () => {
+  test('is dead after warntime with fast_death, unless its heartbeats resume', () => {
     const made = heardOnBoth(true);
     for (const link of [0, 1]) made.refused(2, link, 10_100);
     expect(made.nextCheck()).toBe(12_000);
@@ -225,7 +225,7 @@ describe('a peer whose kernel refuses our heartbeats', () => {
     expect(stateAt(made, 13_000)).toBe('dead');
   });
 
-  test('on one link alone is not suspect: a firewall may answer so', () => {
+  test('on only one link is not suspect, because a firewall may cause that', () => {
     const made = heardOnBoth(true);
     made.refused(2, 0, 10_100);
     expect(stateAt(made, 11_900)).toBe('up');
@@ -238,7 +238,7 @@ describe('a peer whose kernel refuses our heartbeats', () => {
     expect(made.refused(2, 1, 16_100)).toMatchObject({ to: 'late', refused: true });
   });
 
-  test('because it restarts, as it said, is waited for', () => {
+  test('during an announced restart is waited for', () => {
     const made = heardOnBoth(true);
     made.hold(2, 40_000);
     for (const link of [0, 1]) expect(made.refused(2, link, 10_100)).toBeUndefined();
@@ -247,7 +247,7 @@ describe('a peer whose kernel refuses our heartbeats', () => {
   });
 });
 
-test('an echo tells for how long it was kept, and whether the link is up', () => {
+test('an echo reports how long it was held and whether the link is up', () => {
   const made = detector();
   hear(made, 10_000);
   expect(made.echoes(0, 10_250)).toMatchObject([{ node: 2, sequence: 10_000, keptUs: 250_000, up: true }]);

@@ -1,4 +1,4 @@
-/** Duels between two nodes that a third hears both of: each take-over waits longer than the one before. */
+/** Two nodes compete for a third that has contact with both. Each takeover waits longer than the previous one. */
 import { expect, test } from 'vitest';
 import { createDuelDelay } from '#src/membership/proposal-delay.ts';
 import { runningCluster } from '#test/cluster/support/cluster.ts';
@@ -6,7 +6,7 @@ import { runningCluster } from '#test/cluster/support/cluster.ts';
 const TIMES = { keepalive: 1_000, deadtime: 10_000 };
 const LUCK = { bytes: () => new Uint8Array(), below: () => 0 };
 
-test('a view of another node is left in peace, longer each time, and never for longer than a deadtime', () => {
+test("the delay before replacing another node's view grows each time, up to deadtime", () => {
   const unrest = createDuelDelay(TIMES, LUCK);
   const waits: number[] = [];
   for (let now = 0, duel = 0; duel < 6; duel++) {
@@ -20,7 +20,7 @@ test('a view of another node is left in peace, longer each time, and never for l
   expect(waits).toEqual([500, 1_000, 2_000, 4_000, 5_000, 5_000]);
 });
 
-test('after a deadtime of peace it is as if nothing had been', () => {
+test('the delay resets after a deadtime without conflict', () => {
   const unrest = createDuelDelay(TIMES, LUCK);
   for (const now of [0, 2_000, 4_000]) {
     unrest.othersView(now);
@@ -31,13 +31,13 @@ test('after a deadtime of peace it is as if nothing had been', () => {
   expect(unrest.until(60_000)).toBe(60_500);
 });
 
-test('a node whose own views nobody disturbs never waits', () => {
+test('a node whose views are not contested never waits', () => {
   const unrest = createDuelDelay(TIMES, LUCK);
   for (const now of [0, 10, 20]) unrest.proposes(now);
   expect(unrest.until(20)).toBeUndefined();
 });
 
-test('two of four that do not hear each other, while the others hear both, do not wear out the disks', async () => {
+test('two of four nodes without mutual contact do not cause excessive disk writes', async () => {
   const world = await runningCluster({ nodes: 4, services: [{ name: 'a' }] });
   for (const { id } of world.hosts) world.power.setMode(id, 'hangs');
   const before = world.events.length;
@@ -46,6 +46,6 @@ test('two of four that do not hear each other, while the others hear both, do no
   const views = world.events
     .slice(before)
     .filter(({ who, text }) => who === 'node3' && text.startsWith('view.active'));
-  // Each lasts some seconds.
+  // Each view lasts several seconds.
   expect(views.length).toBeLessThan(60);
 });

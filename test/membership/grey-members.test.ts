@@ -1,4 +1,4 @@
-/** A peer that is heard but can't do its part: it keeps its place for a deadtime, and gets another chance later. */
+/** A peer that sends heartbeats but cannot participate stays a member for a deadtime, and is retried later. */
 import { describe, expect, test } from 'vitest';
 import { createAdmission } from '#src/membership/admission.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
@@ -33,8 +33,8 @@ function node1() {
   return { admission, isIn: (now: number): boolean => admission.eligible([peer], now).length === 2 };
 }
 
-describe('a member that can not store', () => {
-  test('counts as dead after a deadtime, not before', () => {
+describe('a member that cannot store', () => {
+  test('is treated as dead after a deadtime, not before', () => {
     const { admission, isIn } = node1();
     admission.unable(2, 1_000, 'disk');
     expect(isIn(1_000)).toBe(true);
@@ -42,20 +42,20 @@ describe('a member that can not store', () => {
     expect(isIn(1_000 + DEADTIME)).toBe(false);
   });
 
-  test('failing again does not begin its deadtime again', () => {
+  test('does not get a new deadtime by failing again', () => {
     const { admission, isIn } = node1();
     for (const at of [0, 1_000, 2_000, 3_000, 4_000]) admission.unable(2, at, 'disk');
     expect(isIn(DEADTIME)).toBe(false);
   });
 
-  test('is forgiven once it has done its part', () => {
+  test('is cleared once it succeeds', () => {
     const { admission, isIn } = node1();
     admission.unable(2, 0, 'disk');
     admission.able(2);
     expect(isIn(DEADTIME)).toBe(true);
   });
 
-  test('a no proves that it can be asked, not that it can store', () => {
+  test('proves by a refusal that it responds, but not that it can store', () => {
     const { admission, isIn } = node1();
     admission.unable(2, 0, 'silent');
     admission.answered(2);
@@ -78,32 +78,32 @@ describe('a member that can not store', () => {
 const MEMBER: ProposalInput = { ...CALM, self: member(3), viewHolders: [1, 2] };
 const decide = (input: Partial<ProposalInput>) => decideProposal({ ...MEMBER, ...input }).kind;
 
-describe('a coordinator that is heard', () => {
-  test('and shows no view for longer than a deadtime has its place taken', () => {
+describe('a coordinator that sends heartbeats', () => {
+  test('but has no view for longer than a deadtime is replaced', () => {
     expect(decide({})).toBe('nothing');
     expect(decide({ coordinatorStuck: true })).toBe('propose');
   });
 
-  test('and has a node fenced that others still hear is not interfered with by its members', () => {
+  test('is not interrupted by its members while it fences a node that they still reach', () => {
     const fencing2: Partial<ProposalInput> = { installed: view(6, 1, 1, 3) };
     expect(decide(fencing2)).toBe('nothing');
     expect(decide({ ...fencing2, coordinatorStuck: true })).toBe('propose');
     expect(decide({ ...fencing2, self: member(1), viewHolders: [2, 3] })).toBe('propose');
   });
 
-  test('is stuck only when it has said so all the time since the last view', () => {
+  test('is stuck only if it has reported so continuously since the last view', () => {
     const viewless = createViewless();
-    const says = (at: number, number?: number): void =>
+    const report = (at: number, number?: number): void =>
       viewless.heard(heartbeat({ view: number === undefined ? undefined : epoch(number) }), at);
-    says(0);
-    says(4_000);
+    report(0);
+    report(4_000);
     expect(viewless.longer(2, DEADTIME, 5_000)).toBe(false);
     expect(viewless.longer(2, DEADTIME, 5_001)).toBe(true);
     viewless.forget();
     expect(viewless.longer(2, DEADTIME, 5_001)).toBe(false);
-    says(6_000);
-    says(7_000, 4);
-    says(8_000);
+    report(6_000);
+    report(7_000, 4);
+    report(8_000);
     expect(viewless.longer(2, DEADTIME, 12_000)).toBe(false);
     expect(viewless.longer(2, DEADTIME, 13_001)).toBe(true);
   });

@@ -12,12 +12,12 @@ const restarting = (signs: readonly number[]) => {
 };
 
 test.each<[string, readonly number[], number, boolean]>([
-  ['a host that answers that nobody listens there is waited for', [4_000, 9_000, 18_000], 27_000, true],
-  ['it is waited for until restart_hold is over', [9_000, 18_000, 27_000], 30_000, false],
-  ['one that gives no sign of life for a deadtime is waited for no more', [4_000], 14_000, false],
-  ['one whose answers never arrive, as a firewall drops them, is waited for all the same', [], 29_999, true],
+  ['a host that reports a closed port is waited for', [4_000, 9_000, 18_000], 27_000, true],
+  ['it is waited for until restart_hold expires', [9_000, 18_000, 27_000], 30_000, false],
+  ['a host that stops responding for a deadtime is no longer waited for', [4_000], 14_000, false],
+  ['a host whose replies are always dropped by a firewall is still waited for', [], 29_999, true],
   ['but no longer than restart_hold', [], 30_000, false],
-  ['a sign that comes after that begins no new wait', [4_000, 15_000], 16_000, false],
+  ['a later sign of life does not start a new wait', [4_000, 15_000], 16_000, false],
 ])('%s', (_, signs, now, held) => {
   expect(restarting(signs).of(2, now) !== undefined).toBe(held);
 });

@@ -1,11 +1,11 @@
-/** Ledgers: how changes are applied and how two become one. */
+/** Applying changes to a ledger, and merging two ledgers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyChanges, changedKeys, mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
 import { ledgerRecord } from '../wire/support.ts';
 import { epoch, ledgerOf, nodeEntry, record } from './support/samples.ts';
 
-test('a change replaces, null removes, the rest stays', () => {
+test('a change replaces records, null removes them, and other records are kept', () => {
   const before = ledgerOf(record('a', 1), record('b', 2), record('c', 3));
   const after = applyChanges(before, [record('a', 9), record('b', null), record('d', 4)]);
   expect([...after].map(([key, { value }]) => [key, value])).toEqual([
@@ -15,7 +15,7 @@ test('a change replaces, null removes, the rest stays', () => {
   ]);
 });
 
-test('of two ledgers each record is the later one', () => {
+test('a merge keeps the later version of each record', () => {
   const left = ledgerOf(record('a', 'old', { version: 1 }), record('b', 'new', { epoch: epoch(3) }));
   const right = ledgerOf(
     record('a', 'new', { version: 2 }),
@@ -41,7 +41,7 @@ test('a node that the ledger does not know was never a member', () => {
   expect(nodeRecord(ledgerOf(record('node:3', nodeEntry('lost'))), 3).standing).toBe('lost');
 });
 
-test('a change consists of what differs in value', () => {
+test('a change contains only the records whose values differ', () => {
   const before = ledgerOf(record('a', { x: 1 }), record('b', { x: 1 }));
   const after = new Map<string, unknown>([
     ['a', { x: 1 }],

@@ -1,4 +1,4 @@
-/** How heartbeats are measured, and what is proposed from that. */
+/** Heartbeat timing measurements, and the settings that are suggested from them. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createHistogram } from '#src/membership/histogram.ts';
@@ -7,11 +7,11 @@ import { createTimings, proposeTiming } from '#src/membership/link-timing.ts';
 const KEEPALIVE = 1_000;
 
 describe('a histogram', () => {
-  test('of nothing is all zero', () => {
+  test('without samples is all zero', () => {
     expect(createHistogram().quantiles()).toEqual({ count: 0, p50: 0, p99: 0, max: 0 });
   });
 
-  test('tells the quantiles to within a quarter, and the longest exactly', () => {
+  test('reports the quantiles to within a quarter, and the maximum exactly', () => {
     fc.assert(
       fc.property(fc.array(fc.double({ min: 0.1, max: 60_000, noNaN: true }), { minLength: 1 }), (values) => {
         const histogram = createHistogram();
@@ -33,7 +33,7 @@ describe('a histogram', () => {
 });
 
 describe('the timing of a link', () => {
-  test('is the lateness of its heartbeats and the round trip without the time that the peer kept them', () => {
+  test('consists of the heartbeat delay and the round-trip time without the hold time of the peer', () => {
     const timings = createTimings(KEEPALIVE, 10_000);
     timings.heard(2, 0, 1_000, undefined);
     timings.heard(2, 0, 2_030, 1_000);
@@ -44,14 +44,14 @@ describe('the timing of a link', () => {
     expect(link?.roundTrip).toMatchObject({ count: 1, max: 2 });
   });
 
-  test('does not count a silence that was a death', () => {
+  test('excludes gaps during which the peer was dead', () => {
     const timings = createTimings(KEEPALIVE, 10_000);
     timings.heard(2, 0, 60_000, 1_000);
     expect(timings.all()).toEqual([]);
   });
 });
 
-describe('proposed', () => {
+describe('the suggested timing', () => {
   function after(gaps: readonly number[]) {
     const timings = createTimings(KEEPALIVE, 10_000);
     let at = 0;
@@ -65,10 +65,10 @@ describe('proposed', () => {
   const regular = Array.from({ length: 100 }, () => KEEPALIVE + 2);
 
   test.each([
-    ['nothing after a few heartbeats', regular.slice(0, 99), 0, undefined],
-    ['little on a quiet network', regular, 0, { warntime: 2_100, deadtime: 4_200 }],
-    ['more when a heartbeat was late', [...regular, 3_000], 0, { warntime: 6_000, deadtime: 12_000 }],
-    ['more when this node stood still itself', regular, 4_000, { warntime: 10_000, deadtime: 20_000 }],
+    ['absent after only a few heartbeats', regular.slice(0, 99), 0, undefined],
+    ['short on a quiet network', regular, 0, { warntime: 2_100, deadtime: 4_200 }],
+    ['longer if a heartbeat was late', [...regular, 3_000], 0, { warntime: 6_000, deadtime: 12_000 }],
+    ['longer if this node stalled', regular, 4_000, { warntime: 10_000, deadtime: 20_000 }],
   ])('is %s', (_, gaps, pause, proposal) => {
     expect(proposeTiming(after(gaps), KEEPALIVE, pause)).toEqual(proposal);
   });

@@ -44,12 +44,12 @@ describe('members', () => {
     expect(sameMembers([member(1), member(2)], [member(1)])).toBe(false);
   });
 
-  test('united are each there once, in the order of ids', () => {
+  test('appear once each in a union, ordered by ID', () => {
     const later = member(1, incarnation(1, 2));
     expect(uniteMembers([member(2), later], [member(1), member(2)])).toEqual([member(1), later, member(2)]);
   });
 });
 
-test('for people an epoch is its number and its proposer', () => {
+test('an epoch is displayed as its number and its proposer', () => {
   expect([showEpoch(epoch(12, 2)), showEpoch(undefined)]).toEqual(['12.2', 'none']);
 });

@@ -1,9 +1,9 @@
-/** Padded heartbeats find out what a path lets through, from echoes alone. */
+/** Padded heartbeats measure the path MTU from echoes alone. */
 import { expect, test } from 'vitest';
 import { createPathMtu } from '#src/membership/path-mtu.ts';
 import { heartbeat, incarnation } from './support/samples.ts';
 
-/** Node 1 measures the way to node 2, which lets so much through; `loses`: by chance, what comes as that one. */
+/** Node 1 measures the path to node 2. `loses` selects the packets that are lost by chance. */
 function measured(own: number, theirs: number | undefined) {
   const way = { lets: 65_535, loses: (_probe: number): boolean => false };
   const paths = createPathMtu(
@@ -14,7 +14,7 @@ function measured(own: number, theirs: number | undefined) {
   let padded = 0;
   let probes = 0;
   const suspected: number[] = [];
-  /** One keepalive: the padded heartbeat, if one is due, the plain one, and the peer's answer. */
+  /** One keepalive: the padded heartbeat if it is due, the plain heartbeat, and the reply of the peer. */
   const pass = (times: number): void => {
     for (let time = 0; time < times; time++) {
       const bytes = paths.next(2, 0);
@@ -38,9 +38,9 @@ test.each([
   [9_000, 9_000, 1_500, 1_500],
   [65_536, 9_000, 1_350, 1_280],
   [1_500, 1_500, 300, 0],
-  // The shorter interface decides how long TCP's segments are.
+  // The smaller interface MTU determines the TCP segment size.
   [9_000, 1_500, 1_500, undefined],
-])('interfaces with %i and %i, a way that lets %i through: found %s', (own, theirs, lets, found) => {
+])('interface MTUs %i and %i with a path MTU of %i: found %s', (own, theirs, lets, found) => {
   const { way, paths, pass } = measured(own, theirs);
   pass(4);
   expect([paths.isWide(2, 0), paths.short(2, 0)]).toEqual([true, undefined]);
@@ -52,7 +52,7 @@ test.each([
   expect([paths.isWide(2, 0), paths.short(2, 0)]).toEqual([true, undefined]);
 });
 
-test('what is lost by chance is no smaller MTU', () => {
+test('random packet loss is not mistaken for a smaller MTU', () => {
   const { way, paths, pass, suspected } = measured(1_500, 1_500);
   way.loses = (probe) => probe % 3 !== 0;
   for (let round = 0; round < 100; round++) {

@@ -5,7 +5,7 @@ import { epoch, member } from './support/samples.ts';
 
 const MEMBERS = [member(1), member(2)];
 
-test('a promise on disk never goes back, even when the end of a view sets off a proposal of its own', async () => {
+test('a stored promise never decreases, even if the end of a view triggers a local proposal', async () => {
   let own: Promise<unknown> | undefined;
   const { agreement, saved } = node2({
     answer: () => ({ type: 'refused', reason: 'not now', promised: 0 }),

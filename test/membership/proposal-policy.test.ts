@@ -1,4 +1,4 @@
-/** Who proposes a view, of whom, and when. */
+/** Which node proposes a view, with which members, and when. */
 import { describe, expect, test } from 'vitest';
 import { decideProposal, type ProposalInput } from '#src/membership/proposal-policy.ts';
 import { CALM, incarnation, member, view } from './support/samples.ts';
@@ -10,7 +10,7 @@ describe('in a view', () => {
     expect(decide({})).toEqual({ kind: 'nothing' });
   });
 
-  test('the coordinator proposes at once when a member is gone, the others leave it to it', () => {
+  test('only the coordinator proposes, immediately, when a member is gone', () => {
     const without3 = { eligible: [member(1), member(2)], eligibleSince: 100_000, viewHolders: [1] };
     expect(decide({ ...without3, self: member(1), viewHolders: [2] })).toMatchObject({
       kind: 'propose',
@@ -21,7 +21,7 @@ describe('in a view', () => {
     expect(decide(without3)).toEqual({ kind: 'nothing' });
   });
 
-  test('when the coordinator is gone the lowest id steps in, the others a keepalive later each', () => {
+  test('when the coordinator is gone, the lowest ID proposes first and the others follow a keepalive apart', () => {
     const without1 = { eligible: [member(2), member(3)], eligibleSince: 100_000 };
     expect(decide({ ...without1, viewHolders: [3] }).kind).toBe('propose');
     expect(decide({ ...without1, self: member(3), viewHolders: [2] })).toEqual({
@@ -37,24 +37,24 @@ describe('in a view', () => {
     expect(decision).toMatchObject({ kind: 'propose', members: again, why: 'with 3 without 3' });
   });
 
-  test('a coordinator that gets nowhere is helped after a deadtime', () => {
+  test('another member proposes after a deadtime if the coordinator makes no progress', () => {
     const stuck = { active: false, inactiveSince: 98_000 };
     expect(decide(stuck)).toEqual({ kind: 'later', at: 103_500 });
     expect(decide({ ...stuck, now: 103_500 }).kind).toBe('propose');
   });
 
-  test('two views that meet are brought together by the lowest id', () => {
+  test('two views are merged by the node with the lowest ID', () => {
     const met = { installed: view(5, 2, 2), eligible: [member(1), member(2)], eligibleSince: 100_000 };
     expect(decide({ ...met, viewHolders: [1] })).toEqual({ kind: 'later', at: 105_000 });
     const other = { ...met, self: member(1), installed: view(6, 1, 1), viewHolders: [2] };
     expect(decide(other)).toMatchObject({ kind: 'propose', why: 'with 2' });
   });
 
-  test('alone it proposes itself', () => {
+  test('a lone node proposes a view of itself', () => {
     expect(decide({ eligible: [member(2)], viewHolders: [] })).toMatchObject({ members: [member(2)] });
   });
 
-  test('after a failure it backs off', () => {
+  test('a node backs off after a failure', () => {
     const failed = { eligible: [member(2)], viewHolders: [], notBefore: 100_700 };
     expect(decide(failed)).toEqual({ kind: 'later', at: 100_700 });
   });
@@ -63,17 +63,17 @@ describe('in a view', () => {
 describe('without a view', () => {
   const joining = { installed: undefined, active: false };
 
-  test('it waits to be taken in by those who have one', () => {
+  test('a node waits to be admitted by nodes that have a view', () => {
     expect(decide(joining)).toEqual({ kind: 'join', holders: [1, 3] });
   });
 
-  test('it forms one as start-up allows, the lowest id first', () => {
-    const nobody = { ...joining, viewHolders: [], eligibleSince: 100_000 };
-    expect(decide({ ...nobody, self: member(1) })).toMatchObject({ kind: 'propose', startUp: true });
-    expect(decide(nobody)).toEqual({ kind: 'later', at: 105_000 });
+  test('a node forms a view when the startup rules allow it, lowest ID first', () => {
+    const noHolders = { ...joining, viewHolders: [], eligibleSince: 100_000 };
+    expect(decide({ ...noHolders, self: member(1) })).toMatchObject({ kind: 'propose', startUp: true });
+    expect(decide(noHolders)).toEqual({ kind: 'later', at: 105_000 });
   });
 
-  test('it waits as start-up says', () => {
+  test('a node waits as long as the startup rules require', () => {
     const decision = { kind: 'wait-for-all', missing: [3] } as const;
     expect(decide({ ...joining, viewHolders: [], startUp: () => decision })).toEqual({
       kind: 'start-up',

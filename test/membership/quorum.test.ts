@@ -1,4 +1,4 @@
-/** Which members may act for the cluster: never two groups at once, two nodes aside. */
+/** Which members may act for the cluster. Two groups are never quorate together, except under the two-node rule. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { judgeQuorum } from '#src/membership/quorum.ts';
@@ -23,7 +23,7 @@ test.each([
     'two-node rule, 1 of 2 nodes',
   ],
   [
-    'nobody with the two-node rule',
+    'no members, with the two-node rule',
     { ...votes(1, 1), twoNode: true },
     [],
     false,
@@ -55,16 +55,16 @@ test.each([
 });
 
 test.each([
-  ['one of two with the witness', [1], true, true, "2 of 3 votes, the witness's included"],
-  ['one of two without it', [1], false, false, "1 of 3 votes, without the witness's"],
-  ['both without it', [1, 2], false, true, "2 of 3 votes, without the witness's"],
-  ['nobody with it', [], true, false, "1 of 3 votes, the witness's included"],
+  ['one of two with the witness', [1], true, true, '2 of 3 votes, including the witness'],
+  ['one of two without it', [1], false, false, '1 of 3 votes, without the witness'],
+  ['both without it', [1, 2], false, true, '2 of 3 votes, without the witness'],
+  ['no members, with the witness', [], true, false, '1 of 3 votes, including the witness'],
 ])('two nodes and a witness: %s', (_, members, witnessed, quorate, reason) => {
   const given = { ...votes(1, 1), witness: 1 };
   expect(judgeQuorum(given, members, witnessed)).toEqual({ quorate, reason });
 });
 
-test('two groups without a common member are never quorate both', () => {
+test('two disjoint groups are never both quorate', () => {
   const cluster = fc.array(fc.record({ votes: fc.integer({ min: 0, max: 5 }), side: fc.boolean() }), {
     minLength: 1,
     maxLength: 9,

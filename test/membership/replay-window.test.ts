@@ -1,4 +1,4 @@
-/** A heartbeat counts once, also when heartbeats overtake each other. */
+/** A heartbeat is accepted only once, even if heartbeats are reordered. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createReplayWindow } from '#src/membership/peer-links.ts';

@@ -1,4 +1,4 @@
-/** Changes of the ledger go out in batches, one after another, and are in force when every member has stored them. */
+/** Ledger changes are replicated in sequential batches, and are committed when every member has stored them. */
 import { describe, expect, test } from 'vitest';
 import { createReplicator, type Replicator } from '#src/membership/replicator.ts';
 import type { LedgerRecord } from '#src/membership/types.ts';
@@ -21,7 +21,7 @@ function setUp(): {
   const sent: Batch[] = [];
   const stored: number[] = [];
   const failures: string[] = [];
-  const told: boolean[] = [];
+  const notified: boolean[] = [];
   const replicator = createReplicator({
     epoch: epoch(4),
     ledger: () => ledgerOf(record('before', stored.length)),
@@ -32,21 +32,21 @@ function setUp(): {
       sent.push({ version, changes, acknowledge: resolve, fail: reject });
       return promise;
     },
-    inForce: () => void told.push(replicator.inDoubt === undefined),
+    inForce: () => void notified.push(replicator.inDoubt === undefined),
     failed: (reason) => {
       failures.push(reason);
       replicator.stop();
     },
   });
-  return { replicator, sent, stored, failures, told };
+  return { replicator, sent, stored, failures, told: notified };
 }
 
-/** All promises that can have settled. */
+/** Waits for pending promises to settle. */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await Promise.resolve();
 }
 
-test('all that one event changes goes in one batch; what comes meanwhile in the next', async () => {
+test('the changes of one event form one batch, and later changes form the next', async () => {
   const { replicator, sent } = setUp();
   const first = [replicator.submit(new Map([['a', 1]])), replicator.submit(new Map([['b', 2]]))];
   await settled();
@@ -68,12 +68,12 @@ test('all that one event changes goes in one batch; what comes meanwhile in the 
   expect(await Promise.all(later)).toEqual([true, true]);
 });
 
-test('nothing to change is in force at once', async () => {
+test('an empty change is committed immediately', async () => {
   expect(await setUp().replicator.submit(new Map())).toBe(true);
 });
 
-describe('a batch on its way', () => {
-  test('is in doubt until everybody has stored it', async () => {
+describe('a batch in progress', () => {
+  test('is in doubt until every member has stored it', async () => {
     const { replicator, sent } = setUp();
     void replicator.submit(new Map([['a', 1]]));
     await settled();
@@ -95,7 +95,7 @@ describe('a batch on its way', () => {
     expect(replicator.inDoubt).toBeDefined();
   });
 
-  test('is not in force when the view ended before its acknowledgements came', async () => {
+  test('is not committed if the view ends before its acknowledgments arrive', async () => {
     const { replicator, sent } = setUp();
     const result = replicator.submit(new Map([['a', 1]]));
     await settled();
@@ -106,12 +106,12 @@ describe('a batch on its way', () => {
   });
 });
 
-test('who follows the ledger is told when a batch is in force, not when it is only stored', async () => {
-  const { replicator, sent, told } = setUp();
+test('ledger subscribers are notified when a batch is committed, not when it is only stored', async () => {
+  const { replicator, sent, told: notified } = setUp();
   void replicator.submit(new Map([['a', 1]]));
   await settled();
-  expect(told).toEqual([]);
+  expect(notified).toEqual([]);
   sent[0]?.acknowledge();
   await settled();
-  expect(told).toEqual([true]);
+  expect(notified).toEqual([true]);
 });

@@ -1,4 +1,4 @@
-/** Over which link a session goes. */
+/** Selecting the link for a session. */
 import { expect, test } from 'vitest';
 import type { LinkView } from '#src/membership/peer-view.ts';
 import { isStranded, routesTo } from '#src/membership/routes.ts';
@@ -11,9 +11,9 @@ const LINKS = [0, 1].map((link) => ({
 const TIMING = { keepalive: 1_000, warntime: 3_000 };
 const fine: LinkView = { up: true, silentFor: 500, reason: '' };
 const silent: LinkView = { up: true, silentFor: 3_000, reason: '' };
-const never: LinkView = { up: false, silentFor: undefined, reason: 'never heard' };
+const never: LinkView = { up: false, silentFor: undefined, reason: 'no heartbeat yet' };
 
-test('the link heard last comes first, one that was never heard not at all', () => {
+test('the link with the latest heartbeat comes first, and a link without any is omitted', () => {
   expect(routesTo(2, LINKS, [silent, fine]).map(({ to }) => to.host)).toEqual(['10.1.0.2', '10.0.0.2']);
   expect(routesTo(2, LINKS, [never, fine]).map(({ from }) => from)).toEqual(['10.1.0.1']);
   expect(routesTo(2, LINKS, [never, never])).toEqual([]);
@@ -22,8 +22,8 @@ test('the link heard last comes first, one that was never heard not at all', () 
 test.each([
   ['its link is fine', [fine, fine], false],
   ['its link is silent, the other fine', [silent, fine], true],
-  ['both are silent: the peer may be dead', [silent, silent], false],
-  ['its link is silent, the other was never heard', [silent, never], false],
+  ['both links are silent, so the peer may be dead', [silent, silent], false],
+  ['its link is silent, and the other never carried a heartbeat', [silent, never], false],
 ])('a session is stranded or not: %s', (_, seen, stranded) => {
   expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, TIMING)).toBe(stranded);
 });

@@ -1,4 +1,4 @@
-/** A node that stood still for longer than a deadtime: whom it asks, and what it may do before and after the answers. */
+/** How a node confirms its view after a stall longer than deadtime, and what it may do before and after that. */
 import { describe, expect, test } from 'vitest';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import type { Clock, Commands } from '#src/host/ports.ts';
@@ -72,14 +72,14 @@ async function settled<T>(promise: Promise<T> | undefined): Promise<boolean> {
 const REFUSED: Reply = { type: 'refused', reason: 'that view is not active here', promised: 9 };
 
 describe('a stall', () => {
-  test('of a deadtime or less is no reason to doubt', () => {
+  test('of a deadtime or less requires no confirmation', () => {
     const { stallCheck, stall } = node(2);
     stall(DEADTIME);
     expect(stallCheck.confirmed()).toBeUndefined();
     expect(stallCheck.since).toBeUndefined();
   });
 
-  test('of more than a deadtime is noticed by whoever asks first, before any timer tells', async () => {
+  test('of more than a deadtime is detected by the first caller, before any timer fires', async () => {
     const { stallCheck, given, stall } = node(2);
     stall(DEADTIME + 1);
     expect(await settled(stallCheck.confirmed())).toBe(false);
@@ -87,13 +87,13 @@ describe('a stall', () => {
     expect(given).toEqual(['queue']);
   });
 
-  test('before this daemon had its first turn is none', () => {
+  test("before the daemon's first tick is ignored", () => {
     const { stallCheck } = node(2);
     expect(stallCheck.confirmed()).toBeUndefined();
   });
 });
 
-test('a member asks its coordinator, and goes on when that confirms', async () => {
+test('a member asks its coordinator, and continues after the confirmation', async () => {
   const { stallCheck, asked, given, stall } = node(2);
   stall(60_000);
   const confirmed = stallCheck.confirmed();
@@ -107,8 +107,8 @@ test('a member asks its coordinator, and goes on when that confirms', async () =
 
 test.each([
   ['refuses', REFUSED],
-  ['does not answer', new Error('no answer')],
-])('a coordinator gives its view up when one member of it %s', async (_, answer) => {
+  ['does not respond', new Error('no answer')],
+])('a coordinator abandons its view when one member %s', async (_, answer) => {
   const { stallCheck, asked, given, stall } = node(1);
   stall(60_000);
   const confirmed = stallCheck.confirmed();
@@ -122,7 +122,7 @@ test.each([
   expect(stallCheck.confirmed()).toBeUndefined();
 });
 
-test('a view that ended before the answers came has been overtaken all the same', async () => {
+test('a view that ended before the replies arrived is still treated as superseded', async () => {
   const { stallCheck, asked, given, stall, viewEnds } = node(1);
   stall(60_000);
   const confirmed = stallCheck.confirmed();
@@ -133,15 +133,15 @@ test('a view that ended before the answers came has been overtaken all the same'
   expect(given).toEqual(['queue', 'overtaken']);
 });
 
-describe('asked by a member that doubts itself', () => {
-  test('a node confirms the view that is active here to its members, and no other', async () => {
+describe('a confirmation request from a stalled member', () => {
+  test('a node confirms only its active view, and only to members of that view', async () => {
     const { stallCheck } = node(2);
     expect(await stallCheck.answer(member(3), epoch(7))).toEqual({ type: 'done' });
     expect(await stallCheck.answer(member(3), epoch(6))).toMatchObject({ type: 'refused' });
     expect(await stallCheck.answer(member(4), epoch(7))).toMatchObject({ type: 'refused' });
   });
 
-  test('a coordinator that doubts itself answers when it is sure, and refuses when it is not', async () => {
+  test('a coordinator that also stalled replies once its view is confirmed, and refuses otherwise', async () => {
     const { stallCheck, asked, stall } = node(1);
     stall(60_000);
     const answer = stallCheck.answer(member(3), epoch(7));
@@ -151,7 +151,7 @@ describe('asked by a member that doubts itself', () => {
   });
 });
 
-test('a fence agent neither begins nor tells its outcome before the view is confirmed', async () => {
+test('a fence agent neither starts nor reports its outcome before the view is confirmed', async () => {
   const { stallCheck, asked, stall } = node(1);
   const ran: string[] = [];
   let done = (): void => {};

@@ -1,4 +1,4 @@
-/** What a node that has just booted may do on its own: mostly wait. */
+/** When a node that has just booted may form a view, and when it must wait. */
 import { expect, test } from 'vitest';
 import { decideStartUp, type StartUpInput } from '#src/membership/start-up.ts';
 import { ledgerOf, member, nodeEntry, record } from './support/samples.ts';
@@ -22,21 +22,21 @@ const fenced = (...ids: readonly number[]) =>
 const RESUMES = { deadtime: 10_000, restartHold: 30_000, refusing: [] };
 
 const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
-  ['all here: form at once', { joining: [2], waited: 0 }, { kind: 'form' }],
+  ['all nodes present: form immediately', { joining: [2], waited: 0 }, { kind: 'form' }],
   ['one missing, early: wait for initdead', { waited: 19_999 }, { kind: 'wait-initdead', missing: [2] }],
   ['one missing, later: wait for it', {}, { kind: 'wait-for-all', missing: [2] }],
   [
-    'one is heard but still looks at its services: as long again',
+    'a node is still probing its services: wait for another initdead',
     { configured: [1, 2, 3], joining: [2], arriving: [2, 3], quorateByVotes: true, waited: 39_999 },
     { kind: 'wait-initdead', missing: [3], patience: 40_000 },
   ],
   [
-    'one is heard but never can take part: not for ever',
+    'a node sends heartbeats but can never join: the wait is limited',
     { configured: [1, 2, 3], joining: [2], arriving: [2, 3], quorateByVotes: true, waited: 40_000 },
     { kind: 'form' },
   ],
   [
-    'one is heard doing what only a later version knows: it is not shot for that',
+    'a node reports a state from a later version: it is not fenced for that',
     {
       configured: [1, 2, 3],
       joining: [2],
@@ -47,7 +47,7 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     },
     { kind: 'wait-for-all', missing: [3] },
   ],
-  ['an operator vouches: form', { confirmedDown: [2], waited: 0 }, { kind: 'form' }],
+  ['an operator confirms the missing node: form', { confirmedDown: [2], waited: 0 }, { kind: 'form' }],
   [
     'an operator confirms the wrong one',
     { configured: [1, 2, 3], confirmedDown: [2] },
@@ -58,9 +58,9 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { configured: [1, 2, 3], ledger: fenced(2, 3), quorate: false },
     { kind: 'wait-for-all', missing: [2, 3] },
   ],
-  ['the last survivor goes on', { ledger: fenced(2), known: [member(1)] }, { kind: 'form' }],
+  ['the last survivor continues', { ledger: fenced(2), known: [member(1)] }, { kind: 'form' }],
   [
-    'the last survivor hears the other one with another key: it may have gone on, too',
+    'the last survivor sees its peer with another key: the peer may also have continued',
     { ledger: fenced(2), known: [member(1)], unread: [2] },
     { kind: 'wait-for-all', missing: [2] },
   ],
@@ -70,27 +70,27 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { kind: 'wait-initdead', missing: [2] },
   ],
   [
-    'alone with the witness a moment ago: its vote is asked for at once',
+    'recently alone with the witness: the vote is requested immediately',
     { ledger: fenced(2), known: [member(1)], wasWitnessed: true, quorate: false, waited: 5 },
     { kind: 'wait-for-all', missing: [2] },
   ],
   [
-    'with the witness a moment ago, but not alone',
+    'recently with the witness, but not alone',
     { known: [member(1), member(2)], wasWitnessed: true, quorate: false, waited: 5 },
     { kind: 'wait-initdead', missing: [2] },
   ],
   [
-    'alone with the witness a moment ago, and the other one is heard now',
+    'recently alone with the witness, but the peer now sends heartbeats',
     { ledger: fenced(2), known: [member(1)], wasWitnessed: true, arriving: [2], waited: 5 },
     { kind: 'wait-initdead', missing: [2] },
   ],
   [
-    'fenced once, promised again since: it may have gone on without us',
+    'fenced, but promised a view since: the peer may have continued alone',
     { ledger: fenced(2), known: [member(1), member(2)] },
     { kind: 'wait-for-all', missing: [2] },
   ],
   [
-    'left is not fenced: the other may run everything',
+    'a peer that left is not fenced, and may be running all services',
     { ledger: ledgerOf(record('node:2', nodeEntry('left'))) },
     { kind: 'wait-for-all', missing: [2] },
   ],
@@ -105,12 +105,12 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { kind: 'wait-for-all', missing: [2, 3] },
   ],
   [
-    'the daemon before this one went on with it a moment ago: a deadtime is enough',
+    'the previous daemon recently shared a view with the peer: a deadtime is enough',
     { resumes: { ...RESUMES }, waited: 10_000 },
     { kind: 'form' },
   ],
   [
-    'the same, but a deadtime is not over',
+    'the same, but the deadtime has not expired',
     { resumes: { ...RESUMES }, waited: 9_999 },
     { kind: 'wait-initdead', missing: [2], patience: 10_000 },
   ],
@@ -120,12 +120,12 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { kind: 'wait-initdead', missing: [2], patience: 30_000 },
   ],
   [
-    'the same, but it is heard and still looks at its services',
+    'the same, but the peer is still probing its services',
     { resumes: { ...RESUMES }, arriving: [2], waited: 10_000 },
     { kind: 'wait-initdead', missing: [2], patience: 40_000 },
   ],
   [
-    'the same, but without quorum nobody could have gone on',
+    'the same, but no node could have continued without quorum',
     { resumes: { ...RESUMES }, quorate: false },
     { kind: 'wait-for-all', missing: [2] },
   ],
@@ -135,7 +135,7 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     { kind: 'form' },
   ],
   [
-    'two of three, but start-up fencing is off',
+    'two of three, but startup fencing is off',
     { configured: [1, 2, 3], joining: [2], quorateByVotes: true, startupFencing: false },
     { kind: 'wait-for-all', missing: [3] },
   ],

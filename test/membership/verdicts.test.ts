@@ -1,4 +1,4 @@
-/** Verdicts on silent peers fall in time, whatever else is heard, and not while this node itself stood still. */
+/** Unresponsive peers are detected on time regardless of other traffic, but not because this node stalled. */
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '#src/host/ports.ts';
 import { Detector, type PeerChange } from '#src/membership/detector.ts';
@@ -9,7 +9,7 @@ import { heartbeat, incarnation, member } from './support/samples.ts';
 
 const TIMING = { keepalive: 500, warntime: 2_000, deadtime: 5_000 };
 
-/** Node 1, to which nodes 2 and 3 spoke at 0 ms. */
+/** Node 1, which received heartbeats from nodes 2 and 3 at 0 ms. */
 function node1() {
   const timeline = createTimeline();
   const changes: PeerChange[] = [];
@@ -29,7 +29,7 @@ function node1() {
     changed: (change) => void changes.push(change),
   });
 
-  /** `deaf`: nothing of ours has reached it since it spoke last. */
+  /** With `deaf`, the peer has received no heartbeat since it sent its previous one. */
   function speaks(id: number, deaf = false): void {
     const echoed = deaf ? sequence : sequence + 1;
     sequence += 1;
@@ -43,11 +43,11 @@ function node1() {
 
   return {
     speaks,
-    /** The process got no turn for so long: its timers are late, its clock is not. */
+    /** Stalls the process: its clock advances, but its timers are late. */
     standsStill: (ms: number): void => {
       skipped += ms;
     },
-    /** Lets time pass, with node 3 speaking every `every` ms, if at all. */
+    /** Advances time, optionally with a heartbeat from node 3 every `every` ms. */
     async run(ms: number, every = Infinity): Promise<void> {
       const end = timeline.now + ms;
       while (timeline.now < end) {
@@ -60,8 +60,8 @@ function node1() {
   };
 }
 
-describe('a peer that falls silent', () => {
-  test.each([10, 100, 400])('is late, then dead, while another speaks every %i ms', async (every) => {
+describe('a peer that stops sending heartbeats', () => {
+  test.each([10, 100, 400])('is late, then dead, while another peer sends every %i ms', async (every) => {
     const node = node1();
     await node.run(TIMING.deadtime + 200, every);
     expect(node.states(2)).toEqual(['late', 'dead']);
@@ -69,7 +69,7 @@ describe('a peer that falls silent', () => {
   });
 
   test.each([10, 100, 400])(
-    'is judged after this node stood still, too, while another speaks every %i ms',
+    'is also detected after this node stalled, while another peer sends every %i ms',
     async (every) => {
       const node = node1();
       node.standsStill(20_000);
@@ -79,7 +79,7 @@ describe('a peer that falls silent', () => {
     },
   );
 
-  test('is not judged on what waits in the sockets of a node that stood still', async () => {
+  test('is not declared dead while its heartbeats are queued in the sockets of a stalled node', async () => {
     const node = node1();
     node.standsStill(20_000);
     // The timers fire first, then the socket is read.
@@ -88,7 +88,7 @@ describe('a peer that falls silent', () => {
     expect(node.states(3)).toEqual([]);
   });
 
-  test('has time to hear a node that stood still, and to say so', async () => {
+  test('gets time to receive and echo the heartbeats of a node that stalled', async () => {
     const node = node1();
     node.standsStill(20_000);
     node.speaks(3, true);

@@ -1,4 +1,4 @@
-/** When a node may count the witness's vote: as long as the witness has said so lately, for that very view. */
+/** A node may count the witness vote only while the witness has recently granted it to the same view. */
 import { expect, test } from 'vitest';
 import { createRandom } from '#src/host/random.ts';
 import { createWitnessClient, type Wish } from '#src/membership/witness-client.ts';
@@ -38,7 +38,7 @@ function bed() {
   };
   return {
     node,
-    /** A node that has begun to ask, and has its first answer. */
+    /** A node that has started polling and has received its first reply. */
     async asking(id: number, wanted: () => Wish | undefined) {
       const client = node(id, wanted);
       await client.start();
@@ -84,7 +84,7 @@ test('the vote counts while it is confirmed, and a deadtime longer', async () =>
   expect(at.changes()).toBeGreaterThan(before);
 });
 
-test('after a stall it does not count, whether or not a timer has said so yet', async () => {
+test('the vote is invalid after a stall, even before a timer fires', async () => {
   const at = bed();
   const own = wish(1, 1, 1);
   const client = await at.asking(1, () => own);
@@ -92,7 +92,7 @@ test('after a stall it does not count, whether or not a timer has said so yet', 
   expect(client.granted(own.epoch)).toBe(false);
 });
 
-test('it counts for the view it was given to and for no other', async () => {
+test('the vote is valid only for the view that it was granted to', async () => {
   const at = bed();
   const client = await at.asking(1, () => wish(1, 1, 1, 2));
   expect(client.granted(epoch(1, 1))).toBe(true);
@@ -101,7 +101,7 @@ test('it counts for the view it was given to and for no other', async () => {
   expect(client.granted(epoch(2, 1))).toBe(true);
 });
 
-test('a vote that went to the other side is over at once', async () => {
+test('a vote that moves to the other partition is invalid immediately', async () => {
   const at = bed();
   const both = wish(1, 1, 1, 2);
   const one = at.node(1, () => both);
@@ -113,10 +113,10 @@ test('a vote that went to the other side is over at once', async () => {
   expect(await two.ask(wish(2, 2, 2))).toBe(true);
   await at.pass(1);
   expect(one.granted(both.epoch)).toBe(false);
-  expect(one.state).toMatchObject({ holders: [2], why: 'a later view has the vote' });
+  expect(one.state).toMatchObject({ holders: [2], why: 'a newer view holds the vote' });
 });
 
-test('what it asked for itself does not count as used by somebody; the epochs of others do', async () => {
+test('only the epochs of other nodes are treated as used, not those that this node requested', async () => {
   const at = bed();
   await at.asking(1, () => wish(7, 1, 1));
   await at.pass(3);
@@ -125,7 +125,7 @@ test('what it asked for itself does not count as used by somebody; the epochs of
   expect(new Set(at.seen)).toEqual(new Set([7]));
 });
 
-test('asking in vain ends after two keepalives', async () => {
+test('an unanswered request times out after two keepalives', async () => {
   const at = bed();
   at.cut();
   const client = at.node(1, () => undefined);

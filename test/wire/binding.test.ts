@@ -1,17 +1,17 @@
-/** A daemon starts with the links whose addresses it can bind, and gets the others when they are there. */
+/** A daemon starts with the links whose addresses it can bind, and adds the others when their addresses appear. */
 import { expect, test } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
 import { BIND_RETRY_MS, createBinding } from '#src/wire/binding.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-/** The clock is wound, and what that began is over. */
+/** Advances the clock and waits for the resulting work. */
 async function pass(clock: ReturnType<typeof handClock>): Promise<void> {
   clock.advance(BIND_RETRY_MS);
   await new Promise((done) => setImmediate(done));
 }
 
-/** `answers`: what the kernel says of each link now. */
+/** `answers` holds the current bind result for each link. */
 function bound(answers: ('ok' | 'EADDRNOTAVAIL' | 'EADDRINUSE' | 'EACCES')[]) {
   const clock = handClock();
   const open = new Set<number>();
@@ -29,7 +29,7 @@ function bound(answers: ('ok' | 'EADDRNOTAVAIL' | 'EADDRINUSE' | 'EACCES')[]) {
   return { answers, binding, clock, open };
 }
 
-test('an address that is not there is bound as soon as it is', async () => {
+test('a missing address is bound as soon as it appears', async () => {
   const { answers, binding, clock, open } = bound(['EADDRNOTAVAIL', 'ok', 'EADDRINUSE']);
   await binding.start();
   expect([...open]).toEqual([1]);
@@ -37,7 +37,7 @@ test('an address that is not there is bound as soon as it is', async () => {
     [0, 'link 0: EADDRNOTAVAIL'],
     [2, 'link 2: EADDRINUSE'],
   ]);
-  // Somebody else may have taken the port meanwhile; it is tried again all the same.
+  // Another process may have taken the port by now, but the bind is still retried.
   answers[0] = 'EADDRINUSE';
   await pass(clock);
   expect(binding.missing.get(0)).toBe('link 0: EADDRINUSE');

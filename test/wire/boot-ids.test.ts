@@ -1,19 +1,19 @@
-/** Boot ids come out of the wire as they went in, however many there are. */
+/** Boot IDs survive encoding and decoding, however many there are. */
 import { expect, test } from 'vitest';
 import { bootBytes, bootText } from '#src/wire/epochs.ts';
 
-/** Many of them begin alike. */
+/** Many of these IDs share a prefix. */
 function bootId(number: number): string {
   return `0a0b0c${(number % 3).toString(16).padStart(2, '0')}${number.toString(16).padStart(24, '0')}`;
 }
 
 const MANY = Array.from({ length: 1_000 }, (_, number) => bootId(number));
 
-test('are what they were, also when far more were met than a cluster has', () => {
+test('boot IDs round-trip, even if there are far more than a cluster has', () => {
   for (const id of [...MANY, ...MANY]) expect(bootText(bootBytes(id))).toBe(id);
 });
 
-test('are turned into 16 bytes, and do not follow when the bytes that came are used for something else', () => {
+test('boot IDs are encoded as 16 bytes, and are unaffected when the receive buffer is reused', () => {
   const bytes = Uint8Array.from(bootBytes(bootId(7)));
   expect(bytes.length).toBe(16);
   expect(bootText(bytes)).toBe(bootId(7));

@@ -1,4 +1,4 @@
-/** Every message between nodes survives the wire whole; what is none is refused. */
+/** Every message between nodes survives encoding and decoding, and invalid data is rejected. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { writeIncarnation } from '#src/wire/epochs.ts';
@@ -138,7 +138,7 @@ test.each([
   expect(decodeFrame(bytes)?.body).toMatchObject({ operation });
 });
 
-test('garbage is refused, not thrown at', () => {
+test('garbage is rejected without an exception', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => {
       decodeFrame(bytes);
@@ -147,7 +147,7 @@ test('garbage is refused, not thrown at', () => {
   );
 });
 
-test('a message with changed bytes is refused or read, never thrown at', () => {
+test('a message with changed bytes is rejected or decoded, but never causes an exception', () => {
   const change = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }) });
   fc.assert(
     fc.property(frame, fc.array(change, { minLength: 1, maxLength: 6 }), (one, changes) => {
@@ -159,7 +159,7 @@ test('a message with changed bytes is refused or read, never thrown at', () => {
   );
 });
 
-test('a report whose state is not known is no proof that the service is stopped', () => {
+test('a report with an unknown state does not prove that the service is stopped', () => {
   const one: Frame = {
     id: 1,
     reply: true,
@@ -178,7 +178,7 @@ test('a report whose state is not known is no proof that the service is stopped'
   expect(decodeFrame(Buffer.from(text, 'latin1'))?.body).toMatchObject({ state: 'may-run' });
 });
 
-test('a message of a later version is read as one that is not known, not as garbage', () => {
+test('a message from a later version is decoded as unknown, not as garbage', () => {
   const envelope = { id: 5, sender: 1, from: writeIncarnation(member(1).incarnation), reply: false };
   const known = picket.Frame.encode({ ...envelope, restarting: {} }).finish();
   const at = Buffer.from(known).lastIndexOf(Buffer.from([0xd2, 0x01, 0x00]));

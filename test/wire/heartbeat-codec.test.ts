@@ -1,4 +1,4 @@
-/** Heartbeats survive the wire whole, garbage does not get in, and they fit in a datagram. */
+/** Heartbeats survive encoding and decoding and fit in a datagram, and garbage is rejected. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
@@ -14,8 +14,8 @@ test('every heartbeat is read as it was written', () => {
   );
 });
 
-describe('what is no heartbeat', () => {
-  test('is refused, not thrown at, whatever its bytes', () => {
+describe('an invalid heartbeat', () => {
+  test('is rejected without an exception, regardless of its bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const read = decodeHeartbeat(bytes);
@@ -25,7 +25,7 @@ describe('what is no heartbeat', () => {
     );
   });
 
-  test('such as a heartbeat with changed bytes, is refused or still well-formed', () => {
+  test('with changed bytes is rejected or still well-formed', () => {
     const change = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }) });
     fc.assert(
       fc.property(anyHeartbeat, fc.array(change, { minLength: 1, maxLength: 5 }), (one, changes) => {
@@ -51,7 +51,7 @@ describe('what is no heartbeat', () => {
   });
 });
 
-test('what a later version says and this one has no word for leaves its sender heard, and out of what begins', () => {
+test('an unknown state from a later version keeps its sender alive, but out of new views', () => {
   const bytes = encodeHeartbeat(heartbeat({ ready: true, version: '0.9.0', abilities: ['refuses-unknown'] }));
   const later = decodeHeartbeat(Uint8Array.from([...bytes, 40, 99, 160, 1, 77]));
   expect(later).toMatchObject({ sender: heartbeat().sender, state: 'unknown', ready: false });
@@ -61,7 +61,7 @@ test('what a later version says and this one has no word for leaves its sender h
 test.each([
   [2, 300],
   [16, 1200],
-])('sealed, with %i nodes, it takes less than %i bytes', (nodes, limit) => {
+])('an encrypted heartbeat for %i nodes is smaller than %i bytes', (nodes, limit) => {
   const echoes = Array.from({ length: nodes - 1 }, (_, index) => ({
     node: 240 + index,
     incarnation: { boot: boot(2 ** 40), count: 1_000_000 },

@@ -1,9 +1,9 @@
-/** Frames in pieces: whole at the other end, in order, and never more than one piece under way. */
+/** Fragmented frames arrive complete and in order, with at most one piece in flight. */
 import { expect, test } from 'vitest';
 import type { Connection } from '#src/host/ports.ts';
 import { inPieces } from '#src/wire/pieces.ts';
 
-/** Two ends; `carry` delivers what is under way and says how long the frames were that travelled together. */
+/** Two endpoints. `carry` delivers the frames in flight and returns their lengths. */
 function pair() {
   const ends = [0, 1].map(() => ({
     sent: [] as Uint8Array[],
@@ -32,7 +32,7 @@ function pair() {
   return { near: connections[0] as Connection, far: connections[1] as Connection, carry };
 }
 
-test('long frames arrive in order, however long pieces may be meanwhile, and nothing long travels while they must be short', () => {
+test('long frames arrive in order while the piece size changes, and no piece exceeds the limit', () => {
   const { near, far, carry } = pair();
   let most: number | undefined = 100;
   const sender = inPieces(near, () => most);
@@ -47,7 +47,7 @@ test('long frames arrive in order, however long pieces may be meanwhile, and not
   expect(heard.filter((text) => !text.startsWith('back'))).toEqual(frames);
   expect(heard).toContain(`back ${'e'.repeat(300)}`);
   heard.length = 0;
-  // It is found to let long ones through while a piece is under way: what follows does not overtake it.
+  // The limit is lifted while a piece is in flight. Later frames must not overtake that piece.
   sender.send(Buffer.from('f'.repeat(150)));
   most = undefined;
   sender.send(Buffer.from('g'.repeat(5_000)));

@@ -1,4 +1,4 @@
-/** Datagrams are sealed: only who holds the key of this cluster can read or make one. */
+/** Datagrams are encrypted and authenticated, so reading or creating one requires the cluster key. */
 import { describe, expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
@@ -12,7 +12,7 @@ function sealer(cluster: string, ...keys: readonly { readonly id: number; readon
   return createSealer(deriveKeys(cluster, keys), createDice(1));
 }
 
-describe('a sealed datagram', () => {
+describe('an encrypted datagram', () => {
   test('opens with the same key and not without', () => {
     const packet = sealer('pair', OLD).seal(PLAIN);
     expect(sealer('pair', OLD).open(packet)).toEqual(Buffer.from(PLAIN));
@@ -24,7 +24,7 @@ describe('a sealed datagram', () => {
     expect(sealer('other', OLD).open(sealer('pair', OLD).seal(PLAIN))).toBeUndefined();
   });
 
-  test('shows nothing of what it says', () => {
+  test('does not reveal its content', () => {
     expect(Buffer.from(sealer('pair', OLD).seal(PLAIN)).toString('latin1')).not.toContain('heartbeat');
   });
 
@@ -38,7 +38,7 @@ describe('a sealed datagram', () => {
     }
   });
 
-  test('does not open when cut short or made longer', () => {
+  test('does not open when truncated or extended', () => {
     const ours = sealer('pair', OLD);
     const packet = ours.seal(PLAIN);
     for (let length = 0; length < packet.length; length++)
@@ -47,7 +47,7 @@ describe('a sealed datagram', () => {
     expect(ours.open(new Uint8Array(65_535))).toBeUndefined();
   });
 
-  test('says when it is of a later format; what is none of Picket never does', () => {
+  test('in a later format is recognized as such, but foreign data is not', () => {
     const packet = sealer('pair', OLD).seal(PLAIN);
     expect(isOfLaterFormat(packet)).toBe(false);
     expect(isOfLaterFormat(Uint8Array.from(packet).fill(2, 2, 3))).toBe(true);
@@ -63,7 +63,7 @@ describe('a sealed datagram', () => {
   });
 });
 
-test('keys are changed without a gap: both are read, the first one seals', () => {
+test('keys rotate without a gap: both keys decrypt, and the first one encrypts', () => {
   const before = sealer('pair', OLD);
   const between = sealer('pair', OLD, NEW);
   const after = sealer('pair', NEW, OLD);

@@ -1,4 +1,4 @@
-/** Sessions between two nodes, over real TLS on loopback: who is answered, who is refused, and that nothing waits for ever. */
+/** Sessions between two nodes over real TLS on loopback: requests, refusals and timeouts. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
 import { createSessions } from '#src/host/sessions.ts';
@@ -25,7 +25,7 @@ interface Side {
   readonly self: Member;
   readonly port: number;
   readonly secret?: Uint8Array;
-  /** Instead of key 1 with `secret`: these, each with a secret of its own. */
+  /** Replaces key 1 and `secret` with these keys, each with its own secret. */
   readonly keyIds?: readonly number[];
   readonly cluster?: string;
   readonly handle?: (from: Member, request: Request) => Promise<Reply>;
@@ -74,9 +74,9 @@ async function connected(
 }
 
 test.each([
-  ['the other does not know the new first key yet', [2, 1], [1]],
-  ['the other sends with another key, but accepts ours', [1, 2], [2, 1]],
-  ['the other has only the new key left', [1, 2], [2]],
+  ['the peer does not have the new first key yet', [2, 1], [1]],
+  ['the peer sends with another key, but accepts ours', [1, 2], [2, 1]],
+  ['the peer has only the new key left', [1, 2], [2]],
 ])('while keys change, a session opens: %s', async (_, ours, theirs) => {
   const [one] = await connected({ keyIds: ours }, { keyIds: theirs });
   expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
@@ -108,7 +108,7 @@ describe('a session', () => {
     );
   });
 
-  test('outlives a request of a later version, which is refused, and such an answer', async () => {
+  test('survives requests and replies from a later version, which are rejected', async () => {
     const answers: Reply[] = [{ type: 'unknown' } as unknown as Reply, { type: 'done' }];
     const first = Promise.withResolvers<void>();
     const handle = async (): Promise<Reply> => {
@@ -121,22 +121,22 @@ describe('a session', () => {
     const later = { type: 'perform', epoch: epoch(1), version: 1, service: 'web', operation: 'defrost' };
     expect(await one.request(member(2), later as unknown as Request, 5_000)).toEqual({
       type: 'refused',
-      reason: `Picket ${VERSION}, which runs on node 2, does not know this request`,
+      reason: `Picket ${VERSION} on node 2 does not support this request`,
       promised: 0,
     });
     first.resolve();
-    await expect(inHand).rejects.toThrow('node 2 answered in words of a later version of Picket');
+    await expect(inHand).rejects.toThrow('node 2 sent a reply that requires a newer version of Picket');
     expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
     expect([one.remoteOf(2), two.openTo(1)]).toEqual([open, member(1).incarnation]);
   });
 
-  test('does not reach another incarnation than the one that is meant', async () => {
+  test('reaches only the addressed incarnation', async () => {
     const [one] = await connected();
     const former = member(2, { ...member(2).incarnation, count: 7 });
     await expect(one.request(former, ASK, 5_000)).rejects.toThrow('no session with node 2');
   });
 
-  test('gives up on a request after its deadline, and goes on with the next', async () => {
+  test('times a request out, and continues with the next', async () => {
     let answers = false;
     const handle = (): Promise<Reply> =>
       answers ? Promise.resolve({ type: 'done' }) : new Promise(() => {});
@@ -146,16 +146,16 @@ describe('a session', () => {
     expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
   });
 
-  test('that ends fails what was asked over it, and a new one opens by itself', async () => {
+  test('fails its pending requests when it closes, and reopens automatically', async () => {
     const [one, two] = await connected({}, { handle: () => new Promise(() => {}) });
     const asked = one.request(member(2), ASK, 60_000);
     two.drop(1, 'the test wants it');
-    await expect(asked).rejects.toThrow('the session with node 2 ended');
+    await expect(asked).rejects.toThrow('the session with node 2 was closed');
     await until('the session is open', () => one.openTo(2) !== undefined && two.openTo(1) !== undefined);
   });
 });
 
-describe('nobody gets in', () => {
+describe('a connection is refused', () => {
   test.each([
     ['with another key', { secret: new Uint8Array(32).fill(9) }],
     ['from another cluster', { cluster: 'other' }],
@@ -173,7 +173,7 @@ describe('nobody gets in', () => {
     const good = await open({ self: member(1), port: x }, b);
     one.connect(2);
     good.connect(2);
-    // The good one gets in, so the other had its chance.
+    // Once the valid peer has connected, the invalid one has had enough time.
     await until('the good one is in', () => good.openTo(2) !== undefined);
     await expect(one.request(member(2), ASK, 200)).rejects.toThrow();
     await until('the other end knows it', () => two.openTo(1) !== undefined);

@@ -1,4 +1,4 @@
-/** Files that other versions and bad disks have written: read as what they are, or as damaged, and never thrown at. */
+/** Files from other versions or bad disks are read correctly or reported as damaged, without an exception. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
@@ -13,7 +13,7 @@ const object = fc.dictionary(
 );
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
-test('what is stored is read as it was, and by an earlier version as one of a later format', () => {
+test('stored data round-trips, and an earlier version recognizes it as a later format', () => {
   fc.assert(
     fc.property(object, fc.integer({ min: 1, max: 999 }), (value, format) => {
       const bytes = writeStored(NAME, format, JSON.stringify(value));
@@ -29,7 +29,7 @@ test('what is stored is read as it was, and by an earlier version as one of a la
   );
 });
 
-test('a later format without a writer that can be read has its checksum, or is damaged', () => {
+test('a later format with an unreadable writer needs a valid checksum, or is damaged', () => {
   const body = '{"something":"of a later version"}';
   const whole = `${NAME} 7 ${checksum(body)}\n${body}\n`;
   expect(readStored(NAME, 1, Buffer.from(whole))).toEqual({ kind: 'later', later: { format: 7 } });
@@ -39,8 +39,8 @@ test('a later format without a writer that can be read has its checksum, or is d
 test('anything else is damaged', () => {
   const begin = fc.constantFrom('', 'picket-test', 'picket-test 1 ', 'picket-test x\n', 'picket-test 0 ');
   fc.assert(
-    fc.property(begin, fc.uint8Array(), (words, rest) => {
-      const bytes = Buffer.concat([Buffer.from(words), Buffer.from(rest)]);
+    fc.property(begin, fc.uint8Array(), (prefix, rest) => {
+      const bytes = Buffer.concat([Buffer.from(prefix), Buffer.from(rest)]);
       expect(readStored(NAME, 1, bytes)).toEqual({ kind: 'damaged' });
     }),
   );
@@ -54,7 +54,7 @@ const entry = fc.record({
   why: fc.string(),
 });
 
-test('a history is read as it was written; of any other text only entries count', () => {
+test('a history round-trips, and only valid entries are read from any other text', () => {
   fc.assert(
     fc.property(fc.array(entry, { minLength: 1 }), (entries) => {
       expect(asHistory(historyText(entries))).toEqual({ entries });

@@ -1,4 +1,4 @@
-/** Arbitrary words of the wire, for properties. */
+/** Arbitrary wire values for property tests. */
 import fc from 'fast-check';
 import type { Echo, Epoch, Heartbeat, Incarnation, LedgerRecord, Member } from '#src/wire/types.ts';
 

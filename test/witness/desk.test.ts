@@ -1,4 +1,4 @@
-/** The witness answers who has the key, forgets nothing that it promised, and is not moved by what it has heard before. */
+/** The witness responds only to nodes with the key, stores its grants durably, and ignores replayed requests. */
 import { expect, test } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
@@ -44,7 +44,7 @@ function bed(store?: (vote: StoredVote) => Promise<void>) {
     get server() {
       return server;
     },
-    /** As a node does: introduces itself when the witness does not know it. */
+    /** Like a real node, introduces itself first if the witness does not know it. */
     async ask(...words: Parameters<typeof request>): Promise<WitnessAnswer | undefined> {
       const answer = await send(asker.seal(request(...words)));
       if (answer === undefined || answer.witness === witness) return answer;
@@ -65,33 +65,33 @@ test('the vote is stored before it is given, and once for each view', async () =
   expect(written).toHaveLength(1);
 });
 
-test('the first request only introduces: it changes nothing', async () => {
+test('the first request is only an introduction and changes nothing', async () => {
   const { asker, request, send, written } = bed();
   const answer = await send(asker.seal(request(1, 1)));
   expect(answer).toMatchObject({ granted: false, why: 'the witness has restarted', holder: undefined });
   expect(written).toEqual([]);
 });
 
-test('what can not be stored is not given', async () => {
+test('a vote that cannot be stored is not granted', async () => {
   const { ask, server } = bed(() => Promise.reject(new HostError('ENOSPC', 'no space')));
-  expect(await ask(1, 1)).toMatchObject({ granted: false, why: 'the witness cannot store it' });
+  expect(await ask(1, 1)).toMatchObject({ granted: false, why: 'the witness cannot store the vote' });
   expect(server.holder).toBeUndefined();
 });
 
-test('after a restart the holder has it still, and counts as just heard', async () => {
+test('after a restart, the holder keeps the vote and is treated as recently seen', async () => {
   const bedOf = bed();
   await bedOf.ask(2, 5);
   bedOf.clock.advance(3 * LEASE);
   bedOf.restart();
   expect(await bedOf.ask(1, 6)).toMatchObject({
     granted: false,
-    why: 'the other side has the vote, and is heard',
+    why: 'another partition holds the vote and is still alive',
   });
   bedOf.clock.advance(LEASE + 1);
   expect(await bedOf.ask(1, 6)).toMatchObject({ granted: true });
 });
 
-test('a request that was heard before is not answered, and keeps nobody alive', async () => {
+test('a replayed request gets no reply and does not keep its sender alive', async () => {
   const { ask, asker, request, send, clock } = bed();
   await ask(2, 5);
   const renewal = asker.seal(request(2, 5));
@@ -102,7 +102,7 @@ test('a request that was heard before is not answered, and keeps nobody alive', 
   expect(await ask(1, 6)).toMatchObject({ granted: true });
 });
 
-test('a request of an earlier life of the witness is answered, but counts for nothing', async () => {
+test('a request for an earlier run of the witness gets a reply but has no effect', async () => {
   const bedOf = bed();
   await bedOf.ask(2, 5);
   const recorded = bedOf.asker.seal(bedOf.request(2, 7));
@@ -111,7 +111,7 @@ test('a request of an earlier life of the witness is answered, but counts for no
   expect(bedOf.server.holder?.epoch.number).toBe(5);
 });
 
-test('nobody without the key is answered', async () => {
+test('a request without the key gets no reply', async () => {
   const { request, send, server } = bed();
   const stranger = createAsker(deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(4) }]));
   const otherCluster = createAsker(deriveKeys('other', [{ id: 1, secret: new Uint8Array(32).fill(3) }]));

@@ -1,4 +1,4 @@
-/** The real program over real UDP, asked by what the daemon asks with. */
+/** The real witness program over real UDP, queried by the daemon's client. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -20,14 +20,14 @@ const PROGRAM = 'bin/picket-witness';
 const SECRET = '00112233445566778899aabbccddeeff';
 const run = promisify(execFile);
 
-let folder: string;
+let directory: string;
 let key: string;
 const running = new Set<ChildProcess>();
 const clients = new Set<WitnessClient>();
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picket-witness-'));
-  key = `${folder}/authkey`;
+  directory = await mkdtemp(join(tmpdir(), 'picket-witness-'));
+  key = `${directory}/authkey`;
   await writeFile(key, `1 ${SECRET}\n`, { mode: 0o600 });
 });
 afterEach(() => {
@@ -36,7 +36,7 @@ afterEach(() => {
   clients.clear();
   running.clear();
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 async function freePort(): Promise<number> {
   const socket = createSocket('udp4');
@@ -47,7 +47,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** Resolves when it is ready. */
+/** Resolves when the witness is ready. */
 async function startWitness(port: number, state: string): Promise<ChildProcess> {
   const args = [
     '--cluster',
@@ -63,11 +63,11 @@ async function startWitness(port: number, state: string): Promise<ChildProcess> 
   ];
   const child = spawn(PROGRAM, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   running.add(child);
-  let said = '';
+  let output = '';
   child.stdout?.on('data', (data: Buffer) => {
-    said += data;
+    output += data;
   });
-  await until('the witness is ready', () => said.includes('picket-witness is ready'), 20_000);
+  await until('the witness is ready', () => output.includes('picket-witness is ready'), 20_000);
   return child;
 }
 
@@ -98,14 +98,14 @@ async function node(
 
 test('one side gets the vote and keeps it, also when the witness is killed and started again', async () => {
   const port = await freePort();
-  const state = `${folder}/one`;
+  const state = `${directory}/one`;
   const witness = await startWitness(port, state);
   const both = { epoch: epoch(1, 1), members: [1, 2] };
   let first: Wish = both;
   const one = await node(1, port, () => first);
   const two = await node(2, port, () => undefined);
   await until('the view of both has it', () => one.granted(both.epoch));
-  // They lose each other.
+  // The nodes lose contact.
   const alone = [1, 2].map((id) => ({ epoch: epoch(2, id), members: [id] }));
   first = alone[0] as Wish;
   expect(await one.ask(first)).toBe(true);
@@ -113,7 +113,7 @@ test('one side gets the vote and keeps it, also when the witness is killed and s
   expect(two.state).toMatchObject({
     reachable: true,
     holders: [1],
-    why: 'the other side has the vote, and is heard',
+    why: 'another partition holds the vote and is still alive',
   });
 
   witness.kill('SIGKILL');
@@ -127,9 +127,9 @@ test('one side gets the vote and keeps it, also when the witness is killed and s
   );
 });
 
-test('a grant runs out when the witness is gone', async () => {
+test('a grant expires when the witness is gone', async () => {
   const port = await freePort();
-  const witness = await startWitness(port, `${folder}/two`);
+  const witness = await startWitness(port, `${directory}/two`);
   const wish = { epoch: epoch(1, 1), members: [1] };
   const client = await node(1, port, () => wish);
   await until('it has the vote', () => client.granted(wish.epoch));
@@ -140,24 +140,24 @@ test('a grant runs out when the witness is gone', async () => {
 
 test('a node of another cluster gets no answer', async () => {
   const port = await freePort();
-  await startWitness(port, `${folder}/three`);
+  await startWitness(port, `${directory}/three`);
   const stranger = await node(1, port, () => undefined, 'other');
   expect(await stranger.ask({ epoch: epoch(1, 1), members: [1] })).toBe(false);
   expect(stranger.state.silentFor).toBeUndefined();
 });
 
 test.each([
-  { args: [], code: 2, said: '--cluster is missing' },
-  { args: ['--cluster', 'a', '--port', '0'], code: 2, said: '--port must be 1 to 65535' },
+  { args: [], code: 2, said: '--cluster is required' },
+  { args: ['--cluster', 'a', '--port', '0'], code: 2, said: '--port must be between 1 and 65535' },
   { args: ['--cluster', 'a', '--key', '/nowhere/key'], code: 78, said: 'key file /nowhere/key is missing' },
-])('wrong settings are told in one line: $said', async ({ args, code, said }) => {
+])('invalid settings are reported in one line: $said', async ({ args, code, said: output }) => {
   const failure = await run(PROGRAM, args).catch((error: unknown) => error);
-  expect(failure).toMatchObject({ code, stderr: expect.stringContaining(`picket-witness: ${said}`) });
+  expect(failure).toMatchObject({ code, stderr: expect.stringContaining(`picket-witness: ${output}`) });
   expect((failure as { stderr: string }).stderr.trimEnd().split('\n')).toHaveLength(1);
 });
 
-test('a corrupt record of the vote is not taken for none', async () => {
-  const state = `${folder}/corrupt`;
+test('a corrupt vote file is not treated as absent', async () => {
+  const state = `${directory}/corrupt`;
   const port = await freePort();
   const witness = await startWitness(port, state);
   const client = await node(1, port, () => ({ epoch: epoch(1, 1), members: [1] }));
@@ -174,5 +174,8 @@ test('a corrupt record of the vote is not taken for none', async () => {
     text.replace('picket-witness 1', 'picket-witness 2').replace(/"picket":"[^"]*"/, '"picket":"99.0.0"'),
   );
   const later = await run(PROGRAM, args).catch((error: unknown) => error);
-  expect(later).toMatchObject({ code: 78, stderr: expect.stringContaining('vote has format 2, written by') });
+  expect(later).toMatchObject({
+    code: 78,
+    stderr: expect.stringContaining('vote was written in format 2 by'),
+  });
 });

@@ -1,4 +1,4 @@
-/** Who gets the vote: case by case, and never two sides at once. */
+/** Which partition gets the vote. Two partitions never hold it at the same time. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Holder, judgeVote } from '#src/membership/witness/rule.ts';
@@ -21,64 +21,64 @@ interface Case {
 }
 
 const CASES: readonly Case[] = [
-  { title: 'the first who asks gets it', asks: [1, 1, [1]] },
+  { title: 'is granted to the first requester', asks: [1, 1, [1]] },
   { title: 'a member renews it', holder: holder(5, [1, 2]), asks: [5, 1, [1, 2]], by: 2 },
   {
-    title: 'nobody else renews it',
+    title: 'no other node can renew it',
     holder: holder(5, [1]),
     asks: [5, 1, [1, 2]],
     by: 2,
     refused: 'the vote was given to other members of that view',
   },
   {
-    title: 'an older view never gets it',
+    title: 'is never granted to an older view',
     holder: holder(5, [1, 2]),
     asks: [4, 1, [1, 2]],
-    refused: 'a later view has the vote',
+    refused: 'a newer view holds the vote',
   },
   {
-    title: 'not even when nobody is heard any more',
+    title: 'is not granted to an older view even if no node is alive',
     holder: holder(5, [2], 10 * LEASE),
     asks: [4, 1, [1]],
-    refused: 'a later view has the vote',
+    refused: 'a newer view holds the vote',
   },
-  { title: 'one of those who have it takes it along', holder: holder(5, [1, 2]), asks: [6, 2, [2]] },
+  { title: 'is kept by one of its holders in a new view', holder: holder(5, [1, 2]), asks: [6, 2, [2]] },
   {
-    title: 'a newcomer gets nothing by naming those who have it: they may not hear it',
+    title: 'is not granted to a new node that lists the holders, which may have no contact with it',
     holder: holder(5, [2]),
     asks: [6, 1, [1, 2]],
-    refused: 'the other side has the vote, and is heard',
+    refused: 'another partition holds the vote and is still alive',
   },
   {
-    title: 'who has it takes it along to the view of a newcomer',
+    title: 'is passed by its holder to the view of a new node',
     holder: holder(5, [2]),
     asks: [6, 1, [1, 2]],
     by: 2,
   },
   {
-    title: 'a newcomer without them gets nothing',
+    title: 'is not granted to a new node without the holders',
     holder: holder(5, [2]),
     asks: [6, 1, [1]],
-    refused: 'the other side has the vote, and is heard',
+    refused: 'another partition holds the vote and is still alive',
   },
   {
-    title: 'nor with some of them',
+    title: 'is not granted to a new node with only some of the holders',
     holder: holder(5, [2, 3]),
     asks: [6, 1, [1, 3]],
-    refused: 'the other side has the vote, and is heard',
+    refused: 'another partition holds the vote and is still alive',
   },
   {
-    title: 'nor at the end of the lease',
+    title: 'is not granted at the very end of the lease',
     holder: holder(5, [2], LEASE),
     asks: [6, 1, [1]],
-    refused: 'the other side has the vote, and is heard',
+    refused: 'another partition holds the vote and is still alive',
   },
-  { title: 'but after it', holder: holder(5, [2], LEASE + 1), asks: [6, 1, [1]] },
+  { title: 'is granted after the lease has expired', holder: holder(5, [2], LEASE + 1), asks: [6, 1, [1]] },
   {
-    title: 'who is no member of the view gets nothing for it',
+    title: 'is not granted to a node outside the requested view',
     asks: [1, 1, [1]],
     by: 2,
-    refused: 'who asks must be a member of the view it asks for',
+    refused: 'the requesting node must be a member of the requested view',
   },
 ];
 
@@ -94,17 +94,17 @@ describe('the vote', () => {
     },
   );
 
-  test('a lease has its limits', () => {
+  test('a lease is clamped to its limits', () => {
     const ask = (lease: number) =>
       judgeVote(undefined, 1, { epoch: epoch(1, 1), members: [1], lease }, NOW).holder?.lease;
     expect([0, 5_000, 10 ** 9].map(ask)).toEqual([200, 5_000, 7_200_000]);
   });
 
-  test('never counts on two sides at once: a grant counts for half a lease', () => {
+  test('is never valid in two partitions at the same time, because a grant lasts half a lease', () => {
     const request = fc.record({
       after: fc.integer({ min: 1, max: LEASE }),
       node: fc.integer({ min: 1, max: 2 }),
-      // Alone, or as before.
+      // The node forms a new view alone, or keeps its current view.
       anew: fc.boolean(),
     });
     fc.assert(
@@ -116,7 +116,7 @@ describe('the vote', () => {
         for (const { after, node, anew } of requests) {
           now += after;
           const own = counts.get(node);
-          // Each side goes on alone, with what it knows.
+          // Each partition continues alone with its own state.
           const number = anew || own === undefined ? ++highest : own.number;
           const result = judgeVote(
             held,

@@ -1,4 +1,4 @@
-/** Nodes that ask a witness, without a network between them. */
+/** Witness clients without a network. */
 import type { Clock, Datagrams } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
@@ -12,7 +12,7 @@ import { SILENT } from '#test/host/silent-log.ts';
 
 export const KEYS = deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(3) }]);
 
-/** A witness that has given its vote to nobody yet, and whose disk keeps nothing, unless told otherwise. */
+/** A witness that has not granted its vote yet. By default, its disk stores nothing. */
 export function witnessServer(
   clock: Clock,
   store: (vote: StoredVote) => Promise<void> = async () => {},
@@ -21,7 +21,7 @@ export function witnessServer(
   return createWitnessServer({ keys: KEYS, random: createRandom(), clock, log: SILENT, initial, store });
 }
 
-/** What a node says, sealed; and what it reads of an answer. */
+/** Encrypts the requests of a node and decodes the replies. */
 export function createAsker(keys: ClusterKeys = KEYS): {
   seal(request: WitnessRequest): Uint8Array;
   open(packet: Uint8Array | undefined): WitnessAnswer | undefined;
@@ -37,7 +37,7 @@ export function createAsker(keys: ClusterKeys = KEYS): {
   };
 }
 
-/** A way to a witness in this process; `up` says whether its answers arrive. */
+/** A connection to an in-process witness. `up` controls whether its replies arrive. */
 export function wayTo(server: WitnessServer, up: () => boolean): Datagrams {
   return {
     open: async (local, receive) => ({
@@ -51,7 +51,7 @@ export function wayTo(server: WitnessServer, up: () => boolean): Datagrams {
   };
 }
 
-/** Lets everything that has been sent arrive. */
+/** Delivers all datagrams that have been sent. */
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await new Promise((next) => setImmediate(next));
 }

@@ -1,4 +1,4 @@
-/** Services in `failed` and `error`: an operator's directive that nothing of them runs is checked on every member. */
+/** Services in `failed` and `error`: every member verifies an operator's claim that nothing is still running. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -18,10 +18,10 @@ function give(world: World, verb: ServiceCommand['verb'], more: Partial<ServiceC
   return asked<CommandResult>(world, world.host(2).daemon?.service({ verb, service: 'web', ...more }));
 }
 
-/** What its status, or the answer to a command, proposes. */
+/** The commands that the status or a command result suggests. */
 const typed = ({ steps }: Pick<CommandResult, 'steps'>) => steps?.map(({ command }) => command.join(' '));
 
-/** Somebody has started a second copy on node 2, where a daemon that is started again finds it. */
+/** A second copy was started manually on node 2, where a restarted daemon finds it. */
 async function activeTwice(): Promise<World> {
   const world = await runningCluster(PLAN);
   world.services.startManually(WEB, 2);
@@ -31,24 +31,24 @@ async function activeTwice(): Promise<World> {
 }
 
 describe('a service that is active on two nodes', () => {
-  test('is neither disabled nor enabled while a copy runs, and that is named', async () => {
+  test('cannot be disabled or enabled while a copy is running, and the error names the node', async () => {
     const world = await activeTwice();
     expect(typed(serviceOn(world, 1, WEB))).toEqual([`picket disable ${WEB}`, `picket enable ${WEB}`]);
     expect(serviceOn(world, 1, WEB).why).not.toContain('all but one');
-    // As the released version put it: "stop all but one copy by hand, then disable and enable it".
+    // The released version advised stopping only the extra copies before disabling and enabling the service.
     world.services.cleanUp(WEB, 2);
     for (const verb of ['disable', 'enable'] as const) {
       const refused = await give(world, verb, { althoughUnclear: true });
       expect(refused).toMatchObject({
         code: 'ABORT',
-        message: expect.stringContaining(`${WEB} still runs on node1`),
+        message: expect.stringContaining(`${WEB} is still running on node1`),
       });
       expect(typed(refused)).toEqual([`picket disable ${WEB}`, `picket enable ${WEB}`]);
     }
     expect(world.where(WEB)).toEqual([1]);
   });
 
-  test('runs once after the advice was followed to the letter', async () => {
+  test('runs exactly once after the suggested commands are run', async () => {
     const world = await activeTwice();
     const { steps = [] } = serviceOn(world, 1, WEB);
     expect(steps[0]?.condition).toEqual({
@@ -71,22 +71,22 @@ describe('a service whose stop failed', () => {
     return world;
   }
 
-  test('is not disabled while it runs there', async () => {
+  test('cannot be disabled while it is still running', async () => {
     const world = await failed();
     expect(await give(world, 'disable')).toMatchObject({
       code: 'ABORT',
-      message: expect.stringContaining(`${WEB} still runs on node1`),
+      message: expect.stringContaining(`${WEB} is still running on node1`),
     });
     world.services.cleanUp(WEB, 1);
     expect(await give(world, 'disable')).toMatchObject({ code: 'SUCCESS' });
   });
 
-  test('takes a second word where a member cannot tell', async () => {
+  test('requires confirmation if a member cannot determine its state', async () => {
     const world = await failed();
     world.services.cleanUp(WEB, 1);
     world.services.behave(WEB, 2, { monitor: 'fail' });
     const refused = await give(world, 'disable');
-    expect(refused.message).toContain(`node2 can't tell whether ${WEB} runs there`);
+    expect(refused.message).toContain(`cannot determine whether ${WEB} is running on node2`);
     expect(typed(refused)).toEqual([`picket disable ${WEB} --although-unclear`]);
     expect(refused.steps?.[0]?.condition).toMatchObject({ nodes: ['node2'] });
     expect(await give(world, 'disable', { althoughUnclear: true })).toMatchObject({ code: 'SUCCESS' });
@@ -96,7 +96,7 @@ describe('a service whose stop failed', () => {
     expect(statusOf(world, 1).waits).toEqual([]);
   });
 
-  test('takes a second word where a look never ends', async () => {
+  test('requires confirmation if a probe hangs', async () => {
     const world = await failed();
     world.services.cleanUp(WEB, 1);
     world.services.behave(WEB, 2, { monitor: 'hang' });
@@ -104,7 +104,7 @@ describe('a service whose stop failed', () => {
   });
 });
 
-test('a command that an error proposes is taken when it is typed to the letter', async () => {
+test('a command that an error suggests is accepted verbatim', async () => {
   const services = [
     { name: 'disk', domain: 'first' },
     { name: 'web', domain: 'first', depend: ['service:disk'] },

@@ -1,4 +1,4 @@
-/** Operators say many things at once to a service with slow agents that also fails by itself: the last word counts, and every word is answered. */
+/** Concurrent commands on a failing service with slow agents: the last command wins, and every command returns. */
 import { expect, test } from 'vitest';
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { prefers, runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
@@ -14,18 +14,18 @@ const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1);
 test.each(SEEDS)('seed %i', async (seed) => {
   const world = await runningCluster(PLAN, seed);
   const { dice } = world;
-  const said: {
+  const issued: {
     readonly verb: ServiceVerb;
     readonly result: Promise<CommandResult>;
     answer?: CommandResult;
   }[] = [];
-  const say = (verb: ServiceVerb): (typeof said)[number] => {
+  const issue = (verb: ServiceVerb): (typeof issued)[number] => {
     const daemon = world.host(dice.pick([1, 2, 3])).daemon;
     if (daemon === undefined) throw new Error('there is no daemon');
-    const word = { verb, result: daemon.service({ verb, service: 'a', who: 'root' }) };
-    said.push(word);
-    void word.result.then((answer) => Object.assign(word, { answer }));
-    return word;
+    const command = { verb, result: daemon.service({ verb, service: 'a', who: 'root' }) };
+    issued.push(command);
+    void command.result.then((answer) => Object.assign(command, { answer }));
+    return command;
   };
   for (let round = 0; round < 12; round++) {
     for (const { id } of world.hosts) {
@@ -34,25 +34,25 @@ test.each(SEEDS)('seed %i', async (seed) => {
     }
     if (dice.chance(0.4))
       for (const node of world.where('service:a')) world.services.crash('service:a', node);
-    for (let count = dice.between(0, 3); count > 0; count--) say(dice.pick(VERBS));
+    for (let count = dice.between(0, 3); count > 0; count--) issue(dice.pick(VERBS));
     await world.run(dice.between(0, 6_000));
   }
   for (const { id } of world.hosts) world.services.behave('service:a', id, { stop: 'slow' });
   for (const verb of ['thaw', 'enable'] as const) {
-    say(verb);
+    issue(verb);
     await world.run(120_000);
   }
   expect(world.where('service:a')).toHaveLength(1);
-  // Often the last words come while the service recovers by itself.
+  // The last commands often arrive while the service is recovering.
   for (const node of world.where('service:a')) world.services.crash('service:a', node);
   await world.run(dice.between(0, 14_000));
-  say(dice.pick(VERBS.filter((verb) => verb !== 'freeze')));
+  issue(dice.pick(VERBS.filter((verb) => verb !== 'freeze')));
   await world.run(100);
-  const last = say(dice.chance(0.5) ? 'disable' : 'enable');
+  const last = issue(dice.chance(0.5) ? 'disable' : 'enable');
   await world.run(17 * 60_000);
-  expect(said.filter(({ answer }) => answer === undefined).map(({ verb }) => verb)).toEqual([]);
+  expect(issued.filter(({ answer }) => answer === undefined).map(({ verb }) => verb)).toEqual([]);
   const { state } = serviceOn(world, 1, 'service:a');
-  const summary = said.map(({ verb, answer }) => `${verb} ${answer?.code} ${answer?.message}`).join('\n');
+  const summary = issued.map(({ verb, answer }) => `${verb} ${answer?.code} ${answer?.message}`).join('\n');
   expect(last.answer?.code, summary).toMatch(/^(?:SUCCESS|RUN)$/);
   expect(state, summary).toBe(last.verb === 'disable' ? 'disabled' : 'started');
   expect(world.where('service:a')).toHaveLength(last.verb === 'disable' ? 0 : 1);

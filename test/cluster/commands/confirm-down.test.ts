@@ -1,4 +1,4 @@
-/** `picket confirm-down` takes nobody's word for what the node itself can see: datagrams of any kind, and the power. */
+/** `picket confirm-down` is refused if the node has evidence against it: any datagram, or the power state. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { createWorld } from '#src/sim/world.ts';
@@ -14,12 +14,12 @@ import {
 
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'first' }], domains: [prefers('first', 1, 2)] };
 
-/** Commands that the status of that node proposes, as typed. */
+/** The commands that the status of the node suggests. */
 const proposed = (world: World, node: number) =>
   proposedSteps(statusOf(world, node)).map(({ command }) => command.join(' '));
 
 describe.each(['own', 'other-cluster'] as const)('a node that has key file "%s"', (file) => {
-  /** Node 1 runs the service, node 2 can't read what it says, and has waited for it in vain. */
+  /** Node 1 runs the service. Node 2 cannot authenticate its datagrams, and its wait has expired. */
   async function apart(): Promise<World> {
     const world = await runningCluster(PLAN);
     world.host(2).powerOff();
@@ -35,12 +35,14 @@ describe.each(['own', 'other-cluster'] as const)('a node that has key file "%s"'
     return world;
   }
 
-  test('can be called down by nobody, and neither side proposes it', async () => {
+  test('cannot be confirmed down, and neither side suggests it', async () => {
     const world = await apart();
     for (const [at, other] of [[1, 'node2'] as const, [2, 'node1'] as const]) {
       const { waits } = statusOf(world, at);
-      expect(waits.map(({ what }) => what).join()).toContain(`${other} is alive, but has another key file`);
-      // The one without a view takes the key of the other.
+      expect(waits.map(({ what }) => what).join()).toContain(
+        `${other} is alive, but has a different key file`,
+      );
+      // The node without a view is advised to copy the key of its peer.
       expect(proposedSteps(statusOf(world, at))).toEqual([
         { command: ['scp', 'node1:/etc/picket/key', '/etc/picket/key'], on: 'node2' },
         { command: ['systemctl', 'restart', 'picket'], on: 'node2' },
@@ -53,7 +55,7 @@ describe.each(['own', 'other-cluster'] as const)('a node that has key file "%s"'
     expect(world.where('service:web')).toEqual([1]);
   });
 
-  test('can be called down once it is off and silent', async () => {
+  test('can be confirmed down once it is off and sends no heartbeats', async () => {
     const world = await apart();
     world.host(2).powerOff();
     await world.run(20_000);
@@ -62,12 +64,12 @@ describe.each(['own', 'other-cluster'] as const)('a node that has key file "%s"'
   });
 });
 
-test('a member warns of a fenced node that came back with a key of its own', async () => {
+test('a member warns about a fenced node that came back with a different key', async () => {
   const world = await runningCluster(PLAN);
   world.apply({ kind: 'reinstall', node: 2 });
   await world.run(60_000);
   const { advice = [], warnings } = statusOf(world, 1);
-  expect(advice[0]?.warning).toContain('node2 is alive, but has another key file');
+  expect(advice[0]?.warning).toContain('node2 is alive, but has a different key file');
   expect(warnings).toContain(advice[0]?.warning);
   expect(proposed(world, 1)).toEqual([
     'scp node1:/etc/picket/key /etc/picket/key',
@@ -75,7 +77,7 @@ test('a member warns of a fenced node that came back with a key of its own', asy
   ]);
 });
 
-describe('a node that is silent, and has power', () => {
+describe('a node that has power but sends no heartbeats', () => {
   /** The cables are cut, and its peer starts alone. */
   async function cutOff(): Promise<World> {
     const world = createWorld(1, PLAN);
@@ -87,7 +89,7 @@ describe('a node that is silent, and has power', () => {
     return world;
   }
 
-  test('is called down only with a second word', async () => {
+  test('is confirmed down only after a second confirmation', async () => {
     const world = await cutOff();
     const refused = await confirmDown(world, 1, 'node2');
     expect(refused).toMatchObject({ code: 'INVAL', message: expect.stringContaining('node2 has power') });
@@ -97,7 +99,7 @@ describe('a node that is silent, and has power', () => {
     expect(statusOf(world, 1).view).toBeNull();
   });
 
-  test('whose device can not be read is called down as before', async () => {
+  test('is confirmed down normally if its fence device cannot be read', async () => {
     const world = await cutOff();
     world.host(2).powerOff();
     world.power.setMode(2, 'wrong-password');
@@ -107,7 +109,7 @@ describe('a node that is silent, and has power', () => {
   });
 });
 
-test('a node without a view fences nobody, and says how to go on without the other', async () => {
+test('a node without a view does not fence, and explains how to continue without its peer', async () => {
   const world = createWorld(1, PLAN);
   world.power.setMode(1, 'wrong-password');
   world.host(2).powerOn();
@@ -118,7 +120,7 @@ test('a node without a view fences nobody, and says how to go on without the oth
   expect(result).toMatchObject({
     code: 'QUORUM',
     message:
-      'this node is in no view yet, and fences nobody before that. To go on without node1, switch it off with its BMC or power button, then: picket confirm-down node1',
+      'this node has not joined a view yet, so it cannot fence other nodes. To continue without node1, power it off with its BMC or power button, then run: picket confirm-down node1',
     steps: [{ condition: { kind: 'node-is-off', node: 'node1' } }],
   });
   expect(await confirmDown(world, 2, 'node1')).toMatchObject({ code: 'SUCCESS' });

@@ -1,4 +1,4 @@
-/** A host that only a reset mends, as its kernel has given a file system up: it is emptied, and another node fences it. */
+/** A host whose kernel has withdrawn a file system needs a reset: it is drained, and another node fences it. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -24,7 +24,7 @@ async function withdrawn(plan: ClusterPlan): Promise<World> {
   return world;
 }
 
-function shots(world: World): readonly string[] {
+function powerCommands(world: World): readonly string[] {
   return world.power.shots.filter((shot) => shot.startsWith('off'));
 }
 
@@ -40,35 +40,35 @@ function waits(world: World): string {
 }
 
 describe('a host that needs a reset', () => {
-  test('is fenced once when it is empty, and takes services again', async () => {
+  test('is fenced once after it is drained, and accepts services again', async () => {
     const world = await withdrawn(PLAN);
     await world.until('it is emptied', () => isToBeReset(world));
-    expect(waits(world)).toContain('node1 is to be reset: the kernel has given it up');
+    expect(waits(world)).toContain('reset of node1 is pending: withdrawn by the kernel');
     await world.until('it is off', () => !world.host(1).powered);
     expect(world.where('service:a')).toEqual([2]);
-    await world.until('all is well again', () => isWhole(world), 90_000);
-    await world.until('it takes services again', () => statusOf(world, 2).nodes[0]?.standby === undefined);
-    expect(shots(world)).toEqual(['off node1']);
+    await world.until('the cluster is healthy again', () => isWhole(world), 90_000);
+    await world.until('it accepts services again', () => statusOf(world, 2).nodes[0]?.standby === undefined);
+    expect(powerCommands(world)).toEqual(['off node1']);
   });
 
   test.each([
     ['can run nowhere else', async () => undefined, 'service:pinned stays on node1'],
     [
-      'an operator looks after',
+      'an operator has frozen',
       (world: World) => asked(world, world.host(1).daemon?.service({ verb: 'freeze', service: PINNED })),
       'frozen: picket thaw service:pinned',
     ],
-  ])('waits for what %s', async (_, prepare, said) => {
+  ])('waits for what %s', async (_, prepare, expected) => {
     const world = await runningCluster(WITH_PINNED);
     await prepare(world);
     world.services.behave('service:images', 1, { monitor: 'withdrawn' });
     await world.until('it is emptied', () => isToBeReset(world));
     await world.run(60_000);
-    expect(waits(world)).toContain(said);
-    expect(shots(world)).toEqual([]);
+    expect(waits(world)).toContain(expected);
+    expect(powerCommands(world)).toEqual([]);
   });
 
-  test('goes on as it is when an operator says so', async () => {
+  test('keeps running if an operator cancels the reset', async () => {
     const world = await withdrawn(WITH_PINNED);
     await world.until('it is emptied', () => isToBeReset(world));
     expect(
@@ -78,17 +78,17 @@ describe('a host that needs a reset', () => {
     });
     await world.run(180_000);
     expect(isToBeReset(world)).toBe(false);
-    expect(shots(world)).toEqual([]);
+    expect(powerCommands(world)).toEqual([]);
   });
 
-  test('is not reset again and again for a file system that is damaged', async () => {
+  test('is not reset repeatedly because of a corrupt file system', async () => {
     const world = await runningCluster(PLAN);
     for (let minutes = 0; minutes < 20; minutes++) {
       // It withdraws wherever it is mounted, also after a boot.
       for (const node of [1, 2]) world.services.behave('service:images', node, { monitor: 'withdrawn' });
       await world.run(60_000);
     }
-    expect(shots(world).toSorted()).toEqual(['off node1', 'off node2']);
+    expect(powerCommands(world).toSorted()).toEqual(['off node1', 'off node2']);
   });
 
   test('waits for a node that can fence it', async () => {
@@ -100,20 +100,20 @@ describe('a host that needs a reset', () => {
     expect(statusOf(world, 1).nodes[0]?.standby).toBeUndefined();
     expect(world.where('service:a')).toEqual([1]);
     world.host(2).startDaemon();
-    await world.until('it is reset', () => shots(world).includes('off node1'), 120_000);
+    await world.until('it is reset', () => powerCommands(world).includes('off node1'), 120_000);
   });
 
-  test('is left alone in maintenance', async () => {
+  test('is not reset in maintenance mode', async () => {
     const world = await withdrawn(PLAN);
     await world.until('it is emptied', () => isToBeReset(world));
     await asked(world, world.host(2).daemon?.restrict({ verb: 'maintenance-on' }));
     await world.run(60_000);
-    expect(shots(world)).toEqual([]);
+    expect(powerCommands(world)).toEqual([]);
     await asked(world, world.host(2).daemon?.restrict({ verb: 'maintenance-off' }));
-    await world.until('it is reset', () => shots(world).includes('off node1'));
+    await world.until('it is reset', () => powerCommands(world).includes('off node1'));
   });
 
-  test('is not emptied without a fence device', async () => {
+  test('is not drained if it has no fence device', async () => {
     const world = await withdrawn({ ...PLAN, unfenced: [1], fencing: { allowNone: true } });
     await world.run(60_000);
     expect(isToBeReset(world)).toBe(false);

@@ -1,4 +1,4 @@
-/** Services with instances="all": one on every node, before what stands on it and after it is gone. */
+/** Services with instances="all" run on every node, start before their dependents and stop after them. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -15,7 +15,7 @@ import {
 
 type Named = Partial<ServiceConfig> & { readonly name: string };
 
-/** As the reader of cluster.xml writes `<service name="base" instances="all">` out. */
+/** The services to which the parser expands `<service name="base" instances="all">`. */
 function instances(nodes: number): readonly Named[] {
   return Array.from({ length: nodes }, (_, index) => {
     const name = `base@node${index + 1}`;
@@ -33,13 +33,13 @@ function order(world: World, command: ServiceCommand, node = 2): Promise<Command
   return asked(world, world.host(node).daemon?.service(command));
 }
 
-/** Operations that began, in order, without the noise of who asked. */
+/** The operations that were started, in order. */
 function since(world: World, from: number): readonly string[] {
   return world.services.starts.slice(from);
 }
 
 describe('a service with instances="all"', () => {
-  test('runs on every node, and what depends on it starts after the one on its node', async () => {
+  test('runs on every node, and dependents start after the local instance', async () => {
     const world = await runningCluster(BASE);
     expect(world.where('service:base@node1')).toEqual([1]);
     expect(world.where('service:base@node2')).toEqual([2]);
@@ -48,7 +48,7 @@ describe('a service with instances="all"', () => {
     );
   });
 
-  test('is never started, stopped or looked at on another node than its own', async () => {
+  test('is started, stopped and probed only on its own node', async () => {
     const world = await runningCluster({ ...BASE, nodes: 3, services: [...instances(3), { name: 'guest' }] });
     expect(await asked(world, world.host(2).leave())).toBeUndefined();
     world.host(2).startDaemon();
@@ -58,7 +58,7 @@ describe('a service with instances="all"', () => {
       expect(operation).toMatch(/^service:base@node(\d)@\1$/);
   });
 
-  test('stops last when its node leaves, and starts first when that is back, before guests return', async () => {
+  test('stops last when its node leaves, and starts before the guests when the node rejoins', async () => {
     const guest = {
       name: 'guest',
       domain: 'first',
@@ -70,7 +70,7 @@ describe('a service with instances="all"', () => {
     expect(await asked(world, world.host(1).leave())).toBeUndefined();
     expect(world.services.stops).toEqual(['service:guest@1', 'service:base@node1@1']);
     expect(serviceOn(world, 2, 'service:base@node1')).toMatchObject({ state: 'stopped', only: 'node1' });
-    // Nobody has to do anything about it.
+    // No operator action is required.
     expect(statusOf(world, 2).waits).toEqual([]);
     const before = world.services.starts.length;
     world.host(1).startDaemon();
@@ -78,7 +78,7 @@ describe('a service with instances="all"', () => {
     expect(since(world, before)).toEqual(['service:base@node1@1', 'service:guest@1']);
   });
 
-  test('does not follow its node when that dies; the guests do', async () => {
+  test('does not fail over when its node dies, but the guests do', async () => {
     const world = await runningCluster(BASE);
     world.host(1).powerOff();
     await world.until('the guest runs on node 2', () => world.where('service:guest').includes(2));
@@ -86,7 +86,7 @@ describe('a service with instances="all"', () => {
     expect(serviceOn(world, 2, 'service:base@node1')).toMatchObject({ state: 'stopped', owner: null });
   });
 
-  test('that fails on one node takes its guests to another, without touching the instance there', async () => {
+  test('moves its guests when it fails on one node, without affecting the other instance', async () => {
     const world = await runningCluster(BASE);
     world.services.behave('service:base@node1', 1, { start: 'fail' });
     world.services.crash('service:base@node1', 1);
@@ -96,7 +96,7 @@ describe('a service with instances="all"', () => {
 });
 
 describe('an operator', () => {
-  test('commands all instances by the name of the service, or one by its own', async () => {
+  test('can address all instances by the service name, or one by its own name', async () => {
     const world = await runningCluster(BASE);
     expect(await order(world, { verb: 'disable', service: 'base@node2' })).toMatchObject({ code: 'SUCCESS' });
     expect(world.where('service:base@node1')).toEqual([1]);
@@ -111,7 +111,7 @@ describe('an operator', () => {
     await world.until('all is well', () => isWhole(world));
   });
 
-  test('is told which of them failed', async () => {
+  test('sees which instances failed', async () => {
     const world = await runningCluster(BASE);
     world.services.behave('service:base@node2', 2, { stop: 'fail' });
     const failed = await order(world, { verb: 'disable', service: 'base' });
@@ -120,7 +120,7 @@ describe('an operator', () => {
     expect(world.where('service:base@node1')).toEqual([]);
   });
 
-  test('can pick one by its node, and move none', async () => {
+  test('can select an instance by node, but cannot move it', async () => {
     const world = await runningCluster(BASE);
     await order(world, { verb: 'disable', service: 'base' });
     expect(await order(world, { verb: 'enable', service: 'base', node: 'node2' })).toMatchObject({
@@ -133,7 +133,7 @@ describe('an operator', () => {
     expect(moved).toMatchObject({ code: 'DOMAIN' });
   });
 
-  test('may disable the instance of a node that is away, and finds it so when that is back', async () => {
+  test('can disable the instance of an offline node, and it stays disabled when the node rejoins', async () => {
     const world = await runningCluster(BASE);
     await asked(world, world.host(1).leave());
     expect(await order(world, { verb: 'disable', service: 'base' })).toMatchObject({ code: 'SUCCESS' });

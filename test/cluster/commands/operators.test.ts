@@ -1,4 +1,4 @@
-/** What operators ask for: moving, disabling, freezing, fencing, leaving; and what the cluster does by its own policy. */
+/** Operator commands (move, disable, freeze, fence, leave) and the automatic recovery and failback policies. */
 import { describe, expect, test } from 'vitest';
 import {
   asked,
@@ -25,7 +25,7 @@ describe('a node that leaves', () => {
     await world.until('it is a member again', () => isWhole(world));
   });
 
-  test.each([1, 2])('with nothing to hand over leaves at once (node %i)', async (node) => {
+  test.each([1, 2])('leaves immediately if it has no services (node %i)', async (node) => {
     const world = await runningCluster({ ...ON_ONE, domains: [prefers('first', 3 - node, node)] });
     expect(await asked(world, world.host(node).leave(), 5_000)).toBeUndefined();
     await world.run(20_000);
@@ -33,7 +33,7 @@ describe('a node that leaves', () => {
     expect(world.services.starts).toHaveLength(1);
   });
 
-  test('may not leave while a service there is frozen, and is told what to do', async () => {
+  test('cannot leave while one of its services is frozen, and reports the remedy', async () => {
     const world = await runningCluster(ON_ONE);
     await asked(world, world.host(1).daemon?.service({ verb: 'freeze', service: 'web' }));
     expect(await asked(world, world.host(1).leave())).toContain('picket thaw service:web');
@@ -41,7 +41,7 @@ describe('a node that leaves', () => {
     expect(await asked(world, world.host(1).leave())).toBeUndefined();
   });
 
-  test('together with the other one: all is stopped, nobody is fenced', async () => {
+  test('together with its peer stops all services, and no node is fenced', async () => {
     const world = await runningCluster({ nodes: 2, services: [{ name: 'a' }, { name: 'b' }] });
     const both = Promise.all(world.hosts.map((host) => host.leave()));
     expect(await asked(world, both)).toEqual([undefined, undefined]);
@@ -50,11 +50,11 @@ describe('a node that leaves', () => {
     expect(world.power.shots).toEqual([]);
   });
 
-  test('may not leave while something could not be stopped, and stays a member', async () => {
+  test('stays a member while a service cannot be stopped', async () => {
     const world = await runningCluster(ON_ONE);
     world.services.behave('service:web', 1, { stop: 'fail' });
-    const words = await asked(world, world.host(1).leave());
-    expect(words).toContain('service:web');
+    const refusal = await asked(world, world.host(1).leave());
+    expect(refusal).toContain('service:web');
     await world.run(20_000);
     expect(statusOf(world, 2).nodes[0]?.standing).toBe('member');
     expect(serviceOn(world, 2, 'service:web').state).toBe('failed');
@@ -111,7 +111,7 @@ describe('a service that fails', () => {
 });
 
 describe('failback', () => {
-  test('leaves a service where an operator moved it, until the better node comes again', async () => {
+  test('leaves a service where an operator moved it, until the preferred node rejoins', async () => {
     const web = { name: 'web', domain: 'first', autoFailback: 'on' as const, failbackDelay: 5_000 };
     const world = await runningCluster({ nodes: 2, services: [web], domains: [prefers('first', 1, 2)] });
     const move = { verb: 'relocate', service: 'web', node: 'node2' } as const;
@@ -154,8 +154,8 @@ describe('failback', () => {
   });
 });
 
-describe('what an operator said', () => {
-  test('is remembered after both nodes lost power: disabled stays disabled', async () => {
+describe('operator commands', () => {
+  test('disable: persists after both nodes have lost power', async () => {
     const world = await runningCluster({ nodes: 2, services: [{ name: 'web' }, { name: 'db' }] });
     const result = await asked(world, world.host(2).daemon?.service({ verb: 'disable', service: 'web' }));
     expect(result.code).toBe('SUCCESS');
@@ -168,7 +168,7 @@ describe('what an operator said', () => {
     expect(world.where('service:web')).toEqual([]);
   });
 
-  test('frozen: a service that fails is left alone until it is thawed', async () => {
+  test('freeze: a failed service is not recovered until it is thawed', async () => {
     const world = await runningCluster(ON_ONE);
     await asked(world, world.host(1).daemon?.service({ verb: 'freeze', service: 'web' }));
     world.services.crash('service:web', 1);
@@ -181,7 +181,7 @@ describe('what an operator said', () => {
     await world.until('it is started again', () => world.where('service:web').length === 1);
   });
 
-  test('fence this node: it goes off, its services go elsewhere, it comes back', async () => {
+  test('fence: the node is powered off, its services fail over, and it rejoins', async () => {
     const world = await runningCluster(ON_ONE);
     const result = await asked(world, world.host(2).daemon?.fence({ node: 'node1', action: 'reboot' }));
     expect(result.code).toBe('SUCCESS');
@@ -190,22 +190,22 @@ describe('what an operator said', () => {
     expect(world.power.shots).toEqual(['off node1', 'on node1']);
   });
 
-  test('fence this node: it is switched on again though the members change meanwhile', async () => {
+  test('fence: the node is powered on again even if the membership changes', async () => {
     const world = await runningCluster({ ...ON_ONE, nodes: 3 });
     void world.host(1).daemon?.fence({ node: 'node3', action: 'reboot' });
-    await world.until('it is being switched on', () => world.power.shots.includes('on node3'));
+    await world.until('it is being powered on', () => world.power.shots.includes('on node3'));
     void world.host(2).leave();
     await world.until('it is on', () => world.host(3).powered);
   });
 
-  test('fence the coordinator: the node that was asked, or whoever coordinates then, answers', async () => {
+  test('fence the coordinator: the node that received the command, or the new coordinator, responds', async () => {
     const world = await runningCluster({ ...ON_ONE, nodes: 3 });
     const result = await asked(world, world.host(3).daemon?.fence({ node: 'node1', action: 'reboot' }));
     expect(result).toMatchObject({ code: 'SUCCESS' });
     expect(world.power.shots).toContain('off node1');
   });
 
-  test('fence: when quorum is lost before it is done, the operator hears that it will not be', async () => {
+  test('fence: the command reports that the fence was abandoned if quorum is lost first', async () => {
     const world = await runningCluster({ ...ON_ONE, nodes: 3 });
     world.power.setMode(3, 'hangs');
     const fence = world.host(1).daemon?.fence({ node: 'node3', action: 'off' });
@@ -215,7 +215,7 @@ describe('what an operator said', () => {
     const result = await asked(world, fence);
     expect(result).toMatchObject({
       code: 'QUORUM',
-      message: expect.stringContaining('its power is not touched'),
+      message: expect.stringContaining('its power state was not changed'),
     });
     const { length } = world.power.shots;
     world.power.setMode(3, 'ok');
@@ -224,7 +224,7 @@ describe('what an operator said', () => {
     expect(world.power.shots.slice(length)).not.toContain('off node3');
   });
 
-  test('move: a command given on any node is carried out by the coordinator', async () => {
+  test('move: the coordinator executes a command given on any node', async () => {
     const world = await runningCluster(ON_ONE);
     for (const [ask, to] of [
       [2, 'node2'],
@@ -238,7 +238,7 @@ describe('what an operator said', () => {
     }
   });
 
-  test('of what does not exist is refused in words', async () => {
+  test('an unknown name is rejected with an explanation', async () => {
     const world = await runningCluster(ON_ONE);
     const { daemon } = world.host(1);
     expect(await asked(world, daemon?.service({ verb: 'enable', service: 'wbe' }))).toMatchObject({

@@ -1,4 +1,4 @@
-/** SUCCESS is a promise (S8): the power may go in the very instant in which it is said, and the word holds. */
+/** SUCCESS is durable (S8): a directive survives a power failure at the instant at which it is acknowledged. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
@@ -13,7 +13,7 @@ const PLAN = {
   domains: [prefers('first', 1, 2)],
 };
 
-/** Cuts the power of all in the instant in which the command has its result; the result. */
+/** Cuts the power of all nodes at the instant at which the command returns, and returns its result. */
 async function cutAtResult(world: World, command: Promise<CommandResult>): Promise<CommandResult> {
   const cut = command.then((result) => {
     for (const host of world.hosts) host.powerOff();
@@ -38,7 +38,7 @@ describe.each(['freeze', 'disable'] as const)('%s', (verb) => {
       return verb === 'freeze' ? frozen : state === 'disabled';
     });
 
-  test.each([1, 2])('given on node %i holds after a power cut at the instant of SUCCESS', async (node) => {
+  test.each([1, 2])('on node %i survives a power failure at the instant of SUCCESS', async (node) => {
     for (const seed of [1, 2, 3]) {
       const world = await runningCluster(PLAN, seed);
       const { daemon } = world.host(node);
@@ -49,7 +49,7 @@ describe.each(['freeze', 'disable'] as const)('%s', (verb) => {
     }
   });
 
-  test('has not said SUCCESS when the power went before it was stored', async () => {
+  test('does not return SUCCESS if the power fails before it is stored', async () => {
     const seen = new Set<boolean>();
     for (const [seed, delay] of [0, 0, 0, 0, 0.5, 1, 1.5, 2, 3, 4, 5].entries()) {
       const world = await runningCluster(PLAN, seed);
@@ -66,12 +66,12 @@ describe.each(['freeze', 'disable'] as const)('%s', (verb) => {
       seen.add(holds(world));
       if (!holds(world)) expect(result?.code, `cut after ${delay} ms`).not.toBe('SUCCESS');
     }
-    // The cuts came early enough for this to say anything.
+    // The test is meaningful only if some power failures came early enough.
     expect(seen).toContain(false);
   });
 });
 
-test('a command in a view that ends before it is stored is told AGAIN, not SUCCESS', async () => {
+test('a command returns AGAIN if the view ends before it is stored', async () => {
   const world = await runningCluster(PLAN);
   const coordinator = statusOf(world, 1).view?.coordinator === 'node1' ? 1 : 2;
   world.network.cut(1, 2);
@@ -83,39 +83,39 @@ describe('confirm-down', () => {
   const standingOnDisk = (world: World, node: number, of: number) =>
     nodeRecord(toLedger(storedOn(world, node).records), of);
 
-  // What is on its way to the disk when the power goes may arrive by luck, but not every time.
+  // A write in progress may survive a power failure by chance, but not with every seed.
   const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
 
-  test.each(seeds)('of a lost node is on the disk when it says SUCCESS (seed %i)', async (seed) => {
+  test.each(seeds)('for a lost node is on disk when it returns SUCCESS (seed %i)', async (seed) => {
     const world = await runningCluster({ ...PLAN, unfenced: [1], fencing: { allowNone: true } }, seed);
     world.host(1).powerOff();
     await world.until('it is lost', () => statusOf(world, 2).nodes[0]?.standing === 'lost');
     await world.run(1_000);
-    const word = world.host(2).daemon?.confirmDown({ node: 'node1', who: 'root' });
-    const result = await cutAtResult(world, word as Promise<CommandResult>);
+    const confirmation = world.host(2).daemon?.confirmDown({ node: 'node1', who: 'root' });
+    const result = await cutAtResult(world, confirmation as Promise<CommandResult>);
     expect(result.code).toBe('SUCCESS');
     expect(standingOnDisk(world, 2, 1)).toMatchObject({ standing: 'fenced', why: 'confirmed down by root' });
   });
 
-  test.each(seeds)('at start-up is on the disk when it says SUCCESS (seed %i)', async (seed) => {
+  test.each(seeds)('at startup is on disk when it returns SUCCESS (seed %i)', async (seed) => {
     const world = await runningCluster(PLAN, seed);
     for (const host of world.hosts) host.powerOff();
     world.host(1).powerOn();
     await world.until('it waits', () => world.host(1).daemon !== undefined);
     await world.run(5_000);
-    const word = world.host(1).daemon?.confirmDown({ node: 'node2', who: 'root' });
-    const result = await cutAtResult(world, word as Promise<CommandResult>);
+    const confirmation = world.host(1).daemon?.confirmDown({ node: 'node2', who: 'root' });
+    const result = await cutAtResult(world, confirmation as Promise<CommandResult>);
     expect(result.code).toBe('SUCCESS');
     expect(standingOnDisk(world, 1, 2)).toMatchObject({ standing: 'fenced', why: 'confirmed down by root' });
   });
 
-  test('at start-up that does not end the wait says that it is not stored yet', async () => {
+  test('at startup reports that it is not stored yet if it does not end the wait', async () => {
     const world = createWorld(1, { ...PLAN, nodes: 3 });
     world.host(1).powerOn();
     await world.until('it waits', () => world.host(1).daemon !== undefined);
     await world.run(2_000);
-    const word = world.host(1).daemon?.confirmDown({ node: 'node2', who: 'root' });
-    expect(await asked(world, word)).toMatchObject({
+    const confirmation = world.host(1).daemon?.confirmDown({ node: 'node2', who: 'root' });
+    expect(await asked(world, confirmation)).toMatchObject({
       code: 'AGAIN',
       message: expect.stringContaining('not stored yet'),
     });

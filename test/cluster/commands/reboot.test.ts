@@ -1,4 +1,4 @@
-/** `picket reboot`: a node is emptied, leaves, boots, and takes services again; and all that must not end in a reboot. */
+/** `picket reboot` drains a node, reboots it and puts it back in service, or aborts if that is unsafe. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -50,18 +50,18 @@ function waits(world: World, node: number): string {
     .join('\n');
 }
 
-/** Nobody was fenced, and nobody else lost power. */
+/** Expects that no node was fenced and that no other node lost power. */
 function expectReboots(world: World, ...reboots: readonly number[]): void {
   expect(world.hosts.map(({ losses }) => losses)).toEqual(reboots);
   expect(world.power.shots.filter((shot) => !shot.startsWith('status'))).toEqual([]);
 }
 
 describe('picket reboot', () => {
-  test.each([2, 3])('empties, reboots and takes back, said at node %i', async (at) => {
+  test.each([2, 3])('drains the node, reboots it and ends its standby (command on node %i)', async (at) => {
     const world = await runningCluster(ALL_ON_ONE);
     expect(await reboot(world, at)).toEqual({
       code: 'SUCCESS',
-      message: 'node1 is empty: it leaves the cluster and reboots',
+      message: 'node1 has no services and is leaving the cluster to reboot',
       owner: null,
     });
     expect(where(world)).toEqual([[2], [2], [2]]);
@@ -74,41 +74,42 @@ describe('picket reboot', () => {
       });
       expect(waits(world, node)).toContain('node1 reboots, as erika asked');
     }
-    await world.until('all is well again', () => isWhole(world), 60_000);
-    await world.until('it takes services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
+    await world.until('the cluster is healthy again', () => isWhole(world), 60_000);
+    await world.until('it accepts services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
     expect(statusOf(world, 2).nodes[0]?.reboot).toBeUndefined();
     expectReboots(world, 1, 0, 0);
     world.host(2).powerOff();
     await world.until('it takes over', () => where(world).every(([node]) => node === 1), 60_000);
   });
 
-  test('said at the node itself, which coordinates', async () => {
+  test('works on the node itself while it is the coordinator', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     expect(statusOf(world, 2).view?.coordinator).toBe('node1');
     void begin(world, 1);
     await world.until('it is down', () => !world.host(1).hasDaemon, 60_000);
-    await world.until('all is well again', () => isWhole(world), 60_000);
-    await world.until('it takes services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
+    await world.until('the cluster is healthy again', () => isWhole(world), 60_000);
+    await world.until('it accepts services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
     expectReboots(world, 1, 0, 0);
     expect(where(world)).toEqual([[2], [2], [2]]);
   });
 
-  test('without a wait answers at once, and goes on by itself', async () => {
+  test('returns immediately without a wait, and continues in the background', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     expect(await reboot(world, 2, { wait: false })).toMatchObject({
       code: 'SUCCESS',
-      message: 'node1 is in standby: service:a, service:b, service:c move away; it reboots when it is empty',
+      message:
+        'node1 is in standby; service:a, service:b, service:c are being moved; it will reboot once it has no services',
     });
-    expect(waits(world, 3)).toContain('node1 is to reboot, as erika asked');
+    expect(waits(world, 3)).toContain('reboot of node1 is pending (requested by erika)');
     await world.until('it is down', () => !world.host(1).hasDaemon, 60_000);
-    await world.until('all is well again', () => isWhole(world), 60_000);
+    await world.until('the cluster is healthy again', () => isWhole(world), 60_000);
     expectReboots(world, 1, 0, 0);
   });
 
-  test('leaves a standby as it was that an operator had said before', async () => {
+  test('keeps a standby that an operator had set before', async () => {
     const world = await runningCluster(ALL_ON_ONE);
-    const words = { verb: 'standby', node: 'node1', who: 'kurt', wait: true } as const;
-    await asked(world, world.host(2).daemon?.restrict(words));
+    const standby = { verb: 'standby', node: 'node1', who: 'kurt', wait: true } as const;
+    await asked(world, world.host(2).daemon?.restrict(standby));
     expect(await reboot(world, 2)).toMatchObject({ code: 'SUCCESS' });
     await world.until('it is down', () => !world.host(1).hasDaemon);
     await world.until('it is back', () => isWhole(world), 60_000);
@@ -116,7 +117,7 @@ describe('picket reboot', () => {
     expect(statusOf(world, 1).nodes[0]?.standby).toMatchObject({ who: 'kurt' });
   });
 
-  test('is remembered when all lose their power before it is back', async () => {
+  test('is remembered if all nodes lose power before the node rejoins', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     await reboot(world, 2);
     await world.until('it is down', () => !world.host(1).hasDaemon);
@@ -128,24 +129,24 @@ describe('picket reboot', () => {
     expect(waits(world, 3)).toContain('node1 reboots, as erika asked');
     await world.run(60_000);
     world.host(1).powerOn();
-    await world.until('all is well again', () => isWhole(world), 120_000);
-    await world.until('it takes services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
+    await world.until('the cluster is healthy again', () => isWhole(world), 120_000);
+    await world.until('it accepts services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
   });
 });
 
-describe('no reboot', () => {
-  test('while something stays there, which is named; with --stop it is stopped', async () => {
+describe('a node is not rebooted', () => {
+  test('while a service cannot move, unless --stop is given', async () => {
     const world = await runningCluster(PINNED);
-    const said = await reboot(world, 2);
-    expect(said.code).toBe('FAIL');
-    expect(said.message).toMatch(
-      /^node1 is not rebooted: service:a stays \(no other node can take it: .*\)\. To try again: picket reboot node1 \(--stop/,
+    const response = await reboot(world, 2);
+    expect(response.code).toBe('FAIL');
+    expect(response.message).toMatch(
+      /^Reboot of node1 aborted: service:a stays \(no other node can take it: .*\)\. To retry, run: picket reboot node1 \(add --stop/,
     );
     await world.run(30_000);
     expectReboots(world, 0, 0);
     expect(['a', 'b'].map((name) => world.where(`service:${name}`))).toEqual([[1], [1]]);
     expect(statusOf(world, 1).nodes[0]?.standby).toBeUndefined();
-    expect(waits(world, 1)).toContain('node1 was not rebooted, as erika asked: service:a stays');
+    expect(waits(world, 1)).toContain('reboot of node1 (requested by erika) was aborted: service:a stays');
     expect(await reboot(world, 2, { stop: true })).toMatchObject({ code: 'SUCCESS' });
     await world.until('it is down', () => !world.host(1).hasDaemon);
     expect(world.where('service:a')).toEqual([]);
@@ -153,62 +154,62 @@ describe('no reboot', () => {
     expectReboots(world, 1, 0);
   });
 
-  test('after online, said while it is emptied', async () => {
+  test('after picket online during the drain', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     world.services.behave('service:a', 1, { stop: 'slow' });
-    const said = begin(world, 2);
+    const response = begin(world, 2);
     await world.run(300);
     expect(
       await asked(world, world.host(3).daemon?.restrict({ verb: 'online', node: 'node1' })),
     ).toMatchObject({ code: 'SUCCESS' });
-    expect(await asked(world, said)).toMatchObject({
+    expect(await asked(world, response)).toMatchObject({
       code: 'FAIL',
-      message: 'node1 is not rebooted: that has been called off, or it was booted meanwhile',
+      message: 'reboot of node1 aborted: it was canceled, or the node has already been rebooted',
     });
     await world.run(30_000);
     expectReboots(world, 0, 0, 0);
   });
 
-  test('by an order for an earlier start of its daemon', async () => {
+  test('by a request for an earlier incarnation', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     world.services.behave('service:a', 1, { stop: 'slow' });
-    const said = begin(world, 2);
+    const response = begin(world, 2);
     await world.run(300);
     world.host(1).killDaemon(500);
-    expect(await asked(world, said, 300_000)).toMatchObject({ code: 'FAIL' });
+    expect(await asked(world, response, 300_000)).toMatchObject({ code: 'FAIL' });
     await world.run(60_000);
     expectReboots(world, 0, 0, 0);
-    expect(waits(world, 2)).toContain('its picketd was restarted, but its host was not booted');
+    expect(waits(world, 2)).toContain('its picketd restarted, but the host did not reboot');
     expect(eventsOf(world, 3).map(({ name }) => name)).toContain('node.reboot-failed');
   });
 
-  test('when another node dies before it is empty, without which there is no quorum', async () => {
+  test('when a node that is required for quorum dies during the drain', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     world.services.behave('service:a', 1, { stop: 'slow' });
     void begin(world, 3);
     await world.run(300);
     world.host(3).powerOff();
     await world.until(
-      'that is told',
-      () => waits(world, 2).includes('without node1 there is no quorum'),
+      'that is reported',
+      () => waits(world, 2).includes('without node1 the cluster would lose quorum'),
       60_000,
     );
     await world.run(60_000);
     expect(world.host(1).losses).toBe(0);
   });
 
-  test('that leaves the others without a quorum', async () => {
+  test('if the other nodes would lose quorum', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     expect(await asked(world, world.host(3).leave())).toBeUndefined();
     expect(await reboot(world, 2)).toMatchObject({
       code: 'QUORUM',
       message:
-        'without node1 there is no quorum (1 of 3 votes), and everything would stop: nothing was rebooted',
+        'without node1 the cluster would lose quorum (1 of 3 votes), and all services would stop; nothing was rebooted',
     });
     expect(statusOf(world, 2).nodes[0]?.standby).toBeUndefined();
   });
 
-  test('when it can not leave; status says why', async () => {
+  test('when it cannot leave, and the status shows why', async () => {
     const base = [1, 2].map((id) => {
       const name = `base@node${id}`;
       return { name, id: `service:${name}`, only: id, instanceOf: 'service:base' };
@@ -216,12 +217,14 @@ describe('no reboot', () => {
     const world = await runningCluster({ nodes: 2, services: base });
     world.services.behave('service:base@node1', 1, { stop: 'fail' });
     expect(await reboot(world, 2)).toMatchObject({ code: 'SUCCESS' });
-    await world.until('that is told', () => waits(world, 2).includes('could not be stopped'), 60_000);
-    expect(waits(world, 2)).toContain('node1 was not rebooted, as erika asked: these services could not');
+    await world.until('that is reported', () => waits(world, 2).includes('could not be stopped'), 60_000);
+    expect(waits(world, 2)).toContain(
+      'reboot of node1 (requested by erika) was aborted: these services could not',
+    );
     expectReboots(world, 0, 0);
   });
 
-  test('of a node that is not there, or does not exist', async () => {
+  test('if it is offline or does not exist', async () => {
     const world = await runningCluster(ALL_ON_ONE);
     expect(await reboot(world, 2, { node: 'node9' })).toMatchObject({ code: 'NODE' });
     expect(await asked(world, world.host(1).leave())).toBeUndefined();
@@ -229,20 +232,22 @@ describe('no reboot', () => {
   });
 });
 
-test('the coordinator dies while it empties the node: the next one finds out that it is needed', async () => {
+test('when the coordinator dies during the drain and its successor needs the node for quorum', async () => {
   const world = await runningCluster({ ...ALL_ON_ONE, domains: [prefers('first', 2, 3, 1)] });
   for (const name of NAMES) world.services.behave(`service:${name}`, 2, { stop: 'slow' });
-  const said = begin(world, 3, { node: 'node2' });
+  const response = begin(world, 3, { node: 'node2' });
   await world.run(500);
   world.host(1).powerOff();
-  // Two of three are left: without node 2 there is no quorum.
-  const { code, message } = await asked(world, said, 300_000);
+  // Two of three nodes remain, so there is no quorum without node 2.
+  const { code, message } = await asked(world, response, 300_000);
   expect(code).toBe('FAIL');
-  expect(message).toContain('node2 is not rebooted: without node2 there is no quorum (1 of 3 votes)');
+  expect(message).toContain(
+    'Reboot of node2 aborted: without node2 the cluster would lose quorum (1 of 3 votes)',
+  );
   expect(world.host(2).losses).toBe(0);
   world.host(1).powerOn();
   await world.until('all are there', () => statusOf(world, 3).view?.members.length === 3, 120_000);
   expect(await reboot(world, 3, { node: 'node2' })).toMatchObject({ code: 'SUCCESS' });
   await world.until('it is down', () => !world.host(2).hasDaemon, 60_000);
-  await world.until('all is well again', () => isWhole(world), 120_000);
+  await world.until('the cluster is healthy again', () => isWhole(world), 120_000);
 });

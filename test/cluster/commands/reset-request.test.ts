@@ -1,4 +1,4 @@
-/** A host that needs a reset asks for it, and only a coordinator that knows what a reset is may take that up. */
+/** A host requests its own reset, and only a coordinator that supports resets may accept the request. */
 import { expect, test } from 'vitest';
 import { result } from '#src/cluster/base/result.ts';
 import { createRebootCommands, type RebootCommandsDeps } from '#src/cluster/commands/reboot-commands.ts';

@@ -1,4 +1,6 @@
-/** An operator's restriction survives a real split; a node that merely was away brings no old words back. */
+/**
+ * An operator's restriction survives a partition, but a node that was merely offline does not restore old directives.
+ */
 import { describe, expect, test } from 'vitest';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
@@ -18,7 +20,7 @@ const ON_ONE = { nodes: 2, services: [{ name: 'a', domain: 'first' }], domains: 
 
 type Verb = ServiceCommand['verb'];
 
-async function say(world: World, node: number, verb: Verb, service = 'a'): Promise<void> {
+async function command(world: World, node: number, verb: Verb, service = 'a'): Promise<void> {
   const result = await asked(world, world.host(node).daemon?.service({ verb, service }));
   expect(result, `${verb} ${service} on node ${node}`).toMatchObject({ code: 'SUCCESS' });
 }
@@ -26,7 +28,7 @@ async function say(world: World, node: number, verb: Verb, service = 'a'): Promi
 describe('a node that returns with an older ledger', () => {
   type Go = (world: World) => Promise<void>;
   type ComeBack = (world: World) => void;
-  /** How it goes, and what brings it back. */
+  /** How the node goes offline and how it comes back. */
   const ways: readonly (readonly [string, Go, ComeBack])[] = [
     [
       'after it left',
@@ -43,12 +45,12 @@ describe('a node that returns with an older ledger', () => {
     ],
   ];
 
-  /** It goes after the first word and is back after the second. */
+  /** The node goes offline after the first command and returns after the second. */
   async function awayBetween(first: Verb, second: Verb, go: Go, comeBack: ComeBack): Promise<World> {
     const world = await runningCluster(ON_ONE);
-    await say(world, 1, first);
+    await command(world, 1, first);
     await go(world);
-    await say(world, 1, second);
+    await command(world, 1, second);
     comeBack(world);
     await world.until('both are members', () => isWhole(world), 90_000);
     return world;
@@ -79,12 +81,12 @@ test('a node that returns does not undo an enable that it missed for another one
     );
   expect(await asked(world, world.host(1).leave())).toBeUndefined();
   await present(2, 3);
-  await say(world, 2, 'disable');
+  await command(world, 2, 'disable');
   world.host(3).powerOff();
   world.host(1).startDaemon();
   await world.until('node 3 is fenced', () => statusOf(world, 2).nodes[2]?.standing === 'fenced');
   await present(1, 2);
-  await say(world, 1, 'enable');
+  await command(world, 1, 'enable');
   world.host(3).powerOn();
   await present(1, 2, 3);
   await world.run(20_000);
@@ -93,7 +95,7 @@ test('a node that returns does not undo an enable that it missed for another one
   );
 });
 
-/** Cut into these sides, and nobody can shoot. */
+/** Partitions the cluster while fencing is impossible. */
 async function split(world: World, ...sides: readonly (readonly number[])[]): Promise<void> {
   for (const { id } of world.hosts) world.power.setMode(id, 'fails');
   for (const [index, side] of sides.entries()) {
@@ -104,7 +106,7 @@ async function split(world: World, ...sides: readonly (readonly number[])[]): Pr
   );
 }
 
-/** Of the service's record on that node's disk. */
+/** The stamp of the service's record on the disk of the node. */
 function stampOn(world: World, node: number): Stamp {
   const found = storedOn(world, node).records.find(({ key }) => key === 'service:a');
   if (found === undefined) throw new Error(`node ${node} has no record of it`);
@@ -112,8 +114,8 @@ function stampOn(world: World, node: number): Stamp {
 }
 
 /**
- * An operator freezes a service at node `at`, where it does not run; then it fails on its `owner`, which goes into the
- * record of that side, and that side has counted further. All meet again.
+ * An operator freezes a service on node `at`, where it does not run. The service then fails on its `owner`, which gives
+ * the record in that partition a higher stamp. Finally the partitions merge.
  */
 async function freezeSurvives(
   at: number,
@@ -122,11 +124,11 @@ async function freezeSurvives(
 ): Promise<void> {
   const domains = [prefers('owner', owner, at)];
   const services = [{ name: 'a', domain: 'owner' }];
-  // Its owner keeps it without quorum.
+  // The owner keeps the service running without quorum.
   const quorum = { noQuorumPolicy: 'freeze' } as const;
   const world = await runningCluster({ nodes: 3, services, domains, quorum });
   await split(world, ...sides);
-  await say(world, at, 'freeze');
+  await command(world, at, 'freeze');
   world.services.crash('service:a', owner);
   await world.until('it is known', () => serviceOn(world, owner, 'service:a').state !== 'started');
   await world.run(5_000);
@@ -137,14 +139,14 @@ async function freezeSurvives(
   expect([1, 2, 3].map((node) => serviceOn(world, node, 'service:a').frozen)).toEqual([true, true, true]);
 }
 
-describe('a word given on one side of a real split', () => {
+describe('a directive given in one partition', () => {
   test.each([1, 2])('survives the merge: disable on the side of node %i', async (side) => {
     const domains = [prefers('first', side, 3 - side)];
     const world = await runningCluster({ ...ON_ONE, domains });
     await split(world, [1], [2]);
-    await say(world, side, 'disable');
-    // The other side counts further: it said something, too, and took it back.
-    for (const verb of ['freeze', 'thaw', 'freeze', 'thaw'] as const) await say(world, 3 - side, verb);
+    await command(world, side, 'disable');
+    // The other partition reaches a higher stamp by issuing and lifting directives.
+    for (const verb of ['freeze', 'thaw', 'freeze', 'thaw'] as const) await command(world, 3 - side, verb);
     world.network.heal();
     await world.until('both are members', () => isWhole(world));
     await world.run(10_000);
@@ -152,10 +154,10 @@ describe('a word given on one side of a real split', () => {
     expect(world.services.starts).toHaveLength(1);
   });
 
-  test('survives what a minority counted further', () => freezeSurvives(1, 3, [[1, 2], [3]]));
+  test('survives a higher stamp in a minority partition', () => freezeSurvives(1, 3, [[1, 2], [3]]));
 });
 
-describe('a word given while nobody had a majority', () => {
-  test('survives the merge of three lonely nodes, although another side counted further', () =>
+describe('a directive given while no partition had a majority', () => {
+  test('survives the merge of three isolated nodes, although another node has a higher stamp', () =>
     freezeSurvives(3, 1, [[1], [2], [3]]));
 });

@@ -1,4 +1,4 @@
-/** A service that a push adds, of which no node can say whether it runs: it is settled like any other, and says why. */
+/** A pushed service whose state no node can determine is resolved like any other, and the reason is reported. */
 import { describe, expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -14,22 +14,22 @@ test.each([[[1]], [[1, 2]], [[2, 3]], [[1, 2, 3]]])('on nodes %j', async (unclea
   const pushed = world.host(1).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
   const result = await asked(world, pushed, 90_000);
   expect(result.ok).toBe(true);
-  await world.until('nobody checks any more', () => {
+  await world.until('all checks have finished', () => {
     const { state } = serviceOn(world, 1, 'service:odd');
     return unclear.length === 3 ? state === 'stopped' || state === 'recovering' : state === 'started';
   });
-  const doesNotStart = expect.stringMatching(/is in force on .*; 1 service doesn't start: service:odd$/);
+  const doesNotStart = expect.stringMatching(/is active on .*; 1 service did not start: service:odd$/);
   if (unclear.length === 3) {
     expect(result.message).toEqual(doesNotStart);
     expect(result.problems).toEqual([expect.stringMatching(/^service:odd does not start: .*node1/)]);
   } else expect(result.problems).toEqual([]);
 });
 
-describe('where the stop fails as well', () => {
+describe('when the stop also fails', () => {
   const broken = { monitor: 'fail', stop: 'fail' } as const;
   const guest = { ...svc('g', res('g')), id: 'vm:g', kind: 'vm' as const };
 
-  /** It runs on node `home`, where nobody knew it, and is pushed while node `other` is broken. */
+  /** The service is already running on node `home`, and is pushed while node `other` is broken. */
   async function foundRunning() {
     const world = await runningCluster({ ...PLAN, services: [...PLAN.services, guest] }, 3);
     const [home = 0] = world.where('vm:g');
@@ -49,7 +49,7 @@ describe('where the stop fails as well', () => {
     return asked(world, world.host(1).daemon?.service(command));
   }
 
-  test('a copy that runs elsewhere is taken up, and not started again before that is settled', async () => {
+  test('a copy that runs elsewhere is adopted, and is not restarted while the state is unknown', async () => {
     const { world, home, other } = await foundRunning();
     const begun = world.services.starts.length;
     world.services.crash('vm:g', home);
@@ -57,19 +57,19 @@ describe('where the stop fails as well', () => {
     await world.run(10_000);
     expect(world.services.starts.slice(begun)).toEqual([]);
     expect(statusOf(world, 1).waits.map(({ what }) => what)).toEqual([
-      `vm:g waits to be started: node${other} may still run it: being checked`,
+      `vm:g is waiting to be started: checking whether it is still running on node${other}`,
     ]);
     world.services.behave('vm:g', other, {});
     await world.until('it runs again', () => serviceOn(world, 1, 'vm:g').state === 'started');
     expect(world.services.starts.slice(begun)).toEqual([`vm:g@${home}`]);
   });
 
-  test('it can be removed, and is not forgotten before an operator confirms that node', async () => {
+  test('the service can be removed, but is not forgotten until an operator confirms that node', async () => {
     const { world, other, without } = await foundRunning();
-    // What it has goes to another service, so it is not left as it is.
+    // Its resource moves to another service, so the guest cannot be left running.
     const next = nextVersion(world.config, 4, [...without, svc('heir', res('g'))]);
     expect(await push(world, 1, next)).toMatchObject({ ok: true });
-    await world.until('a person has to see to it', () => serviceOn(world, 1, 'vm:g').state === 'failed');
+    await world.until('the service has failed', () => serviceOn(world, 1, 'vm:g').state === 'failed');
     expect(serviceOn(world, 1, 'vm:g').owner).toBe(`node${other}`);
     const later = nextVersion(world.config, 5, [...next.services, svc('new', res('new'))]);
     expect(await push(world, 1, later)).toMatchObject({ ok: true });
@@ -80,7 +80,7 @@ describe('where the stop fails as well', () => {
     expect(statusOf(world, 1).services.map(({ id }) => id)).not.toContain('vm:g');
   });
 
-  test('one that runs nowhere for sure is failed, and an operator can remove it', async () => {
+  test('a service that is not known to run anywhere is failed, and an operator can remove it', async () => {
     const world = await runningCluster(PLAN, 3);
     const { services } = world.config;
     for (const node of [1, 2]) world.services.behave('service:odd', node, broken);

@@ -1,4 +1,4 @@
-/** Nodes that die, join, restart or differ around a new version of cluster.xml. */
+/** Nodes that die, join, restart or have a different file while a new version of cluster.xml is applied. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -36,8 +36,8 @@ function file(world: World, node: number, config: ClusterConfig): void {
   world.host(node).disk.put('/etc/picket/cluster.xml', Buffer.from(configText(config)));
 }
 
-describe('a node that was away', () => {
-  test('takes up the version in force before it takes a service', async () => {
+describe('a node that was offline', () => {
+  test('applies the active version before it accepts a service', async () => {
     const world = await runningCluster(PLAN);
     world.host(2).powerOff();
     await world.until('db runs elsewhere', () => world.where('service:db').some((node) => node !== 2));
@@ -52,7 +52,7 @@ describe('a node that was away', () => {
     );
   });
 
-  test('does not impose a newer file: it says how to put it in force', async () => {
+  test('does not impose a newer file, but shows how to apply it', async () => {
     const world = await runningCluster(PLAN);
     world.host(3).powerOff();
     await world.until('it is fenced', () => statusOf(world, 1).view?.members.length === 2);
@@ -63,16 +63,16 @@ describe('a node that was away', () => {
     for (const node of [1, 2, 3]) expect(statusOf(world, node).configVersion).toBe(1);
     expect(statusOf(world, 3).warnings).toEqual([
       expect.stringMatching(
-        /has version 7, but version 1 \(\w+\) is in force\. On node3: picket config push .* puts it in force/,
+        /has version 7, but version 1 \(\w+\) is active\. To apply the file, run on node3: picket config push /,
       ),
     ]);
     expect(await asked(world, world.host(3).daemon?.reload())).toMatchObject({ ok: true });
-    await world.until('it is in force', () => follows(world, 7));
+    await world.until('the version is active', () => follows(world, 7));
     expect(activeResources(world, ['service:web', 'service:db'])).toEqual({});
   });
 
   test.each([1, 2, 3])(
-    'that lost its disk and has a wrong file of that version starts nothing by it (%i)',
+    'starts nothing from a wrong file of the same version after losing its disk (%i)',
     async (seed) => {
       const only = { ...prefers('only', 3), restricted: true };
       const services = [{ name: 'web', domain: 'only', resources: [res('httpd')] }];
@@ -87,7 +87,7 @@ describe('a node that was away', () => {
       }));
       file(world, 3, nextVersion(world.config, 1, wrong));
       if (!world.host(3).powered) world.host(3).powerOn();
-      // The order to start comes while the version in force is still on its way to the disk.
+      // The start command arrives while the active version is still being written to disk.
       disk.writes = 'slow';
       for (let ms = 0; ms < 60_000 && world.where('service:web').length === 0; ms += 50) {
         await world.run(50);
@@ -98,7 +98,7 @@ describe('a node that was away', () => {
     },
   );
 
-  test('with another text of the version in force keeps to what is in force, and says so', async () => {
+  test('keeps the active version and warns if its file has different content', async () => {
     const world = await runningCluster(PLAN);
     world.host(3).powerOff();
     await world.until('it is fenced', () => statusOf(world, 1).view?.members.length === 2);
@@ -120,18 +120,16 @@ describe('a node that was away', () => {
 });
 
 describe('a cluster that starts', () => {
-  test('with different files of one version starts nothing and says which', async () => {
+  test('with different files of the same version starts nothing and lists the files', async () => {
     const world = createWorld(1, PLAN);
     file(world, 3, nextVersion(world.config, 1, []));
     world.powerOnAll();
     await world.until('a view', () => world.host(1).daemon?.status().view?.members.length === 3);
     await world.run(10_000);
     expect(world.services.starts).toEqual([]);
-    const said = [1, 2, 3].flatMap((node) => statusOf(world, node).waits.map(({ what }) => what));
-    expect(said).toContainEqual(
-      expect.stringMatching(
-        /cluster.xml has version 1 on several nodes, with different content \(node1 \w+, /,
-      ),
+    const summaries = [1, 2, 3].flatMap((node) => statusOf(world, node).waits.map(({ what }) => what));
+    expect(summaries).toContainEqual(
+      expect.stringMatching(/cluster.xml version 1 has different content on different nodes \(node1 \w+, /),
     );
     const all = [1, 2, 3].flatMap((node) => proposedSteps(statusOf(world, node)));
     const steps = all.filter(({ command }) => command.includes('push'));
@@ -144,7 +142,7 @@ describe('a cluster that starts', () => {
     expect([1, 2, 3].flatMap((node) => statusOf(world, node).waits)).toEqual([]);
   });
 
-  test('with different versions takes the highest', async () => {
+  test('with different versions applies the highest', async () => {
     const world = createWorld(1, PLAN);
     file(world, 2, nextVersion(world.config, 4, changed(world.config)));
     world.powerOnAll();
@@ -152,7 +150,7 @@ describe('a cluster that starts', () => {
     expect(activeResources(world, ['service:web'])).toEqual({ 'service:web@1': 'httpd=2 ip=1' });
   });
 
-  test('again with the same newer file everywhere takes it up', async () => {
+  test('again with the same newer file on all nodes applies it', async () => {
     const world = await runningCluster(PLAN);
     for (const host of world.hosts) host.powerOff();
     for (const { id } of world.hosts) file(world, id, nextVersion(world.config, 2, changed(world.config)));
@@ -162,7 +160,7 @@ describe('a cluster that starts', () => {
     expect(activeResources(world, ['service:web'])).toEqual({ 'service:web@1': 'httpd=2 ip=1' });
   });
 
-  test('alone, with a newer file, is told what takes up its passwords of fence devices', async () => {
+  test('with one node and a newer file shows how to apply its fence device passwords', async () => {
     const world = await runningCluster(PLAN);
     for (const host of world.hosts) host.powerOff();
     file(world, 1, nextVersion(world.config, 2, changed(world.config)));
@@ -174,12 +172,12 @@ describe('a cluster that starts', () => {
     );
     expect(statusOf(world, 1).warnings).toContainEqual(
       expect.stringMatching(
-        /until the nodes are together again: picket restart-daemon takes up .* passwords of fence devices now, picket config push /,
+        /until the cluster has formed again\. To apply .* fence device passwords now, run: picket restart-daemon\. .* picket config push /,
       ),
     );
   });
 
-  test('again with a newer file on one node goes on with what was in force', async () => {
+  test('again with a newer file on one node keeps the active version', async () => {
     const world = await runningCluster(PLAN);
     for (const host of world.hosts) host.powerOff();
     file(world, 1, nextVersion(world.config, 2, changed(world.config)));
@@ -190,25 +188,32 @@ describe('a cluster that starts', () => {
   });
 });
 
-describe('what happens while a version comes in force', () => {
-  test.each([1, 2, 3])('node %i dies right away: all or none follow, and in the end all', async (victim) => {
-    const world = await runningCluster(PLAN, 10 + victim);
-    const asking = victim === 1 ? 2 : 1;
-    const next = nextVersion(world.config, 2, changed(world.config));
-    const pushed = world.host(asking).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
-    await world.run(victim * 3);
-    world.host(victim).powerOff();
-    const result = await asked(world, pushed);
-    await world.until('the others go on', () => statusOf(world, asking).view?.members.length === 2, 120_000);
-    await world.run(10_000);
-    if (!result.ok) await push(world, asking, next);
-    world.host(victim).powerOn();
-    await world.until('all follow', () => isWhole(world) && follows(world, 2), 120_000);
-    const [running = ''] = Object.values(activeResources(world, ['service:web']));
-    expect(running).toBe('httpd=2 ip=1');
-  });
+describe('failures while a version is applied', () => {
+  test.each([1, 2, 3])(
+    'node %i dies immediately: all nodes or none apply the version, and eventually all do',
+    async (victim) => {
+      const world = await runningCluster(PLAN, 10 + victim);
+      const asking = victim === 1 ? 2 : 1;
+      const next = nextVersion(world.config, 2, changed(world.config));
+      const pushed = world.host(asking).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
+      await world.run(victim * 3);
+      world.host(victim).powerOff();
+      const result = await asked(world, pushed);
+      await world.until(
+        'the other nodes continue',
+        () => statusOf(world, asking).view?.members.length === 2,
+        120_000,
+      );
+      await world.run(10_000);
+      if (!result.ok) await push(world, asking, next);
+      world.host(victim).powerOn();
+      await world.until('all follow', () => isWhole(world) && follows(world, 2), 120_000);
+      const [running = ''] = Object.values(activeResources(world, ['service:web']));
+      expect(running).toBe('httpd=2 ip=1');
+    },
+  );
 
-  test('the coordinator dies between what stops and what starts: the next one goes on', async () => {
+  test('the coordinator dies between the stops and the starts: its successor continues', async () => {
     const world = await runningCluster(
       { ...PLAN, services: [{ name: 'web', domain: 'second', resources: [res('ip'), res('httpd')] }] },
       3,
@@ -217,7 +222,7 @@ describe('what happens while a version comes in force', () => {
     world.services.behave('service:web', 2, { stop: 'slow' }, 'httpd');
     const next = nextVersion(world.config, 2, changed(world.config));
     const pushed = world.host(3).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
-    await world.until('it is in force', () => statusOf(world, 3).configVersion === 2);
+    await world.until('the version is active', () => statusOf(world, 3).configVersion === 2);
     const coordinator = Number(statusOf(world, 3).view?.coordinator.slice(-1));
     expect(coordinator).toBe(1);
     world.host(coordinator).powerOff();
@@ -234,12 +239,12 @@ describe('what happens while a version comes in force', () => {
     ).toBe(true);
   });
 
-  test('a daemon that restarts in the middle knows by which version its services run', async () => {
+  test('a daemon that restarts knows which version its services run with', async () => {
     const world = await runningCluster(PLAN, 5);
     world.services.behave('service:web', 1, { stop: 'slow' }, 'httpd');
     const next = nextVersion(world.config, 2, changed(world.config));
     void world.host(2).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
-    await world.until('it is in force', () => statusOf(world, 1).configVersion === 2);
+    await world.until('the version is active', () => statusOf(world, 1).configVersion === 2);
     world.host(1).killDaemon(500);
     await world.until(
       'all follow',
@@ -250,7 +255,7 @@ describe('what happens while a version comes in force', () => {
     expect(serviceOn(world, 2, 'service:web').state).toBe('started');
   });
 
-  test('a removed service whose daemon restarts meanwhile is stopped all the same', async () => {
+  test('a removed service is stopped even if its daemon restarts', async () => {
     const world = await runningCluster(PLAN, 6);
     world.services.behave('service:web', 1, { stop: 'slow' });
     const next = nextVersion(
@@ -259,7 +264,7 @@ describe('what happens while a version comes in force', () => {
       world.config.services.filter(({ name }) => name !== 'web'),
     );
     void world.host(2).daemon?.config.push({ text: configText(next), who: 'root', why: '' });
-    await world.until('it is in force', () => statusOf(world, 1).configVersion === 2);
+    await world.until('the version is active', () => statusOf(world, 1).configVersion === 2);
     world.host(1).killDaemon(500);
     await world.until(
       'all follow',
@@ -271,9 +276,9 @@ describe('what happens while a version comes in force', () => {
   });
 });
 
-describe('a guest of its own', () => {
+describe('a standalone guest', () => {
   const guest = { ...svc('g', res('g')), id: 'vm:g', kind: 'vm' as const };
-  test('is left as it is when it is removed, and taken over when it comes back', async () => {
+  test('keeps running when it is removed, and is adopted when it is added again', async () => {
     const world = await runningCluster({ ...PLAN, services: [...PLAN.services, guest] });
     const [home] = world.where('vm:g');
     const { starts, stops } = world.services;

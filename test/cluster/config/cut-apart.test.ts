@@ -1,4 +1,4 @@
-/** Of two nodes that don't hear each other only one gets a version. It may be the one that is fenced in the end. */
+/** In a two-node partition, only one node receives a new version. That node may be the one that is fenced. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -23,7 +23,7 @@ test('a disk that moves to another service is never mounted by both, whichever n
   const moved = onNode2(svc('web', res('httpd')), svc('db', res('mysql'), res('disk')));
   expect(await push(world, 2, nextVersion(world.config, 2, moved))).toMatchObject({
     ok: true,
-    problems: IDS.map((id) => `${id} follows when node1 is confirmed off`),
+    problems: IDS.map((id) => `${id} will be updated when node1 is confirmed off`),
   });
   await world.run(20_000);
 

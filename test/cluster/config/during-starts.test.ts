@@ -1,4 +1,4 @@
-/** A new version of cluster.xml meets services that are just being started: nothing is taken that another one still has. */
+/** A new version of cluster.xml arrives while services are starting: no service takes a resource that another holds. */
 import { expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -8,7 +8,7 @@ import { activeResources, follows, nextVersion, push, res, svc } from '#test/clu
 const IDS = ['a', 'b', 'c'].map((name) => `service:${name}`);
 const DOMAINS = [prefers('first', 1, 2), prefers('second', 2, 1)];
 
-/** Resources by name that are active in two places. */
+/** The names of the resources that are active in two places. */
 function twice(world: World): readonly string[] {
   const active = Object.values(activeResources(world, IDS));
   const names = active.flatMap((text) => text.split(' ').map((one) => one.split('=')[0] ?? ''));
@@ -22,7 +22,7 @@ async function watched(world: World, ms: number): Promise<void> {
   }
 }
 
-test('a start that waits for its turn on its node does not take what the new version gives to the service', async () => {
+test('a queued start does not take a resource that the new version assigns to the service', async () => {
   const world = await runningCluster({
     nodes: 2,
     maxParallel: 1,
@@ -33,15 +33,15 @@ test('a start that waits for its turn on its node does not take what the new ver
       { name: 'c', domain: 'second', resources: [res('s')] },
     ],
   });
-  const say = (verb: 'disable' | 'enable', service: string) =>
+  const command = (verb: 'disable' | 'enable', service: string) =>
     world.host(1).daemon?.service({ verb, service });
-  await asked(world, say('disable', 'b'));
-  await asked(world, say('disable', 'c'));
+  await asked(world, command('disable', 'b'));
+  await asked(world, command('disable', 'c'));
   world.services.behave('service:a', 1, { stop: 'slow' });
   world.services.behave('service:c', 2, { start: 'slow' });
-  void say('enable', 'c');
+  void command('enable', 'c');
   await world.run(100);
-  void say('enable', 'b');
+  void command('enable', 'b');
   await world.run(3_000);
   expect(serviceOn(world, 1, 'service:b').state).toBe('starting');
   const [a, b, c] = world.config.services;
@@ -53,7 +53,7 @@ test('a start that waits for its turn on its node does not take what the new ver
   await watched(world, 2_000);
   expect(serviceOn(world, 2, 'service:b').state).toBe('started');
   const wait = statusOf(world, 2).waits.find(({ what }) => what.startsWith('service:b'));
-  expect(wait?.ends).toBe('it runs as the file says (service:a still has sim:p)');
+  expect(wait?.ends).toBe('it is running with the new configuration (service:a still holds sim:p)');
   await watched(world, 20_000);
   expect(follows(world, 2)).toBe(true);
   expect(activeResources(world, IDS)).toEqual({
@@ -63,7 +63,7 @@ test('a start that waits for its turn on its node does not take what the new ver
   });
 });
 
-test('two services that are restarted while they swap resources do not wait for each other for ever', async () => {
+test('two services that are restarted while they swap resources do not deadlock', async () => {
   const world = await runningCluster({
     nodes: 2,
     domains: DOMAINS,
@@ -88,49 +88,52 @@ test('two services that are restarted while they swap resources do not wait for 
   expect(activeResources(world, IDS)).toEqual({ 'service:a@1': 'q=1', 'service:b@2': 'p=1' });
 });
 
-test('two pushes of the same text: neither is told that it is in force before every member has stored it', async () => {
+test('neither of two identical pushes succeeds before every member has stored the version', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = await runningCluster({ nodes: 2, services: [{ name: 'a', resources: [res('p')] }] }, seed);
     const text = configText(nextVersion(world.config, 2, [svc('a', res('p'), res('q'))]));
     world.host(2).disk.writes = 'slow';
     const done: string[] = [];
-    const say = async (): Promise<void> => {
+    const command = async (): Promise<void> => {
       const { ok } = (await world.host(1).daemon?.config.push({ text, who: 'root', why: '' })) ?? {
         ok: false,
       };
       done.push(`${ok} ${statusOf(world, 2).configVersion}`);
     };
     let isOver = false;
-    void say().then(() => {
+    void command().then(() => {
       isOver = true;
     });
-    let said = 1;
-    for (; !isOver; said++) {
-      void say();
+    let count = 1;
+    for (; !isOver; count++) {
+      void command();
       await world.run(2);
     }
-    await world.until('all are answered', () => done.length === said);
+    await world.until('all are answered', () => done.length === count);
     expect(new Set(done)).toEqual(new Set(['true 2']));
   }
 });
 
-test('a guest that is to be left as it is, but is frozen, is not started elsewhere by a service that takes it', async () => {
+test('a removed guest that is frozen is not started elsewhere by the service that takes it over', async () => {
   const guest = { ...svc('g', res('g')), id: 'vm:g', kind: 'vm' as const, domain: 'first' };
   const web = { ...svc('b', res('q')), domain: 'second' };
   const world = await runningCluster({ nodes: 2, domains: DOMAINS, services: [guest, web] });
-  const say = (verb: 'freeze' | 'thaw') =>
+  const command = (verb: 'freeze' | 'thaw') =>
     asked(world, world.host(1).daemon?.service({ verb, service: 'vm:g' }));
-  expect(await say('freeze')).toMatchObject({ code: 'SUCCESS' });
+  expect(await command('freeze')).toMatchObject({ code: 'SUCCESS' });
   await push(world, 1, nextVersion(world.config, 2, [web]));
   const taken = { ...web, resources: [res('q'), res('g')] };
   expect(await push(world, 1, nextVersion(world.config, 3, [taken]))).toMatchObject({
     ok: true,
-    problems: [expect.stringMatching(/^vm:g is left alone/), 'service:b follows later: vm:g still has sim:g'],
+    problems: [
+      expect.stringMatching(/^vm:g is unmanaged/),
+      'service:b will be updated later: vm:g still holds sim:g',
+    ],
   });
   await world.run(20_000);
   expect(world.where('vm:g')).toEqual([1]);
   expect(activeResources(world, ['service:b'])).toEqual({ 'service:b@2': 'q=1' });
-  expect(await say('thaw')).toMatchObject({ code: 'SUCCESS' });
+  expect(await command('thaw')).toMatchObject({ code: 'SUCCESS' });
   await world.until('all follow', () => follows(world, 3));
   expect(activeResources(world, ['service:b', 'vm:g'])).toEqual({ 'service:b@2': 'g=1 q=1' });
 });

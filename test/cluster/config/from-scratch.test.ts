@@ -1,4 +1,4 @@
-/** However a cluster came to a version of cluster.xml, it runs what a cluster runs that started with that version. */
+/** After any sequence of cluster.xml versions, a cluster runs the same resources as one that started with the last. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -9,7 +9,7 @@ const SERVICES = ['a', 'b', 'c'];
 const NAMES = ['p', 'q', 'r', 's', 't', 'u'];
 const DOMAINS = [prefers('first', 1, 2), prefers('second', 2, 1)];
 
-/** Who has each resource, in which place, with which value: no resource is in two services. */
+/** The service, position and value of each resource. No resource is in two services. */
 interface Version {
   readonly homes: readonly (readonly [service: string, inside: number, value: string])[];
   readonly present: readonly boolean[];
@@ -26,7 +26,7 @@ const version: fc.Arbitrary<Version> = fc.record({
 function services({ homes, present }: Version): readonly ServiceConfig[] {
   return SERVICES.filter((_, index) => present[index] !== false).map((service, index) => {
     const names = NAMES.filter((_, at) => homes[at]?.[0] === service);
-    // Each stands at the top, or inside an earlier one.
+    // Each resource is at the top level or inside an earlier one.
     const parentOf = (at: number): number => (homes[NAMES.indexOf(names[at] ?? '')]?.[1] ?? 0) % (at + 1);
     const build = (at: number): ResourceConfig => {
       const inside = names.flatMap((_, child) =>
@@ -41,7 +41,7 @@ function services({ homes, present }: Version): readonly ServiceConfig[] {
 
 const IDS = SERVICES.map((name) => `service:${name}`);
 
-/** Where they run is a matter of their history. */
+/** Removes the nodes, because the placement depends on the history. */
 function withoutNodes(active: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(active).map(([key, value]) => [key.split('@')[0], value]));
 }
@@ -56,7 +56,7 @@ function wanted(all: readonly ServiceConfig[]): Readonly<Record<string, string>>
   return Object.fromEntries(found.filter(([, text]) => text !== ''));
 }
 
-test('any sequence of versions leads to what the last one says, and never to two of anything', async () => {
+test('any sequence of versions converges on the last one, and no resource ever runs twice', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(version, { minLength: 2, maxLength: 5 }),

@@ -1,4 +1,4 @@
-/** A new version of cluster.xml meets a guest on its way: it counts as what it was started as, and follows afterwards. */
+/** A guest that is migrating keeps its old configuration, and a new cluster.xml version is applied to it afterward. */
 import { expect, test } from 'vitest';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -30,7 +30,7 @@ function changed(world: World) {
   return nextVersion(world.config, 2, services);
 }
 
-test('the version comes in force while the target still waits to make ready', async () => {
+test('the version is applied while the target is still waiting to prepare', async () => {
   const world = await runningCluster(PLAN);
   world.services.behave('service:other', 2, { start: 'slow' });
   void world.host(1).daemon?.service({ verb: 'restart', service: 'other' });
@@ -44,7 +44,7 @@ test('the version comes in force while the target still waits to make ready', as
   expect(activeResources(world, [ID])).toEqual({ 'service:guest@2': 'guest=2' });
 });
 
-test('what does not follow the version in force yet goes when it does', async () => {
+test('a guest migrates only after the active version has been applied to it', async () => {
   const world = await runningCluster(PLAN);
   world.services.behave(ID, 1, { stop: 'slow' });
   void push(world, 1, changed(world));

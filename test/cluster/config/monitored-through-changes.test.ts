@@ -1,4 +1,4 @@
-/** What runs stays monitored whatever else changes in the ledger, and a failure stays one until it was acted on. */
+/** Running services stay monitored while the ledger changes, and a failure is reported until it is handled. */
 import { describe, expect, test } from 'vitest';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
@@ -10,7 +10,7 @@ import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
-test('a service that dies is found out although the ledger changes all the time', async () => {
+test('a dead service is detected although the ledger changes constantly', async () => {
   const world = await runningCluster({
     nodes: 2,
     services: [
@@ -33,12 +33,12 @@ test('a service that dies is found out although the ledger changes all the time'
 });
 
 describe('a member that follows the ledger', () => {
-  /** Node 1 with the ledger given; which services it took over, in order. */
+  /** Node 1 with the given ledger, and the services that it adopted, in order. */
   function node1() {
     let ledger: Ledger = ledgerOf();
     const adopted: string[] = [];
     const released: string[] = [];
-    const told: string[] = [];
+    const reports: string[] = [];
     const clock = handClock();
     const local = {
       setFrozen() {},
@@ -60,7 +60,7 @@ describe('a member that follows the ledger', () => {
       local,
       services: () => ['service:web'],
       async tell({ service }) {
-        told.push(service);
+        reports.push(service);
         return true;
       },
       clock,
@@ -69,7 +69,7 @@ describe('a member that follows the ledger', () => {
     return {
       adopted,
       released,
-      told,
+      told: reports,
       fails: (service: string) => executor.failed(service, 'sim:httpd', 'gone'),
       async run(ms: number) {
         clock.advance(ms);
@@ -84,13 +84,13 @@ describe('a member that follows the ledger', () => {
     };
   }
 
-  test('takes a running service over once, so a failed one never counts as running again', () => {
+  test('adopts a running service once, so a failed service is never treated as running again', () => {
     const node = node1();
     node.follow(['started'], ['started', { frozen: true }], ['started'], ['started', { why: 'else' }]);
     expect(node.adopted).toEqual(['service:web']);
   });
 
-  test('takes it over again after it was somewhere else, or was restarted', () => {
+  test('adopts the service again after it ran elsewhere or was restarted', () => {
     const node = node1();
     node.follow(['started'], ['started', { owner: 2 }], ['started']);
     expect(node.adopted).toHaveLength(2);
@@ -98,7 +98,7 @@ describe('a member that follows the ledger', () => {
     expect(node.adopted).toHaveLength(3);
   });
 
-  test('vouches no more for what the ledger has elsewhere, or nowhere', () => {
+  test('stops vouching for a service that the ledger records elsewhere or as stopped', () => {
     const node = node1();
     node.follow(['started'], ['failed'], ['recovering']);
     expect(node.released).toEqual([]);
@@ -106,7 +106,7 @@ describe('a member that follows the ledger', () => {
     expect(node.released).toEqual(['service:web', 'service:web']);
   });
 
-  test('tells a failure once a second until somebody acts on it, however often it is found', async () => {
+  test('reports a failure once a second until it is handled, however often it is detected', async () => {
     const node = node1();
     node.follow(['started']);
     for (let found = 0; found < 3; found++) {

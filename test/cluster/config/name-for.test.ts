@@ -1,9 +1,9 @@
-/** The name of a version, which standing warnings ask for every few seconds as long as cluster.xml differs from it. */
+/** The name of a version, which warnings request every few seconds while cluster.xml differs from it. */
 import { expect, test } from 'vitest';
 import { nameFor } from '#src/cluster/config/file.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
-test('what a configuration means is worked out once, however large it is', () => {
+test('the digest of a configuration is computed only once', () => {
   let times = 0;
   const config = { ...clusterConfig({ nodes: 2, services: [] }), toJSON: () => ++times };
   const version = { config, digest: 'd', text: '' } as unknown as Parameters<typeof nameFor>[0];

@@ -1,4 +1,4 @@
-/** A new version of cluster.xml: in force on all members or on none, and only what it touches stops or starts. */
+/** A new version of cluster.xml is applied on all members or on none, and affects only the services that changed. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
@@ -29,7 +29,7 @@ function oldServices({ services }: ClusterConfig) {
 }
 
 describe('a push', () => {
-  test('starts what is new and leaves all else untouched', async () => {
+  test('starts new services and leaves the others untouched', async () => {
     const world = await runningCluster(PLAN);
     const { starts, stops } = world.services;
     const [begun, ended] = [starts.length, stops.length];
@@ -37,7 +37,7 @@ describe('a push', () => {
     const result = await push(world, 2, nextVersion(world.config, 2, [web, db, svc('mail', res('smtp'))]));
     expect(result).toMatchObject({
       ok: true,
-      message: expect.stringContaining('is in force on node1, node2'),
+      message: expect.stringContaining('is active on node1, node2'),
     });
     await world.until('mail runs', () => follows(world, 2));
     expect(starts.slice(begun)).toEqual([expect.stringContaining('service:mail@')]);
@@ -45,7 +45,7 @@ describe('a push', () => {
     expect(statusOf(world, 1).configDigest).toBe(statusOf(world, 2).configDigest);
   });
 
-  test('gives a new service its record together with the version: nothing older of that name counts', async () => {
+  test('creates the record of a new service with the version, ignoring older records of that name', async () => {
     const world = await runningCluster(PLAN);
     const { web, db } = oldServices(world.config);
     const next = nextVersion(world.config, 2, [web, db, svc('mail', res('smtp'))]);
@@ -80,7 +80,7 @@ describe('a push', () => {
     expect(serviceOn(world, 2, 'service:web')).toMatchObject({ state: 'started', owner });
   });
 
-  test('stops what is removed and forgets it', async () => {
+  test('stops and forgets removed services', async () => {
     const world = await runningCluster(PLAN);
     const { web } = oldServices(world.config);
     const result = await push(world, 1, nextVersion(world.config, 2, [web]));
@@ -101,41 +101,43 @@ describe('a push', () => {
       ok: true,
       problems: [],
     });
-    const told = world.events.slice(lines).map(({ text }) => text);
-    const stopped = told.findIndex((text) => /resource.stopped sim:httpd of service:web/.test(text));
-    const starting = told.findIndex((text) =>
-      /resource.starting start of sim:httpd \(service:db\)/.test(text),
+    const texts = world.events.slice(lines).map(({ text }) => text);
+    const stopped = texts.findIndex((text) => /resource.stopped sim:httpd of service:web/.test(text));
+    const starting = texts.findIndex((text) =>
+      /resource.starting starting sim:httpd of service:db/.test(text),
     );
     expect(stopped).toBeGreaterThan(-1);
     expect(starting).toBeGreaterThan(stopped);
     expect(Object.values(activeResources(world, ALL)).toSorted()).toEqual(['disk=1 httpd=1 mysql=1', 'ip=1']);
   });
 
-  test('is refused where one host has something against it, whoever coordinates', async () => {
+  test('is rejected if any host objects, regardless of the coordinator', async () => {
     const world = await runningCluster(PLAN);
     const { web, db } = oldServices(world.config);
     for (const own of ['node1', 'node2']) {
       const mine = { ...res('smtp'), attributes: { own } };
       expect(await push(world, 1, nextVersion(world.config, 2, [web, db, svc('mail', mine)]))).toMatchObject({
         ok: false,
-        message: expect.stringContaining('is refused, and used by no node'),
-        problems: [`${own}: service:mail: sim:smtp: it is the own of this host`],
+        message: expect.stringContaining('was rejected and is not used by any node'),
+        problems: [`${own}: service:mail: sim:smtp: the resource belongs to this host`],
       });
       expect(statusOf(world, 1).configVersion).toBe(1);
     }
   });
 
-  test('of the same text does nothing; of an older version, or another text of this one, is refused', async () => {
+  test('does nothing for the same text, and rejects an older version or different content', async () => {
     const world = await runningCluster(PLAN);
     const { web, db } = oldServices(world.config);
     expect(await push(world, 1, world.config)).toMatchObject({
       ok: true,
-      message: expect.stringMatching(/^version 1 \(\w{12}\) is in force already$/),
+      message: expect.stringMatching(/^version 1 \(\w{12}\) is already active$/),
     });
     expect(await push(world, 2, nextVersion(world.config, 1, [web]))).toMatchObject({
       ok: false,
       code: 'INVAL',
-      message: expect.stringMatching(/another text of that version \(\w{12}\): raise config_version/),
+      message: expect.stringMatching(
+        /the same version but different content \(\w{12}\): increase config_version/,
+      ),
     });
     expect(await push(world, 2, nextVersion(world.config, 0, [web, db]))).toMatchObject({
       ok: false,
@@ -144,7 +146,7 @@ describe('a push', () => {
     expect(statusOf(world, 2).configVersion).toBe(1);
   });
 
-  test('that a member refuses changes nothing anywhere', async () => {
+  test('that a member rejects changes nothing on any node', async () => {
     const world = await runningCluster(PLAN);
     const { web } = oldServices(world.config);
     const stops = world.services.stops.length;
@@ -153,7 +155,7 @@ describe('a push', () => {
     const result = await push(world, 1, nextVersion(world.config, 2, [web]));
     expect(result).toMatchObject({
       ok: false,
-      message: expect.stringContaining('refused, and used by no node'),
+      message: expect.stringContaining('rejected and is not used by any node'),
       problems: [expect.stringMatching(/^node2: .*no space left/)],
     });
     disk.room = Infinity;
@@ -162,7 +164,7 @@ describe('a push', () => {
     expect(world.services.stops).toHaveLength(stops);
   });
 
-  test('that needs a restart of the daemons is refused with the reason, by every node', async () => {
+  test('that requires a daemon restart is rejected by every node, with the reason', async () => {
     const world = await runningCluster(PLAN);
     const { config } = world;
     const next = { ...config, version: 2, heartbeat: { ...config.heartbeat, deadtime: 9_000 } };
@@ -174,7 +176,7 @@ describe('a push', () => {
     ]);
   });
 
-  test('leaves a frozen service alone: it has to be thawed first', async () => {
+  test('requires a frozen service to be thawed first', async () => {
     const world = await runningCluster(PLAN);
     const { db } = oldServices(world.config);
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:web' });
@@ -193,8 +195,8 @@ describe('a push', () => {
   });
 });
 
-describe('what fails on the way', () => {
-  test('is recovered like any failure, by the new version', async () => {
+describe('failures during a rollout', () => {
+  test('a failed service is recovered normally, with the new version', async () => {
     const world = await runningCluster(PLAN);
     const { db } = oldServices(world.config);
     for (const node of [1, 2]) world.services.behave('service:web', node, { start: 'fail' }, 'httpd');
@@ -212,7 +214,7 @@ describe('what fails on the way', () => {
     expect(Object.values(activeResources(world, ['service:web']))).toEqual(['httpd=2 ip=1']);
   });
 
-  test('a service that an operator restarts meanwhile still waits for what another one has', async () => {
+  test('a service that an operator restarts still waits for a resource that another service holds', async () => {
     const domains = [prefers('first', 1, 2), prefers('second', 2, 1)];
     const [web, db] = PLAN.services as [(typeof PLAN.services)[0], (typeof PLAN.services)[1]];
     const services = [
@@ -227,7 +229,7 @@ describe('what fails on the way', () => {
       { ...oldDb, resources: [res('disk', '1', res('mysql')), res('httpd')] },
     ];
     const pushed = push(world, 1, nextVersion(world.config, 2, next));
-    await world.until('it is in force', () => statusOf(world, 2).configVersion === 2);
+    await world.until('the version is active', () => statusOf(world, 2).configVersion === 2);
     const restarted = world.host(2).daemon?.service({ verb: 'restart', service: 'db' });
     while (!world.services.active('service:db', 2).has('httpd')) {
       await world.run(50);
@@ -240,16 +242,16 @@ describe('what fails on the way', () => {
     expect(await pushed).toMatchObject({ ok: true });
   });
 
-  test('a stop that fails keeps the service where it is, and what waits for its resources waits', async () => {
+  test('a failed stop keeps the service in place and blocks services that need its resources', async () => {
     const world = await runningCluster(PLAN);
     const { db } = oldServices(world.config);
     for (const node of [1, 2]) world.services.behave('service:web', node, { stop: 'fail' }, 'httpd');
     const next = nextVersion(world.config, 2, [svc('web', res('ip')), db, svc('mail', res('httpd'))]);
     const result = await push(world, 1, next);
-    expect(result).toMatchObject({ ok: true, message: expect.stringContaining("2 services don't start") });
+    expect(result).toMatchObject({ ok: true, message: expect.stringContaining('2 services did not start') });
     expect(result.problems).toEqual([
-      expect.stringContaining('service:web is failed'),
-      'service:mail does not start: service:web still has sim:httpd',
+      expect.stringContaining('service:web has failed'),
+      'service:mail did not start: service:web still holds sim:httpd',
     ]);
     await world.run(20_000);
     expect(serviceOn(world, 1, 'service:web').state).toBe('failed');
@@ -259,7 +261,7 @@ describe('what fails on the way', () => {
     );
   });
 
-  test('a service that started nowhere is tried at once when its configuration is corrected', async () => {
+  test('a service that could not start is retried immediately when its configuration is corrected', async () => {
     const world = await runningCluster(PLAN);
     const { db } = oldServices(world.config);
     for (const node of [1, 2]) world.services.behave('service:db', node, { start: 'fail' });

@@ -1,4 +1,4 @@
-/** The configuration in a merge: versions only grow, and a service that it no longer has is still accounted for. */
+/** The configuration in a merge: versions only increase, and removed services are still accounted for. */
 import { expect, test } from 'vitest';
 import { type ConfigRecord, configRecord, withHighestConfig } from '#src/cluster/ledger/config-record.ts';
 import { mergeView } from '#src/cluster/ledger/merge-view.ts';
@@ -16,7 +16,7 @@ const inForce = (version: number, digest = `${version}`): ConfigRecord => {
   return { version, digest, at: 0, by: '', why: '', changing: [] };
 };
 
-const says = (id: number, ledger: Ledger): Acceptance => {
+const acceptance = (id: number, ledger: Ledger): Acceptance => {
   return { member: member(id), known: [], view: epoch(8), ledger, services: [] };
 };
 
@@ -24,35 +24,45 @@ const stored = (value: ConfigRecord, at: { version: number }): Ledger =>
   ledgerOf(record('config', value, at));
 
 test.each([
-  ['the higher version, although the other side counted further', inForce(10), inForce(9), 1, 5, '10'],
+  [
+    'the higher version, although the other partition has a higher stamp',
+    inForce(10),
+    inForce(9),
+    1,
+    5,
+    '10',
+  ],
   ['of two texts of one version the later', inForce(10, 'a'), inForce(10, 'b'), 1, 5, 'b'],
   ['of two records of one version the later', inForce(10), inForce(10), 5, 1, '10'],
-])('%s is in force', (_, one, other, first, second, digest) => {
-  const sides = [says(1, stored(one, { version: first })), says(2, stored(other, { version: second }))];
+])('%s is active', (_, one, other, first, second, digest) => {
+  const sides = [
+    acceptance(1, stored(one, { version: first })),
+    acceptance(2, stored(other, { version: second })),
+  ];
   const merged = mergeLedgers(sides.map(({ ledger }) => ledger));
   expect(configRecord(withHighestConfig(merged, sides))?.digest).toBe(digest);
 });
 
 test('without any record nothing changes', () => {
   const ledger = ledgerOf();
-  expect(withHighestConfig(ledger, [says(1, ledger)])).toBe(ledger);
+  expect(withHighestConfig(ledger, [acceptance(1, ledger)])).toBe(ledger);
 });
 
-test('a removed service whose owner was fenced is free to be forgotten', () => {
+test('a removed service whose owner was fenced can be forgotten', () => {
   const nodes = [1, 2].map((id) => record(`node:${id}`, nodeEntry('member', incarnation(id))));
   const ledger = ledgerOf(
     ...nodes,
     record('node:3', nodeEntry('fenced', incarnation(3))),
     record('service:old', entry('started', { owner: 3 })),
   );
-  const acceptances = [says(1, ledger), says(2, ledger)];
+  const acceptances = [acceptance(1, ledger), acceptance(2, ledger)];
   const members = acceptances.map((one) => one.member);
   const input = { epoch: epoch(9), members, acceptances, startUp: false };
   const merged = mergeView(input, mergeContext([]));
   expect(serviceEntry(merged, 'service:old')).toMatchObject({ owner: 0 });
 });
 
-test('what stands for a removed service is never started by itself, and has no resource', () => {
+test('the placeholder of a removed service never starts automatically and has no resources', () => {
   const config = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
   const ledger = ledgerOf(
     record('service:web', entry('started', { owner: 1 })),

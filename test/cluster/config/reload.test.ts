@@ -1,11 +1,11 @@
-/** `picket reload` while a service is slow to follow: a person sees it through, systemd only hears what was decided. */
+/** `picket reload` while a service is slow to update: an operator waits for the rollout, but systemd does not. */
 import { expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { nextVersion, res } from '#test/cluster/support/configs.ts';
 
-/** Node 2 has a newer file, by which a resource goes whose stop is slow. */
+/** Node 2 has a newer file, which removes a resource that is slow to stop. */
 async function slowToFollow(): Promise<World> {
   const world = await runningCluster({
     nodes: 2,
@@ -21,7 +21,7 @@ async function slowToFollow(): Promise<World> {
 const stillStops = (world: World): boolean =>
   [1, 2].some((node) => world.services.active('service:web', node).has('httpd'));
 
-test('answers when the services follow, or without a wait when the version is in force', async () => {
+test('returns when the services are updated, or without a wait when the version is active', async () => {
   const patient = await slowToFollow();
   expect(await asked(patient, patient.host(2).daemon?.reload())).toMatchObject({ ok: true });
   expect(stillStops(patient)).toBe(false);
@@ -30,14 +30,14 @@ test('answers when the services follow, or without a wait when the version is in
   const result = await asked(world, world.host(2).daemon?.reload(false));
   expect(result).toMatchObject({
     ok: true,
-    message: expect.stringMatching(/^version 2 \(\w+\) is in force/),
+    message: expect.stringMatching(/^version 2 \(\w+\) is active/),
   });
   expect(statusOf(world, 2).configVersion).toBe(2);
   expect(stillStops(world)).toBe(true);
   await world.until('it follows', () => !stillStops(world));
 });
 
-test('without a wait a refused file is an error all the same', async () => {
+test('a rejected file is an error even without a wait', async () => {
   const world = await slowToFollow();
   const { heartbeat } = world.config;
   const next = {
@@ -47,6 +47,6 @@ test('without a wait a refused file is an error all the same', async () => {
   };
   world.host(2).disk.put('/etc/picket/cluster.xml', Buffer.from(configText(next)));
   const result = await asked(world, world.host(2).daemon?.reload(false));
-  expect(result).toMatchObject({ ok: false, message: expect.stringContaining('is refused') });
+  expect(result).toMatchObject({ ok: false, message: expect.stringContaining('was rejected') });
   expect(statusOf(world, 2).configVersion).toBe(1);
 });

@@ -1,4 +1,4 @@
-/** Which changes of cluster.xml only a restart of the daemons can make, and how a version is used until then. */
+/** Changes of cluster.xml that require a daemon restart, and how a version is used until then. */
 import { describe, expect, test } from 'vitest';
 import { atStart, restartObjections, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
@@ -23,7 +23,7 @@ const cases: readonly (readonly [string, Partial<ClusterConfig>, readonly RegExp
     [/votes or two_node changed: .*restart/],
   ],
   [
-    'what happens without quorum',
+    'behavior without quorum',
     { quorum: { ...OLD.quorum, noQuorumGrace: 60_000, noQuorumPolicy: 'stop' } },
     [],
   ],
@@ -37,7 +37,7 @@ test.each(cases)('%s', (_, change, objections) => {
   for (const [index, words] of objections.entries()) expect(found[index]).toMatch(words);
 });
 
-test('until a restart a daemon keeps its own times and addresses, and takes up all else', () => {
+test('until it restarts, a daemon keeps its timings and addresses and applies everything else', () => {
   const next: ClusterConfig = {
     ...OLD,
     version: 2,
@@ -53,7 +53,7 @@ test('until a restart a daemon keeps its own times and addresses, and takes up a
   expect(restartObjections(OLD, used)).toEqual([]);
 });
 
-describe('a daemon that begins with a newer file', () => {
+describe('a daemon that starts with a newer file', () => {
   const device = (attributes: Readonly<Record<string, string>>): FenceDevice => ({
     name: 'pdu',
     agent: 'fence_apc',
@@ -68,12 +68,12 @@ describe('a daemon that begins with a newer file', () => {
   const [one, two] = [device({ port: '1', passwd: 'old' }), device({ port: '2', passwd: 'old' })];
   const inForce = withDevices(one, two);
 
-  test('logs in to fence devices as that one says, and takes up services when it is in force', () => {
+  test('uses its fence device credentials, and its services only once it is active', () => {
     const file = withDevices(device({ port: '1', passwd: 'new' }), device({ port: '2', passwd: 'new' }));
     expect(atStart(inForce, { ...file, version: 2, services: [] })).toEqual({ ...OLD, nodes: file.nodes });
   });
 
-  test('fences with the devices in force while a file is being written that lacks one', () => {
+  test('fences with the active devices if an incomplete file lacks one', () => {
     expect(atStart(inForce, { ...withDevices(one), version: 2 })).toEqual(inForce);
   });
 });

@@ -1,4 +1,4 @@
-/** `picket config restore`: an earlier version comes in force again, under the next number; or the file that a node lost. */
+/** `picket config restore` applies an earlier version under the next number, or restores the file of a node. */
 import { expect, test } from 'vitest';
 import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import { configText } from '#src/sim/daemon-run.ts';
@@ -12,7 +12,7 @@ function restore(world: World, node: number, version: number): Promise<ConfigPus
   return asked(world, world.host(node).daemon?.config.restore({ version, who: 'root', why: '' }));
 }
 
-test('an earlier version is in force again under the next number, from any node', async () => {
+test('an earlier version is applied under the next number, from any node', async () => {
   const world = await runningCluster(PLAN);
   await push(world, 1, nextVersion(world.config, 2, []));
   await world.until('web is gone', () => follows(world, 2));
@@ -25,20 +25,20 @@ test('an earlier version is in force again under the next number, from any node'
   for (const node of [1, 2]) expect(statusOf(world, node).warnings).toEqual([]);
 });
 
-test('what can not be restored is refused with the reason', async () => {
+test('a version that cannot be restored is rejected with the reason', async () => {
   const world = await runningCluster(PLAN);
   const refused = async (version: number): Promise<string> => {
     const { ok, message, problems } = await restore(world, 1, version);
     expect(ok).toBe(false);
     return [message, ...problems].join('\n');
   };
-  expect(await refused(7)).toBe('node1 has no version 7: picket config history lists what there is');
-  expect(await refused(1)).toMatch(/^version 1 \(\w+\) is in force: .*picket config restore --file/);
+  expect(await refused(7)).toBe('node1 has no version 7; picket config history lists the available versions');
+  expect(await refused(1)).toMatch(/^version 1 \(\w+\) is active; .*picket config restore --file/);
   await push(world, 1, { ...world.config, version: 2 });
-  expect(await refused(1)).toMatch(/^version 2 \(\w+\) is in force and says the same as version 1$/);
+  expect(await refused(1)).toMatch(/^version 2 \(\w+\) is active and is equivalent to version 1$/);
 });
 
-test('the advice to restore the file of a node stays right when another version comes in force meanwhile', async () => {
+test('the suggested restore command stays correct when another version is applied', async () => {
   const world = await runningCluster(PLAN);
   const { disk } = world.host(2);
   const draft = nextVersion(world.config, 9, []);
@@ -52,14 +52,14 @@ test('the advice to restore the file of a node stays right when another version 
 
   const next = { ...world.config, version: 2 };
   expect(await push(world, 1, next)).toMatchObject({ ok: true });
-  await world.until('it is in force', () => follows(world, 2));
+  await world.until('the version is active', () => follows(world, 2));
   const restored = world.host(2).daemon?.config.restore({ file: true, who: 'root', why: '' });
   expect(await asked(world, restored)).toMatchObject({ ok: true });
   expect(Buffer.from(disk.files.get('/etc/picket/cluster.xml')?.now ?? []).toString()).toBe(configText(next));
   for (const node of [1, 2]) expect(statusOf(world, node)).toMatchObject({ configVersion: 2, warnings: [] });
 });
 
-test('what only a restart can change is refused by every node, with the way to do it', async () => {
+test('a change that requires a restart is rejected by every node, with instructions', async () => {
   const world = await runningCluster(PLAN);
   const { config } = world;
   const heartbeat = { ...config.heartbeat, deadtime: config.heartbeat.deadtime + 1_000 };
@@ -75,7 +75,7 @@ test('what only a restart can change is refused by every node, with the way to d
   expect(problems).toEqual([
     expect.stringMatching(/^node1: <heartbeat> changed: .*picket restart-daemon/),
     expect.stringMatching(/^node2: <heartbeat> changed: .*picket restart-daemon/),
-    'picket config show 1 > cluster.xml prints the file; give it a config_version above 2',
+    'picket config show 1 > cluster.xml saves the file; set its config_version higher than 2',
   ]);
   expect(statusOf(world, 2).configVersion).toBe(2);
 });

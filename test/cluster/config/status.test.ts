@@ -1,4 +1,4 @@
-/** What status says of services that do not follow cluster.xml yet. */
+/** The status of services to which cluster.xml has not been applied yet. */
 
 import { expect, test } from 'vitest';
 import { configWaits } from '#src/cluster/config/status.ts';
@@ -16,6 +16,6 @@ test.each([
   const ledger = ledgerOf(record(CONFIG_KEY, value), record('node:2', nodeEntry(standing)));
   const config = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
   expect(configWaits(ledger, config).map(asWait)).toMatchObject([
-    { what: 'service:web is changed by version 2 of cluster.xml', ends },
+    { what: 'service:web is changed by cluster.xml version 2', ends },
   ]);
 });

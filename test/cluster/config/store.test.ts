@@ -1,4 +1,4 @@
-/** Versions kept on a node's disk: whole or not at all, and not for ever. */
+/** Versions on a node's disk are stored atomically and eventually pruned. */
 import { expect, test } from 'vitest';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -10,7 +10,7 @@ const entry = (version: number, text: string) => {
   return { version, digest: checksum(text), at: version, by: 'root on node1', why: `v${version}` };
 };
 
-test('a text is found by its digest, and a spoilt one is not', async () => {
+test('a text is found by its digest, unless it is corrupt', async () => {
   const bed = makeBed();
   const files = createFiles();
   const store = createConfigStore(files, bed.path('config'), SILENT);
@@ -24,7 +24,7 @@ test('a text is found by its digest, and a spoilt one is not', async () => {
   bed.clear();
 });
 
-test('the history tells who and why, newest first; old texts go, one that is on its way stays', async () => {
+test('the history lists author and reason, newest first, and prunes old texts but not a pending one', async () => {
   const bed = makeBed();
   const store = createConfigStore(createFiles(), bed.path('config'), SILENT);
   for (let version = 1; version <= 25; version++) {
@@ -50,7 +50,7 @@ test.each([
   ['[[[', []],
   ['{"version":2,"entries":[]}', []],
   [JSON.stringify([entry(3, 'text 3'), null]), [3]],
-])('a history of %s is no history that breaks others, and old texts go all the same', async (text, left) => {
+])('a history of %s does not affect other entries, and old texts are still pruned', async (text, left) => {
   const bed = makeBed();
   const files = createFiles();
   const store = createConfigStore(files, bed.path('config'), SILENT);
@@ -69,7 +69,7 @@ test.each([
 });
 
 test.each(['{"version":2,"entries":[]}', '[{"format":2,"picket":"0.3.0","digest":"x"}]'])(
-  'a history of a later format stops the start: %s',
+  'a history in a newer format prevents startup: %s',
   async (text) => {
     const bed = makeBed();
     const files = createFiles();
@@ -79,7 +79,7 @@ test.each(['{"version":2,"entries":[]}', '[{"format":2,"picket":"0.3.0","digest"
     await store.open();
     await files.writeDurably(bed.path('config/history.json'), Buffer.from(text));
     await expect(store.open()).rejects.toThrow(
-      /history\.json has format 2, written by .*this is Picket .* format 1/,
+      /history\.json was written in format 2 by .*, but Picket .* reads only format 1/,
     );
     bed.clear();
   },

@@ -1,4 +1,4 @@
-/** Versions are pushed while nodes die, daemons crash and cables break: never twice, and in the end all is as the last one says. */
+/** Versions are pushed while nodes, daemons and cables fail. Nothing runs twice, and the last version wins. */
 import { expect, test } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
@@ -12,7 +12,7 @@ const DOMAINS = [prefers('first', 1, 2, 3), prefers('second', 2, 3, 1)];
 const IDS = NAMES.map((name) => `service:${name}`);
 const ROUNDS = 6;
 const STEP_MS = 100;
-/** Longer than a boot and the fence before it. */
+/** Longer than a fence and the following boot. */
 const CALM_MS = 240_000;
 
 function randomServices(dice: Dice): readonly ServiceConfig[] {
@@ -26,14 +26,17 @@ function randomServices(dice: Dice): readonly ServiceConfig[] {
   });
 }
 
-/** Resources that are active in two services, or on two nodes: one of them took it before the other gave it up. */
+/** Resources that are active in two services or on two nodes. */
 function twice(world: World): readonly string[] {
   const active = Object.entries(activeResources(world, IDS));
   const names = active.flatMap(([, text]) => text.split(' ').map((one) => one.split('=')[0] ?? ''));
   return names.filter((name, index) => names.indexOf(name) !== index);
 }
 
-/** Whoever switches it on sees that it was off: also for resources that no version has any more, and nobody looks for. */
+/**
+ * The operator who powers a node on confirms that it was off. This also covers removed resources, which are no longer
+ * probed.
+ */
 function switchOn(world: World): void {
   for (const host of world.hosts.filter(({ powered }) => !powered)) {
     world.confirmOff(host.id);
@@ -48,12 +51,12 @@ async function watched(world: World, ms: number): Promise<void> {
   }
 }
 
-/** The later ones have found something. */
+/** The higher seeds have found bugs. */
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 14, 18, 20, 37, 38, 94, 134, 135, 179];
 
 test.each(SEEDS)('seed %i', async (seed) => {
   const world = await runningCluster(
-    // Every other time, starts wait for their turn on a node.
+    // With every other seed, starts are queued on a node.
     {
       nodes: 3,
       domains: DOMAINS,
@@ -95,7 +98,7 @@ test.each(SEEDS)('seed %i', async (seed) => {
   await world.until('all are back', () => isWhole(world), CALM_MS);
   const last = randomServices(dice);
   const final = nextVersion(world.config, 100, last);
-  // What was pushed last may still be on its way.
+  // The last push may still be in progress.
   for (let tries = 0; tries < 10 && statusOf(world, 1).configVersion !== 100; tries++) {
     await push(world, 1, final);
     await world.run(2_000);

@@ -1,4 +1,4 @@
-/** A member's report counts in the view in which it was sent: what a service did before may be over. */
+/** A member's report is valid only in the view in which it was sent, because it may be outdated in any other. */
 import { expect, test } from 'vitest';
 import { createClusterRpc } from '#src/cluster/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -44,13 +44,13 @@ function coordinatorOf(number: number) {
   return { applied, report };
 }
 
-test('a report of this view is taken', async () => {
+test('a report from this view is accepted', async () => {
   const { applied, report } = coordinatorOf(4);
   expect(await report(4)).toEqual({ type: 'done' });
   expect(applied).toEqual([{ type: 'resource-failed', node: 2, reason: 'sim:web: it is gone' }]);
 });
 
-test.each([3, 5])('a report of view %i comes too late for view 4, or too early', async (sent) => {
+test.each([3, 5])('a report from view %i is ignored in view 4', async (sent) => {
   const { applied, report } = coordinatorOf(4);
   expect(await report(sent)).toMatchObject({ type: 'refused' });
   expect(applied).toEqual([]);

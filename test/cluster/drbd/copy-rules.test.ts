@@ -43,8 +43,8 @@ test('after a boot, a copy is used only once the peer has reported on its own co
   const stale = (peer: CopyRecord | undefined, isMember: boolean): string | undefined =>
     whyStale(after(copies(booted, peer, isMember), DISCONNECTED));
   expect(stale(CLEAN, false)).toContain('picket drbd use-data r0 n1');
-  expect(stale({ ...CLEAN, boot: 'earlier' }, true)).toContain('may be old');
-  expect(stale(undefined, true)).toContain('may be old');
+  expect(stale({ ...CLEAN, boot: 'earlier' }, true)).toContain('may be outdated');
+  expect(stale(undefined, true)).toContain('may be outdated');
   expect(stale(CLEAN, true)).toBeUndefined();
 });
 

@@ -36,18 +36,18 @@ const ONE_BAD = { ...FROZEN, disks: ['UpToDate', 'Consistent'] };
 type Row = readonly [what: string, facts: Partial<DrbdFacts>, kind: string, why: string];
 
 const ROWS: readonly Row[] = [
-  ['no such resource', { drbd: undefined }, 'refuse', 'there is no DRBD resource r0 here'],
+  ['no such resource', { drbd: undefined }, 'refuse', 'DRBD resource r0 does not exist on this node'],
   ['DRBD does not answer', { drbd: { problem: 'no answer' }, peer: PROVEN }, 'wait', 'no answer'],
   ['the link is back', { connected: true }, 'connected', 'connected to node2 again'],
   ['the link is back, and the peer was fenced', { connected: true, peer: PROVEN }, 'connected', 'again'],
-  ['one volume has not all data', { drbd: ONE_BAD }, 'refuse', 'UpToDate, Consistent'],
-  ['one volume has not all data, peer fenced', { drbd: ONE_BAD, peer: PROVEN }, 'refuse', 'needs the data'],
+  ['one volume is not up to date', { drbd: ONE_BAD }, 'refuse', 'UpToDate, Consistent'],
+  ['one volume is not up to date, peer fenced', { drbd: ONE_BAD, peer: PROVEN }, 'refuse', 'needs the data'],
   ['no disk at all', { drbd: { ...FROZEN, disks: [] }, peer: PROVEN }, 'refuse', 'no disk'],
   ['no view', { quorum: undefined, peer: PROVEN }, 'wait', 'in no view'],
   ['no quorum', { quorum: { quorate: false, reason: '1 of 3' }, peer: PROVEN }, 'wait', 'no quorum (1 of 3)'],
   ['the peer is fenced', { peer: PROVEN }, 'fenced', 'node2 is fenced by node1 with ipmi'],
   [
-    'the peer is fenced, here is Secondary',
+    'the peer is fenced, and this node is Secondary',
     { drbd: { ...FROZEN, role: 'Secondary' }, peer: PROVEN },
     'fenced',
     '',
@@ -55,30 +55,35 @@ const ROWS: readonly Row[] = [
   ['the peer is lost', { peer: { ...PEER, standing: 'lost', heard: false } }, 'wait', 'not fenced yet'],
   ['the peer restarts its daemon', { peer: { ...PEER, standing: 'held' } }, 'wait', 'not fenced yet'],
   ['a silent member', { peer: { ...PEER, heard: false } }, 'wait', 'after deadtime'],
-  ['a member that is alive, at first', { graceOver: false }, 'announce', 'the link may come back'],
-  ['a member that is alive, then', {}, 'claim', 'the link does not come back'],
+  ['a live member during the grace period', { graceOver: false }, 'announce', 'the link may recover'],
+  ['a live member after the grace period', {}, 'claim', 'the link has not recovered'],
   [
-    'only promoting, beside one that is alive',
+    'a promotion while the peer is alive',
     { drbd: { ...FROZEN, role: 'Secondary', suspended: [] } },
     'refuse',
     'not in use here',
   ],
-  ['frozen for another reason', { drbd: { ...FROZEN, suspended: ['no-data'] } }, 'wait', 'not frozen for it'],
+  [
+    'frozen for another reason',
+    { drbd: { ...FROZEN, suspended: ['no-data'] } },
+    'wait',
+    'not suspended for fencing',
+  ],
   ...(['left', 'never', 'fenced'] as const).flatMap((standing): readonly Row[] => {
     const peer = { ...PEER, standing, heard: false };
     return [
       [`${standing}: power unknown`, { peer }, 'look', 'reading its power'],
       [
-        `${standing}: may have power`,
+        `${standing}: may be powered on`,
         { peer: { ...peer, power: { off: undefined } } },
         'look',
-        'may have power',
+        'may be powered on',
       ],
       [
         `${standing}: off by its device, but heard`,
         { peer: { ...peer, heard: true, power: { off: 'status read off twice' } } },
         'wait',
-        'is heard',
+        'is sending heartbeats',
       ],
       [
         `${standing}: off`,
@@ -96,7 +101,7 @@ test.each(ROWS)('%s', (_what, facts, kind, why) => {
   expect(decision.ends !== '').toBe(kind !== 'fenced' && kind !== 'connected');
 });
 
-test('time alone never makes a peer count as off', () => {
+test('time alone never proves that a peer is off', () => {
   for (const [, facts] of ROWS) {
     const { peer } = { ...FACTS, ...facts };
     if (peer.proof !== undefined || peer.power?.off !== undefined) continue;
@@ -104,7 +109,7 @@ test('time alone never makes a peer count as off', () => {
   }
 });
 
-describe('which node is meant', () => {
+describe('identifying the peer', () => {
   const nodes = clusterConfig({ nodes: 3, services: [] }).nodes.map((node) => ({
     ...node,
     addresses: [...node.addresses, { link: 'v6', ip: `fd00::${node.id}`, port: 694 }],
@@ -124,9 +129,9 @@ describe('which node is meant', () => {
     ['by an IPv6 address in brackets', ['b'], '[FD00::2]', 'node2'],
     ['by address on the second link', [], address(3, 1), 'node3'],
     ['by address, under another name', ['storage-b'], address(2), 'node2'],
-    ['of several names by address', ['node2', 'node3'], address(3), 'node3'],
-    ['by nothing', [], '', 'did not say'],
-    ['neither name nor address is known', ['storage-b'], '192.0.2.1', 'is no node of cluster.xml'],
+    ['by address, if there are several names', ['node2', 'node3'], address(3), 'node3'],
+    ['by nothing', [], '', 'did not identify its peer'],
+    ['neither name nor address is known', ['storage-b'], '192.0.2.1', 'is not a node in cluster.xml'],
     ['name and address contradict', ['node2'], address(3), 'could be'],
     ['several names', ['node2', 'node3'], '', 'could be'],
     ['this node itself', ['node1'], '', 'this node itself'],
@@ -136,7 +141,7 @@ describe('which node is meant', () => {
     expect('problem' in found ? found.problem : found.name).toContain(expected);
   });
 
-  test('and which connection', () => {
+  test('the matching connection is selected', () => {
     const link = (name: string, peerId?: number): DrbdResource['connections'][number] => ({
       name,
       peerId,
@@ -172,12 +177,12 @@ describe('claims', () => {
     };
   }
 
-  test('one claim waits for its time, and is granted', () => {
+  test('a single claim is granted after its delay', () => {
     const { say } = arbiter();
     expect([say(2, 1, false), say(2, 1), say(2, 1)]).toEqual(['wait', 'fence', 'fence']);
   });
 
-  test('of two the heavier is granted, whoever comes first; with equal weights the lower id', () => {
+  test('of two claims, the higher priority wins in any order, and the lower ID breaks a tie', () => {
     for (const [weights, survivor] of [
       [{ 1: 1, 2: 5 }, 2],
       [{ 1: 3, 2: 3 }, 1],
@@ -195,20 +200,20 @@ describe('claims', () => {
     }
   });
 
-  test('a granted one strikes nobody any more, also when it is the heavier', () => {
+  test('a granted claim is not overridden by a later one, even with a higher priority', () => {
     const { say } = arbiter({ 1: 9 });
     expect(say(2, 1)).toBe('fence');
     expect(say(1, 2)).toBe('yield');
     expect(say(1, 3)).toBe('yield');
   });
 
-  test('three in a circle: who is granted first decides, and never all', () => {
+  test('of three circular claims, the first one granted decides, and never are all granted', () => {
     const { say } = arbiter();
     expect([say(1, 2), say(2, 3), say(3, 1)].filter((verdict) => verdict === 'fence')).toHaveLength(2);
     expect(say(2, 3)).toBe('yield');
   });
 
-  test('a claim that is not repeated has been taken back', () => {
+  test('a claim that is not repeated is withdrawn', () => {
     const { say, pass } = arbiter({ 1: 9 });
     say(1, 2, false);
     expect(say(2, 1)).toBe('yield');
@@ -217,11 +222,11 @@ describe('claims', () => {
   });
 });
 
-test('what was over stays over, and a new call always has its handler wait', () => {
+test('a finished call stays finished, and the handler of a new call always waits', () => {
   for (const state of ['answered', 'frozen', 'resuming', 'pausing', 'stuck'] as const)
     expect(nextDrbdState(state, 'asked')).toBe('held');
   expect(nextDrbdState('over', 'asked')).toBe('over');
-  // The I/O is let go on only from where the peer was found to be off.
+  // I/O resumes only from a state in which the peer was confirmed off.
   expect(nextDrbdState('held', 'settle')).toBe('answered');
   expect(nextDrbdState('frozen', 'settle')).toBe('resuming');
   expect(nextDrbdState('stuck', 'settle')).toBe('stuck');

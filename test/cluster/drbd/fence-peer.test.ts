@@ -1,4 +1,4 @@
-/** DRBD loses its peer: who is fenced for it, what DRBD is told, and when its I/O goes on. */
+/** DRBD loses its peer: which node is fenced, what the handler returns, and when I/O resumes. */
 import { expect, test } from 'vitest';
 import { confirmDown, eventsOf, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 import { clusterWithDrbd, PATIENCE, type SimDrbd } from '#test/cluster/support/drbd.ts';
@@ -17,7 +17,7 @@ async function answered(drbd: SimDrbd, ...expected: readonly string[]): Promise<
   expect(drbd.answers.toSorted()).toEqual(expected.toSorted());
 }
 
-test('the peer dies: it is fenced once for thirty resources, and all of them go on', async () => {
+test('a dead peer is fenced once for thirty resources, and all of them resume', async () => {
   const names = Array.from({ length: 30 }, (_, index) => `r${index}`);
   const drbd = await clusterWithDrbd(TWO, names);
   for (const name of names) drbd.primary(name, 1);
@@ -35,7 +35,7 @@ test('the peer dies: it is fenced once for thirty resources, and all of them go 
   expect(drbd.resumed).toEqual([]);
 });
 
-test('DRBD notices only after the fence: it is told at once, and once', async () => {
+test('a call that arrives after the fence is answered immediately, and only once', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   drbd.primary('r0', 1);
   drbd.world.host(2).powerOff();
@@ -45,13 +45,13 @@ test('DRBD notices only after the fence: it is told at once, and once', async ()
   expect(drbd.answers).toEqual(['r0@1 fenced']);
 });
 
-test('the peer is alive, the link is dead: after a grace it is fenced, and the Primary goes on', async () => {
+test('a live peer behind a dead link is fenced after a grace period, and the Primary resumes', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0', 'r1']);
   for (const name of ['r0', 'r1']) drbd.primary(name, 1);
   for (const name of ['r0', 'r1']) drbd.cut(name);
   await drbd.world.run(10_000);
   expect(drbd.world.power.shots).toEqual([]);
-  expect(waits(drbd, 1)[0]).toContain('node2 is alive in the cluster: the link may come back');
+  expect(waits(drbd, 1)[0]).toContain('node2 is a live member, and the link may recover');
   await answered(drbd, 'r0@1 fenced', 'r1@1 fenced');
   expect(drbd.frozen('r0', 1)).toBe(false);
   expect(eventsOf(drbd.world, 1).filter(({ name }) => name === 'drbd.claimed')).toHaveLength(1);
@@ -59,7 +59,7 @@ test('the peer is alive, the link is dead: after a grace it is fenced, and the P
   expect(drbd.world.power.shots).toEqual(['off node2', 'on node2']);
 });
 
-test('the coordinator is fenced, too, when it is the one that DRBD has lost', async () => {
+test('the coordinator is also fenced if it is the peer that DRBD lost', async () => {
   for (const plan of [TWO, THREE]) {
     const drbd = await clusterWithDrbd(plan, ['r0']);
     expect(statusOf(drbd.world, 2).view?.coordinator).toBe('node1');
@@ -71,7 +71,7 @@ test('the coordinator is fenced, too, when it is the one that DRBD has lost', as
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'both are Primary and lose each other: exactly one survives (seed %i)',
+  'exactly one of two Primaries survives a lost connection (seed %i)',
   async (seed) => {
     const heavier = 1 + (seed % 2);
     const domains = [prefers('first', heavier, 3 - heavier)];
@@ -80,14 +80,14 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     const { world } = drbd;
     drbd.primary('r0', 1, 2);
     drbd.cut('r0');
-    await world.until('the survivor goes on', () => drbd.answers.length > 0, 120_000);
+    await world.until('the survivor continues', () => drbd.answers.length > 0, 120_000);
     expect(drbd.answers).toEqual([`r0@${heavier} fenced`]);
     expect(world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual([`off node${3 - heavier}`]);
     expect(world.host(heavier).powered).toBe(true);
   },
 );
 
-test('the link comes back during the grace: nobody is fenced', async () => {
+test('no node is fenced if the link recovers during the grace period', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   drbd.primary('r0', 1, 2);
   drbd.cut('r0');
@@ -99,7 +99,7 @@ test('the link comes back during the grace: nobody is fenced', async () => {
   expect(waits(drbd, 1)).toEqual([]);
 });
 
-test('a disk that has not all the data: nobody is fenced for it, and it stays frozen', async () => {
+test('a disk that is not up to date causes no fence and stays suspended', async () => {
   const drbd = await clusterWithDrbd(TWO, ['other', 'r0']);
   drbd.primary('r0', 1);
   drbd.disk('r0', 1, 'Inconsistent');
@@ -115,7 +115,7 @@ test('a disk that has not all the data: nobody is fenced for it, and it stays fr
   expect(waits(drbd, 1)[0]).toContain('this node has a disk that is Inconsistent');
 });
 
-test('the fence takes longer than the handler waits: frozen until it is confirmed, then the I/O goes on', async () => {
+test('if the fence outlasts the handler, I/O stays suspended until it is confirmed', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -131,14 +131,14 @@ test('the fence takes longer than the handler waits: frozen until it is confirme
   );
   drbd.failResume(2);
   expect(await confirmDown(world, 1, 'node2')).toMatchObject({ code: 'SUCCESS' });
-  await world.until('its I/O goes on', () => !drbd.frozen('r0', 1), 60_000);
+  await world.until('its I/O resumes', () => !drbd.frozen('r0', 1), 60_000);
   expect(drbd.resumed).toEqual(['r0@1', 'r0@1', 'r0@1']);
   await world.run(10_000);
   expect(waits(drbd, 1)).toEqual([]);
   expect(eventsOf(world, 1).map(({ name }) => name)).toContain('drbd.resumed');
 });
 
-test('resume-io that keeps failing ends with a warning that says what to do', async () => {
+test('repeated resume-io failures end in a warning with the remedy', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -150,12 +150,12 @@ test('resume-io that keeps failing ends with a warning that says what to do', as
   await confirmDown(world, 1, 'node2');
   await world.until('it has given up', () => statusOf(world, 1).warnings.length > 0, 120_000);
   expect(statusOf(world, 1).warnings).toEqual([
-    expect.stringContaining('mend that and run: drbdadm resume-io r0'),
+    expect.stringContaining('Correct the error, then run: drbdadm resume-io r0'),
   ]);
   expect(drbd.resumed).toHaveLength(5);
 });
 
-test('the daemon is killed while a handler waits: the next one takes it up', async () => {
+test('if the daemon is killed while a handler waits, its successor takes over the call', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -167,11 +167,11 @@ test('the daemon is killed while a handler waits: the next one takes it up', asy
   await world.run(30_000);
   expect(waits(drbd, 1)[0]).toContain('DRBD r0 is frozen on node1');
   await confirmDown(world, 1, 'node2');
-  await world.until('its I/O goes on', () => !drbd.frozen('r0', 1), 60_000);
+  await world.until('its I/O resumes', () => !drbd.frozen('r0', 1), 60_000);
   expect(drbd.resumed).toEqual(['r0@1']);
 });
 
-test('without quorum nobody is fenced and nothing goes on', async () => {
+test('without quorum, no node is fenced and I/O does not resume', async () => {
   const drbd = await clusterWithDrbd(THREE, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -185,7 +185,7 @@ test('without quorum nobody is fenced and nothing goes on', async () => {
   expect(waits(drbd, 1)[0]).toContain('no');
 });
 
-test('to promote is no reason to fence a node that is alive', async () => {
+test('a promotion does not fence a live node', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   drbd.cut('r0');
   void drbd.promote('r0', 1);
@@ -195,7 +195,7 @@ test('to promote is no reason to fence a node that is alive', async () => {
   expect(waits(drbd, 1)).toEqual([]);
 });
 
-test('to promote after the peer was fenced is allowed at once', async () => {
+test('a promotion is allowed immediately after the peer was fenced', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   drbd.primary('r0', 2);
   drbd.world.host(2).powerOff();
@@ -206,7 +206,7 @@ test('to promote after the peer was fenced is allowed at once', async () => {
   expect(drbd.answers).toEqual(['r0@1 fenced']);
 });
 
-test('a node that left: its power tells', async () => {
+test('the power state decides for a node that has left', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -215,14 +215,14 @@ test('a node that left: its power tells', async () => {
   drbd.cut('r0');
   await world.run(30_000);
   expect(drbd.answers).toEqual([]);
-  expect(waits(drbd, 1)[0]).toContain('node2 is no member (left), and may have power');
+  expect(waits(drbd, 1)[0]).toContain('node2 is not a member (left) and may be powered on');
   expect(world.power.shots).toEqual([]);
   world.host(2).powerOff();
   await answered(drbd, 'r0@1 fenced');
   expect(world.power.shots).toEqual([]);
 });
 
-test('a node that left, and whose device said off of it while it was heard: that tells nothing', async () => {
+test('a device that reported off for a live node proves nothing after the node has left', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -237,7 +237,7 @@ test('a node that left, and whose device said off of it while it was heard: that
   expect(drbd.frozen('r0', 1)).toBe(true);
 });
 
-test('a fence is told to a resource once: what was connected since is another boot', async () => {
+test('a fence is proof for a resource only once, because a later connection is to another boot', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -255,7 +255,7 @@ test('a fence is told to a resource once: what was connected since is another bo
   expect(drbd.frozen('r0', 1)).toBe(true);
 });
 
-test('a loss right after the answer is a new one', async () => {
+test('a loss right after the response is a new loss', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -263,14 +263,14 @@ test('a loss right after the answer is a new one', async () => {
   await world.until('it is fenced', () => statusOf(world, 1).nodes[1]?.standing === 'fenced');
   drbd.cut('r0');
   await world.until('it is answered', () => drbd.answers.length === 1);
-  // Before anybody has looked whether it goes on.
+  // The link recovers before the daemon has checked whether I/O resumed.
   drbd.heal('r0');
   drbd.cut('r0');
   await world.run(500);
   expect(drbd.answers).toEqual(['r0@1 fenced']);
 });
 
-test('while a node that is recorded as off is heard, nothing goes on', async () => {
+test('I/O does not resume while a node that is recorded as off sends heartbeats', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   drbd.primary('r0', 1);
@@ -283,16 +283,16 @@ test('while a node that is recorded as off is heard, nothing goes on', async () 
   await world.until('it is heard', () => statusOf(world, 1).nodes[1]?.peer === 'up');
   drbd.cut('r0');
   await answered(drbd, 'r0@1 frozen');
-  expect(waits(drbd, 1)[0]).toContain('node2 is no member (fenced), but is heard');
+  expect(waits(drbd, 1)[0]).toContain('node2 is not a member (fenced) but is sending heartbeats');
 });
 
-test('a peer that is no node of the cluster is never fenced for it', async () => {
+test('a peer that is not a cluster node is never fenced', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
   const command = { resource: 'r0', names: ['storage9'], address: '192.0.2.9', patience: 1_000 };
   const asked = world.host(1).daemon?.drbd.fencePeer(command);
   await world.run(2_000);
-  // The link stands in this world.
+  // The link is up in this scenario.
   expect(await asked).toMatchObject({ outcome: 'connected' });
   drbd.primary('r0', 1);
   drbd.cut('r0');

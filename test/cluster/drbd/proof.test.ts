@@ -1,4 +1,4 @@
-/** Which fence proves to DRBD that what it was connected to is off. */
+/** Which fence proves that the peer to which DRBD was connected is off. */
 import { expect, test } from 'vitest';
 import { drbdProof, type LastFence } from '#src/cluster/drbd/facts.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
@@ -10,14 +10,14 @@ import { incarnation, ledgerOf, nodeEntry, record } from '#test/membership/suppo
 
 interface Case {
   readonly standing?: NodeRecord['standing'];
-  /** The daemon of node 2 that is heard now. */
+  /** The incarnation of node 2 that is sending heartbeats now. */
   readonly heard?: Incarnation;
   readonly before?: LastFence;
   readonly told?: string;
   readonly own?: string;
   readonly fence?: 'fenced' | 'running';
   readonly connectedSince?: number;
-  /** Whether the node counts as fenced by time, has said that it guards its disks, and that it has left. */
+  /** Whether the node was fenced by timeout, has reported that it guards its disks, and has announced its leave. */
   readonly byTime?: boolean;
   readonly guards?: boolean;
   readonly saidLeft?: boolean;
@@ -26,7 +26,7 @@ interface Case {
 
 const OLD = incarnation(2);
 const NEW = incarnation(3);
-/** How the fence that node 2 counts as fenced by is known. */
+/** The ID of the fence of node 2. */
 const ID = `${OLD.boot}/${OLD.count}/0`;
 
 function proof({
@@ -71,36 +71,36 @@ const EARLIER: LastFence = { id: '7-2', fenced: true };
 const LEFT: Case = { before: EARLIER, standing: 'left', guards: true };
 
 test.each([
-  ['it came after DRBD asked', {}, ID],
-  ['it had begun when DRBD asked', { before: { id: '7-2', fenced: false } }, ID],
-  ['the node has been started again since', { standing: 'member', heard: NEW }, 'fence 7-2'],
-  ['it came before, and was not told yet', { before: EARLIER }, ID],
-  ['it came before, and is what this very call was told', { before: EARLIER, told: ID, own: ID }, ID],
-  ['it came before, and DRBD was connected until then', { before: EARLIER, connectedSince: 0 }, ID],
-  ['it came before, and DRBD has been connected since', { before: EARLIER, connectedSince: 1 }, undefined],
-  ['it came before, and was told already', { before: EARLIER, told: ID }, undefined],
-  ['it came before, and the node is heard again', { before: EARLIER, heard: NEW }, undefined],
+  ['the fence came after the call', {}, ID],
+  ['the fence had begun before the call', { before: { id: '7-2', fenced: false } }, ID],
+  ['the node has restarted since', { standing: 'member', heard: NEW }, 'fence 7-2'],
+  ['an earlier fence that was not reported yet', { before: EARLIER }, ID],
+  ['an earlier fence that was reported to this call', { before: EARLIER, told: ID, own: ID }, ID],
+  ['an earlier fence, with DRBD connected until then', { before: EARLIER, connectedSince: 0 }, ID],
+  ['an earlier fence, with DRBD connected since', { before: EARLIER, connectedSince: 1 }, undefined],
+  ['an earlier fence that was already reported', { before: EARLIER, told: ID }, undefined],
+  ['an earlier fence, and the node sends heartbeats again', { before: EARLIER, heard: NEW }, undefined],
   [
-    'it came before, and the node is a member again',
+    'an earlier fence, and the node is a member again',
     { before: EARLIER, standing: 'member', heard: NEW },
     undefined,
   ],
-  ['the very one that is recorded as off is heard', { heard: OLD }, undefined],
-  ['it has not succeeded yet', { standing: 'lost', fence: 'running' }, undefined],
+  ['the incarnation that is recorded as off sends heartbeats', { heard: OLD }, undefined],
+  ['the fence has not succeeded yet', { standing: 'lost', fence: 'running' }, undefined],
   ['the node left, and was fenced long ago', { before: EARLIER, standing: 'left' }, undefined],
-  ['time has run out for a node that guards its disks', { byTime: true, guards: true }, ID],
-  ['time has run out for one that never said so', { byTime: true }, undefined],
-  ['time has run out, and cluster.xml does not have the resource', { byTime: true, isConfigured: false }, ID],
-  ['a node that guards its disks says that it has left', { ...LEFT, saidLeft: true }, ID],
-  ['it has left, and not said so', LEFT, undefined],
+  ['a timeout for a node that guards its disks', { byTime: true, guards: true }, ID],
+  ['a timeout for a node that never reported guarding its disks', { byTime: true }, undefined],
+  ['a timeout, for a resource that is not in cluster.xml', { byTime: true, isConfigured: false }, ID],
+  ['a node that guards its disks has announced its leave', { ...LEFT, saidLeft: true }, ID],
+  ['the node has left without announcing it', LEFT, undefined],
   [
-    'it has left, and DRBD has been connected since',
+    'the node has left, and DRBD has been connected since',
     { ...LEFT, saidLeft: true, connectedSince: 1e9 },
     undefined,
   ],
-  ['it has left, and does not guard its disks', { ...LEFT, saidLeft: true, guards: false }, undefined],
+  ['the node has left, and does not guard its disks', { ...LEFT, saidLeft: true, guards: false }, undefined],
   [
-    'it has left, and does not know the resource',
+    'the node has left, and does not have the resource configured',
     { ...LEFT, saidLeft: true, isConfigured: false },
     undefined,
   ],

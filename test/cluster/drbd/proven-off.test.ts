@@ -1,4 +1,4 @@
-/** What a start on DRBD finds of peers that are off. */
+/** The record of confirmed-off peers that a DRBD start reads. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,31 +7,31 @@ import { createProvenOff } from '#src/cluster/drbd/proven-off.ts';
 import { createFiles } from '#src/host/files.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picket-test-'));
+  directory = mkdtempSync(join(tmpdir(), 'picket-test-'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
-function telling(...off: readonly string[]): ReturnType<typeof createProvenOff> {
+function reporting(...off: readonly string[]): ReturnType<typeof createProvenOff> {
   return createProvenOff({
     files: createFiles(),
-    runDirectory: folder,
+    runDirectory: directory,
     names: () => Promise.resolve(off),
     log: SILENT,
   });
 }
 
-test('a peer that is off is named until the start is over', async () => {
-  const proven = telling('node2');
+test('a peer that is off is listed until the start has finished', async () => {
+  const proven = reporting('node2');
   await proven.tell('r0');
-  expect(readFileSync(join(folder, 'drbd-off-r0'), 'utf8')).toMatch(/^\d+ node2\n$/);
+  expect(readFileSync(join(directory, 'drbd-off-r0'), 'utf8')).toMatch(/^\d+ node2\n$/);
   await proven.over('r0');
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
 });
 
-test('what a killed daemon has left does not count for a peer that is back', async () => {
-  writeFileSync(join(folder, 'drbd-off-r0'), '1 node2\n');
-  await telling().tell('r0');
-  expect(readdirSync(folder)).toEqual([]);
+test('a record left by a killed daemon is ignored for a peer that has returned', async () => {
+  writeFileSync(join(directory, 'drbd-off-r0'), '1 node2\n');
+  await reporting().tell('r0');
+  expect(readdirSync(directory)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** What a node remembers of its events: over restarts, damage and a full file, and beside services that restart each second. */
+/** The event log across restarts, corruption, file rotation and floods from restarting services. */
 import { execFileSync } from 'node:child_process';
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
@@ -10,10 +10,10 @@ import { tempFolder } from '#test/api/serve.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-/** Content that has the file begun anew with the next event. */
+/** Content that makes the next event rotate the file. */
 const FULL = 'x'.repeat(4 * 1024 * 1024);
 
-/** The events of one run of the daemon, with those of before. */
+/** The event log of one run of the daemon, including earlier events. */
 async function run(path: string, start: number, change: { log?: Log } = {}): Promise<EventLog> {
   const events = createEventLog({
     clock: createClock(),
@@ -38,7 +38,7 @@ const messagesOfRun = (events: EventLog): readonly string[] =>
 
 const link = (message: string): EventFields => ({ name: 'link.ok', message });
 
-/** n2 is up, falls silent, is lost and fenced. */
+/** n2 is up, stops responding, is lost and is fenced. */
 function loseN2(events: EventLog, failover: string): readonly string[] {
   const n2 = { node: 'n2' };
   const story: readonly EventFields[] = [
@@ -59,7 +59,7 @@ function restartOften(events: EventLog, times: number): void {
   }
 }
 
-test('events outlive the daemon, and their numbers go on growing', async () => {
+test('events outlive the daemon, and their numbers keep increasing', async () => {
   const path = `${await tempFolder()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('one'));
@@ -74,7 +74,7 @@ test('events outlive the daemon, and their numbers go on growing', async () => {
   expect(messagesOfRun(second)).toEqual(['three']);
 
   await second.flush();
-  // The count of starts is lost.
+  // The start counter is lost.
   const third = await run(path, 1);
   third.emit(link('four'));
   const numbers = third.after(0).map(({ sequence }) => sequence);
@@ -95,12 +95,12 @@ test('events that happen while the file is being read come after those in it', a
     path,
     start: 2,
   });
-  second.emit(link('at once'));
-  expect(messages(second)).toEqual(['at once']);
-  expect((await second.recalled(0)).map(({ message }) => message)).toEqual(['before', 'at once']);
+  second.emit(link('immediately'));
+  expect(messages(second)).toEqual(['immediately']);
+  expect((await second.recalled(0)).map(({ message }) => message)).toEqual(['before', 'immediately']);
 });
 
-test('damaged lines are passed over, and none of the whole ones', async () => {
+test('only corrupt lines are skipped', async () => {
   const path = `${await tempFolder()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('whole'));
@@ -116,10 +116,10 @@ test('damaged lines are passed over, and none of the whole ones', async () => {
   expect(messages(await run(path, 3))).toEqual(['whole', 'right behind the torn line']);
 });
 
-test('the file of version 0.1.0 is read whole, though it counts anew at each start', async () => {
-  const folder = await tempFolder();
-  execFileSync('tar', ['xzf', 'test/released/state-0.1.0.tar.gz', '-C', folder]);
-  const path = `${folder}/var/lib/picket/events.jsonl`;
+test('a file from version 0.1.0 is read completely, although its numbers restart with each run', async () => {
+  const directory = await tempFolder();
+  execFileSync('tar', ['xzf', 'test/released/state-0.1.0.tar.gz', '-C', directory]);
+  const path = `${directory}/var/lib/picket/events.jsonl`;
   const lines = (await readFile(path, 'utf8')).trim().split('\n');
   const events = (await run(path, 7)).after(0);
   const written = lines.map((line) => (JSON.parse(line) as { message: string }).message);
@@ -128,7 +128,7 @@ test('the file of version 0.1.0 is read whole, though it counts anew at each sta
   expect(numbers).toEqual([...new Set(numbers)].toSorted((a, b) => a - b));
 });
 
-test('a file that can be neither read nor written: a warning, and the events of this run', async () => {
+test('an inaccessible file causes a warning, and the events of this run are kept', async () => {
   const path = `${await tempFolder()}/events.jsonl`;
   await mkdir(path);
   const warnings: string[] = [];
@@ -138,12 +138,12 @@ test('a file that can be neither read nor written: a warning, and the events of 
   await events.flush();
   expect(messages(events)).toEqual(['here']);
   expect(warnings).toEqual([
-    'the events of before this start can not be read from their file',
-    'events can not be written to their file; they are in this log only',
+    'cannot read earlier events from the event file',
+    'cannot write to the event file; events are recorded only in this log',
   ]);
 });
 
-test('one file that can not be read costs nothing of the others', async () => {
+test('an unreadable file does not affect the other files', async () => {
   const path = `${await tempFolder()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('here'));
@@ -152,7 +152,7 @@ test('one file that can not be read costs nothing of the others', async () => {
   expect(messages(await run(path, 2))).toEqual(['here']);
 });
 
-test('a disk that does not answer holds up nobody', async () => {
+test('a hung disk does not block callers', async () => {
   const never = new Promise<never>(() => {});
   const files: Files = { ...createFiles(), read: () => never, append: () => never };
   const clock = handClock();
@@ -164,7 +164,7 @@ test('a disk that does not answer holds up nobody', async () => {
   expect(messages(events)).toEqual(['here']);
 });
 
-test('a service that restarts again and again pushes out no failover, also not from the files', async () => {
+test('a service that keeps restarting does not evict a failover from memory or from the files', async () => {
   const path = `${await tempFolder()}/events.jsonl`;
   const first = await run(path, 1);
   const story = loseN2(first, '2-2');
@@ -185,7 +185,7 @@ test('a service that restarts again and again pushes out no failover, also not f
   expect(messages(second, '9-2')).toEqual(later);
 });
 
-test('a fence that fails all night does not push out how it began, nor other failovers', async () => {
+test('a fence that fails all night evicts neither its first events nor other failovers', async () => {
   const events = await run(`${await tempFolder()}/events.jsonl`, 1);
   const before = loseN2(events, '2-2');
   const story = loseN2(events, '9-2');
@@ -195,14 +195,14 @@ test('a fence that fails all night does not push out how it began, nor other fai
   expect(messages(events, '9-2').slice(0, 5)).toEqual([...story, 'no answer from the BMC']);
 });
 
-test('what is kept is bounded, and the oldest goes', async () => {
+test('the log is bounded, and the oldest events are dropped', async () => {
   const events = await run(`${await tempFolder()}/events.jsonl`, 1);
   for (let count = 0; count < 4_000; count++)
     events.emit({ name: 'service.started', service: `vm:g${count}`, failover: '2-2', message: `g${count}` });
   expect(messages(events)).toEqual(Array.from({ length: 3_000 }, (_, index) => `g${index + 1_000}`));
 });
 
-test('silence belongs to a failover only when a loss follows', async () => {
+test('missed heartbeats belong to a failover only if a loss follows', async () => {
   const events = await run(`${await tempFolder()}/events.jsonl`, 1);
   const n2 = { node: 'n2' };
   events.emit({ ...n2, name: 'peer.late', message: 'late, but well' });
@@ -215,7 +215,7 @@ test('silence belongs to a failover only when a loss follows', async () => {
   expect(messages(events, '2-2')).toEqual([...story, 'noticed by this node only now']);
 });
 
-test('an event says by how much the clock was set before it', async () => {
+test('an event records the clock adjustment that preceded it', async () => {
   let wall = 1_000_000;
   const clock = { ...createClock(), now: () => 5, wall: () => wall };
   const path = `${await tempFolder()}/events.jsonl`;

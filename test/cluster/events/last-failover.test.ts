@@ -1,4 +1,4 @@
-/** How long a failover took: parts that add up, or nothing, and never by a clock that was set meanwhile. */
+/** The duration of a failover: its phases add up or are omitted, and clock adjustments do not affect them. */
 import { expect, test } from 'vitest';
 import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -19,13 +19,13 @@ const FENCED: FenceRecord = {
   offMs: 300,
 };
 
-type Told = readonly [at: number, name: string, more: Partial<ClusterEvent>];
+type Entry = readonly [at: number, name: string, more: Partial<ClusterEvent>];
 
 const n2 = { node: 'n2' };
 const ours = { ...n2, failover: '2-2' };
 const web = { service: 'service:web', node: 'n1' };
 const db = { service: 'service:db', node: 'n1' };
-const STORY: readonly Told[] = [
+const FAILOVER: readonly Entry[] = [
   [2_000, 'peer.late', { ...ours, data: { silentFor: 2_000 } }],
   [5_000, 'peer.dead', { ...ours, data: { silentFor: 5_000 } }],
   [5_010, 'node.lost', ours],
@@ -37,12 +37,12 @@ const STORY: readonly Told[] = [
   [9_110, 'service.started', { ...db, failover: '2-2' }],
 ];
 
-function after(story: readonly Told[], fence: Partial<FenceRecord> = {}): FailoverStatus | undefined {
-  return afterFence(story, { ...FENCED, ...fence });
+function after(entries: readonly Entry[], fence: Partial<FenceRecord> = {}): FailoverStatus | undefined {
+  return afterFence(entries, { ...FENCED, ...fence });
 }
 
-function afterFence(story: readonly Told[], fence: FenceRecord): FailoverStatus | undefined {
-  const events = story.map(([at, name, more], index) => ({
+function afterFence(entries: readonly Entry[], fence: FenceRecord): FailoverStatus | undefined {
+  const events = entries.map(([at, name, more], index) => ({
     sequence: index + 1,
     at: T + at,
     name,
@@ -52,7 +52,7 @@ function afterFence(story: readonly Told[], fence: FenceRecord): FailoverStatus 
   return lastFailover(ledgerOf(record('fence:2-2', fence)), events, (id) => `n${id}`);
 }
 
-test('a node without a view does not tell its own half of a race that it lost as a failover', () => {
+test('a node without a view does not report a fence race that it lost as a failover', () => {
   const ledger = ledgerOf(record('fence:2-2', { ...FENCED, state: 'waiting', ended: null }));
   expect(lastFailover(ledger, [], (id) => `n${id}`, false)).toBeUndefined();
   expect(lastFailover(ledger, [], (id) => `n${id}`, true)?.node).toBe('n2');
@@ -73,56 +73,56 @@ const WHOLE: FailoverStatus = {
   ],
 };
 
-test('the parts add up to the time from the last heartbeat to the last start', () => {
-  expect(after(STORY)).toEqual(WHOLE);
+test('the phases add up to the time from the last heartbeat to the last start', () => {
+  expect(after(FAILOVER)).toEqual(WHOLE);
   const { notice, delay, fence, start } = WHOLE;
   expect((notice ?? 0) + (delay ?? 0) + (fence ?? 0) + (start ?? 0)).toBe(9_110);
 });
 
-test('a clock that is set meanwhile changes no length', () => {
+test('a clock adjustment changes no duration', () => {
   const hours = 5 * 3_600_000;
-  const set = STORY.map(([at, name, more], index): Told => {
+  const set = FAILOVER.map(([at, name, more], index): Entry => {
     if (index < 4) return [at, name, more];
     return [at + hours, name, { ...more, ...(index === 4 && { clockStep: hours }) }];
   });
   expect(after(set)).toEqual(WHOLE);
 });
 
-test('what is not known is not told', () => {
+test('unknown durations are omitted', () => {
   const unknown = { notice: null, delay: null, fence: null, start: null, services: [] };
-  // This node was not there: it knows the lengths that the other one has recorded.
+  // This node was offline, so it has only the durations that its peer recorded.
   expect(after([])).toMatchObject({ ...unknown, at: T + 5_010, delay: 3_390, fence: 300 });
   expect(after([], { silence: { lan0: 5_000, lan1: 5_200, lan2: null } })).toMatchObject({
     notice: 5_000,
     at: T + 10,
   });
-  // Nobody has fenced it yet.
-  expect(after(STORY.slice(0, 4), { state: 'retrying' })).toMatchObject({ ...unknown, notice: 5_010 });
+  // The node has not been fenced yet.
+  expect(after(FAILOVER.slice(0, 4), { state: 'retrying' })).toMatchObject({ ...unknown, notice: 5_010 });
   // One service is still starting.
-  expect(after(STORY.slice(0, -1))).toMatchObject({ fence: 300, start: null, services: [web] });
-  // Nobody heard it before.
-  expect(after(STORY.slice(2))).toMatchObject({ at: T + 5_010, notice: null, delay: 3_400 });
-  expect(after(STORY, { state: 'called-off' })).toBeUndefined();
+  expect(after(FAILOVER.slice(0, -1))).toMatchObject({ fence: 300, start: null, services: [web] });
+  // No heartbeat was received before.
+  expect(after(FAILOVER.slice(2))).toMatchObject({ at: T + 5_010, notice: null, delay: 3_400 });
+  expect(after(FAILOVER, { state: 'called-off' })).toBeUndefined();
 });
 
-test('silence that is noticed after the loss: others were faster, or an operator had the node shot', () => {
-  const [, , lost, ...rest] = STORY;
+test('missed heartbeats may be detected after the loss, if other nodes or an operator acted first', () => {
+  const [, , lost, ...rest] = FAILOVER;
   if (lost === undefined) throw new Error('no loss');
-  const noticed: Told = [5_050, 'peer.dead', { ...ours, data: { silentFor: 5_050 } }];
-  const story = [lost, noticed, ...rest];
-  expect(after(story)).toEqual(WHOLE);
-  expect(after(story, { asked: true })).toMatchObject({ at: T + 5_010, notice: null, delay: 3_400 });
+  const noticed: Entry = [5_050, 'peer.dead', { ...ours, data: { silentFor: 5_050 } }];
+  const entries = [lost, noticed, ...rest];
+  expect(after(entries)).toEqual(WHOLE);
+  expect(after(entries, { asked: true })).toMatchObject({ at: T + 5_010, notice: null, delay: 3_400 });
 });
 
-test('several attempts, or none that switched anything: all of it is the fence', () => {
-  expect(after(STORY, { attempts: 2 })).toMatchObject({ delay: 0, fence: 3_700 });
+test('the fence duration includes all attempts, even if none switched the power', () => {
+  expect(after(FAILOVER, { attempts: 2 })).toMatchObject({ delay: 0, fence: 3_700 });
   const { offMs: _, ...found } = FENCED;
-  expect(afterFence(STORY, { ...found, alreadyOff: true })).toMatchObject({ delay: 0, fence: 3_700 });
+  expect(afterFence(FAILOVER, { ...found, alreadyOff: true })).toMatchObject({ delay: 0, fence: 3_700 });
 });
 
 test('a service that failed at first, restarts later or is enabled the next day changes nothing', () => {
   const mail = { service: 'service:mail', node: 'n1' };
-  const later: readonly Told[] = [
+  const later: readonly Entry[] = [
     [8_720, 'service.starting', { ...mail, failover: '2-2' }],
     [8_730, 'service.stopping', mail],
     [20_000, 'service.starting', web],
@@ -130,15 +130,15 @@ test('a service that failed at first, restarts later or is enabled the next day 
     [80_000_000, 'service.starting', { ...mail, failover: '2-2' }],
     [80_001_000, 'service.started', { ...mail, failover: '2-2' }],
   ];
-  expect(after([...STORY, ...later])).toEqual(WHOLE);
+  expect(after([...FAILOVER, ...later])).toEqual(WHOLE);
 });
 
 test('a fence that another coordinator took over goes back to the loss', () => {
-  const taken = STORY.map(([at, name, more], index): Told => {
+  const taken = FAILOVER.map(([at, name, more], index): Entry => {
     return [at, name, index < 3 ? { ...more, failover: '1-2' } : more];
   });
   expect(after(taken)).toEqual(WHOLE);
-  const back: Told = [5_005, 'node.joined', n2];
+  const back: Entry = [5_005, 'node.joined', n2];
   // That loss was over: this one was not seen.
   expect(after([...taken.slice(0, 3), back, ...taken.slice(3)])).toMatchObject({
     notice: null,
@@ -146,7 +146,7 @@ test('a fence that another coordinator took over goes back to the loss', () => {
   });
 });
 
-test('a node that is lost, as its cluster tells it', async () => {
+test('a simulated cluster reports the failover of a lost node', async () => {
   const world = await runningCluster({
     nodes: 2,
     services: [{ name: 'web', domain: 'first' }],
@@ -154,9 +154,9 @@ test('a node that is lost, as its cluster tells it', async () => {
   });
   world.host(2).powerOff();
   await world.until('web runs on node 1', () => statusOf(world, 1).lastFailover?.start != null);
-  const told = statusOf(world, 1).lastFailover;
-  expect(told).toMatchObject({ node: 'node2', services: [{ service: 'service:web', node: 'node1' }] });
-  const { at = 0, notice, delay, fence, start } = told ?? {};
+  const reported = statusOf(world, 1).lastFailover;
+  expect(reported).toMatchObject({ node: 'node2', services: [{ service: 'service:web', node: 'node1' }] });
+  const { at = 0, notice, delay, fence, start } = reported ?? {};
   const started = eventsOf(world, 1).findLast(({ name }) => name === 'service.started');
   expect((notice ?? NaN) + (delay ?? NaN) + (fence ?? NaN) + (start ?? NaN)).toBe((started?.at ?? 0) - at);
 });
@@ -164,19 +164,19 @@ test('a node that is lost, as its cluster tells it', async () => {
 test('a node that an operator confirmed down without any fence is the last failover, not an older fence', () => {
   const fenced = { standing: 'fenced', since: T + 900_000, why: 'confirmed', incarnation: undefined };
   const ledger = ledgerOf(record('fence:2-2', FENCED), record('node:2', fenced, { epoch: epoch(9) }));
-  const story: readonly Told[] = [
+  const entries: readonly Entry[] = [
     [900_000, 'node.fenced', { ...n2, failover: '9-2' }],
     [900_010, 'service.starting', { ...web, failover: '9-2' }],
     [900_400, 'service.started', { ...web, failover: '9-2' }],
   ];
-  const events = story.map(([at, name, more], index) => ({
+  const events = entries.map(([at, name, more], index) => ({
     sequence: index + 1,
     at: T + at,
     name,
     message: '',
     ...more,
   }));
-  const told = {
+  const reported = {
     id: '9-2',
     node: 'n2',
     asked: false,
@@ -188,9 +188,9 @@ test('a node that an operator confirmed down without any fence is the last failo
     start: 400,
     services: [web],
   };
-  expect(lastFailover(ledger, events, (id) => `n${id}`)).toEqual(told);
+  expect(lastFailover(ledger, events, (id) => `n${id}`)).toEqual(reported);
 
-  // It has come back since: then its own record tells of it, also there, where nobody has seen any of it.
+  // The node has rejoined, so its own record describes the failover, even on nodes that did not observe it.
   const before = { standing: 'fenced', since: T + 900_000, why: 'confirmed', epoch: 9 };
   const back = { standing: 'member', since: T + 990_000, why: 'joined', incarnation: undefined, before };
   const choice = { node: 1, from: 2, at: T + 900_010, cause: 'confirmed', rule: 'the only one', others: [] };
@@ -205,13 +205,13 @@ test('a node that an operator confirmed down without any fence is the last failo
     record('node:2', back, { epoch: epoch(10) }),
     record('service:web', entry),
   );
-  expect(lastFailover(later, events, (id) => `n${id}`)).toEqual(told);
-  expect(lastFailover(later, [], (id) => `n${id}`)).toEqual({ ...told, start: null });
+  expect(lastFailover(later, events, (id) => `n${id}`)).toEqual(reported);
+  expect(lastFailover(later, [], (id) => `n${id}`)).toEqual({ ...reported, start: null });
 });
 
-test('a node that lost its power and booted before anybody could prove that is told as that', () => {
+test('a node that lost power and rebooted before it could be fenced is reported as such', () => {
   const called = { state: 'called-off', ended: T + 45_000, hostSilent: true } as const;
-  expect(after(STORY.slice(0, 4), { ...called, booted: true })).toMatchObject({
+  expect(after(FAILOVER.slice(0, 4), { ...called, booted: true })).toMatchObject({
     node: 'n2',
     at: T,
     back: T + 45_000,
@@ -219,15 +219,15 @@ test('a node that lost its power and booted before anybody could prove that is t
     fence: null,
     services: [],
   });
-  expect(after(STORY.slice(0, 4), called)).toBeUndefined();
+  expect(after(FAILOVER.slice(0, 4), called)).toBeUndefined();
 });
 
-test('what was known of its power is told with it', () => {
-  expect(after(STORY, { hostSilent: true, alreadyOff: true })).toMatchObject({
+test('the known power state is included', () => {
+  expect(after(FAILOVER, { hostSilent: true, alreadyOff: true })).toMatchObject({
     hostSilent: true,
     foundOff: true,
   });
   const why = "it can't store what the cluster decides: no space left on device";
-  expect(after(STORY, { why })?.why).toBe(why);
-  expect(after(STORY, { why: 'vanished without leaving' })?.why).toBeUndefined();
+  expect(after(FAILOVER, { why })?.why).toBe(why);
+  expect(after(FAILOVER, { why: 'vanished without leaving' })?.why).toBeUndefined();
 });

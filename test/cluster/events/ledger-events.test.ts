@@ -1,4 +1,4 @@
-/** The scenario that every member tells of a change in the ledger. */
+/** The events that every member derives from a ledger change. */
 import { expect, test } from 'vitest';
 import { ledgerEvents } from '#src/cluster/events/ledger-events.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
@@ -27,7 +27,7 @@ const names = (before: Ledger, after: Ledger) =>
     failover,
   ]);
 
-test('a failover is told in its order, with one id for all that follows from the loss', () => {
+test('the events of a failover are in order and share one ID', () => {
   const before = ledgerOf(record('service:web', entry('started')), record('node:1', nodeEntry('member')));
   const lost = ledgerOf(
     record('service:web', entry('started')),
@@ -49,7 +49,7 @@ test('a failover is told in its order, with one id for all that follows from the
   ]);
 });
 
-test('nothing is told when nothing changed, or only what nobody needs to know', () => {
+test('no events are emitted for unchanged records or irrelevant changes', () => {
   const before = ledgerOf(record('service:web', entry('started')), record('node:1', nodeEntry('member')));
   expect(names(before, before)).toEqual([]);
   const later = ledgerOf(
@@ -79,13 +79,13 @@ test.each([
     entry('starting'),
     [['service.starting', 'service:web', undefined]],
   ],
-])('%s of a service is told', (_, before, after, told) => {
+])('%s of a service is reported', (_, before, after, emitted) => {
   expect(names(ledgerOf(record('service:web', before)), ledgerOf(record('service:web', after)))).toEqual(
-    told,
+    emitted,
   );
 });
 
-test('a record of a fence that was forgotten is no event', () => {
+test('pruning a fence record emits no event', () => {
   expect(names(ledgerOf(record('fence:1-1', FENCE)), ledgerOf())).toEqual([]);
 });
 
@@ -94,27 +94,31 @@ test.each([
   ['stopping', { after: 'next-node' }, '#68: Failed to start service:web'],
   ['recovering', { after: 'relocate' }, '#71: Relocating failed service service:web'],
   ['stopping', { after: 'disable' }, undefined],
-] as const)('%s %j carries the number that rgmanager gave it', (state, fields, line) => {
+] as const)('%s %j includes its rgmanager message number', (state, fields, line) => {
   const before = ledgerOf(record('service:web', entry('started')));
   const after = ledgerOf(record('service:web', entry(state, fields)));
   const [event] = ledgerEvents(before, after, (id) => `node${id}`);
   expect(event?.data?.['rgmanager']).toBe(line);
 });
 
-test('what an operator restricts is told once, with who said it', () => {
-  const said = (on: boolean) => ({ on, who: 'erika', since: 1 });
+test('a restriction is reported once, with the name of the operator', () => {
+  const directive = (on: boolean) => ({ on, who: 'erika', since: 1 });
   const ledger = (on: boolean) =>
-    ledgerOf(record('standby:2', said(on)), record('lock', said(on)), record('maintenance', said(on)));
-  const told = (before: Ledger, after: Ledger) =>
+    ledgerOf(
+      record('standby:2', directive(on)),
+      record('lock', directive(on)),
+      record('maintenance', directive(on)),
+    );
+  const emitted = (before: Ledger, after: Ledger) =>
     ledgerEvents(before, after, (id) => `node${id}`).map(({ name, message }) => [name, message]);
-  expect(told(ledgerOf(), ledger(false))).toEqual([]);
-  expect(told(ledger(true), ledger(true))).toEqual([]);
-  expect(told(ledgerOf(), ledger(true))).toEqual([
-    ['node.standby', 'node2 is put in standby by erika: its services move away'],
+  expect(emitted(ledgerOf(), ledger(false))).toEqual([]);
+  expect(emitted(ledger(true), ledger(true))).toEqual([]);
+  expect(emitted(ledgerOf(), ledger(true))).toEqual([
+    ['node.standby', 'node2 was put in standby by erika; its services will move to other nodes'],
     ['cluster.locked', 'the cluster is locked by erika: nothing is started'],
-    ['cluster.maintenance', 'maintenance by erika begins: all services are left alone'],
+    ['cluster.maintenance', 'maintenance mode was enabled by erika; all services are unmanaged'],
   ]);
-  expect(told(ledger(true), ledger(false)).map(([name]) => name)).toEqual([
+  expect(emitted(ledger(true), ledger(false)).map(([name]) => name)).toEqual([
     'node.online',
     'cluster.unlocked',
     'cluster.maintenance-over',

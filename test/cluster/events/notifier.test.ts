@@ -1,4 +1,4 @@
-/** `<notify>` with real programs and a real HTTP server: what they are told, by whom, and what happens when they fail. */
+/** `<notify>` with real programs and a real HTTP server: the payload, the sending node, and failure handling. */
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -26,12 +26,12 @@ interface Bed {
   readonly names: () => readonly string[];
 }
 
-async function bed(notify: (folder: string) => NotifyConfig, isCoordinator = true): Promise<Bed> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-notify-'));
+async function bed(notify: (directory: string) => NotifyConfig, isCoordinator = true): Promise<Bed> {
+  const directory = await mkdtemp(join(tmpdir(), 'picket-notify-'));
   const clock = createClock();
   const files = createFiles();
-  const events = createEventLog({ clock, files, log: SILENT, path: `${folder}/events.jsonl` });
-  const config = { ...clusterConfig({ nodes: 2, services: [] }), notify: [notify(folder)] };
+  const events = createEventLog({ clock, files, log: SILENT, path: `${directory}/events.jsonl` });
+  const config = { ...clusterConfig({ nodes: 2, services: [] }), notify: [notify(directory)] };
   const notifier = createNotifier({
     nodeName: 'node1',
     config: () => config,
@@ -44,18 +44,23 @@ async function bed(notify: (folder: string) => NotifyConfig, isCoordinator = tru
   onTestFinished(async () => {
     notifier.stop();
     await events.flush();
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   });
-  return { folder, events, notifier, names: () => events.after(0).map(({ name }) => name) };
+  return { folder: directory, events, notifier, names: () => events.after(0).map(({ name }) => name) };
 }
 
-async function script(folder: string, text: string): Promise<void> {
-  await writeFile(`${folder}/tell`, `#!/bin/sh\n${text}\n`);
-  await chmod(`${folder}/tell`, 0o755);
+async function script(directory: string, text: string): Promise<void> {
+  await writeFile(`${directory}/tell`, `#!/bin/sh\n${text}\n`);
+  await chmod(`${directory}/tell`, 0o755);
 }
 
 function program(events: readonly string[], timeout = 10_000) {
-  return (folder: string): NotifyConfig => ({ kind: 'program', target: `${folder}/tell`, events, timeout });
+  return (directory: string): NotifyConfig => ({
+    kind: 'program',
+    target: `${directory}/tell`,
+    events,
+    timeout,
+  });
 }
 
 async function lines(path: string): Promise<readonly string[]> {
@@ -79,14 +84,14 @@ async function fileHas(path: string, count: number): Promise<readonly string[]> 
   return found;
 }
 
-/** A server that answers as told; `told` holds what came. */
+/** A server that responds with the given status and records the requests in `told`. */
 async function server(status: (count: number) => number) {
-  const told: Notification[] = [];
+  const received: Notification[] = [];
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     let text = '';
     for await (const chunk of request as AsyncIterable<Buffer>) text += chunk.toString();
-    told.push(JSON.parse(text) as Notification);
-    response.writeHead(status(told.length), { location: '/elsewhere' }).end('x'.repeat(100_000));
+    received.push(JSON.parse(text) as Notification);
+    response.writeHead(status(received.length), { location: '/elsewhere' }).end('x'.repeat(100_000));
   };
   const http = createServer((request, response) => void answer(request, response));
   await new Promise<void>((ready) => http.listen(0, '127.0.0.1', ready));
@@ -95,7 +100,7 @@ async function server(status: (count: number) => number) {
     http.close();
   });
   const { port } = http.address() as AddressInfo;
-  return { told, url: `http://127.0.0.1:${port}/secret-path` };
+  return { told: received, url: `http://127.0.0.1:${port}/secret-path` };
 }
 
 const LOST = {
@@ -106,16 +111,16 @@ const LOST = {
 } as const;
 
 test('a program gets the event on its standard input and in its environment, and nothing else', async () => {
-  const { folder, events } = await bed(program(['node.*']));
+  const { folder: directory, events } = await bed(program(['node.*']));
   await script(
-    folder,
-    `cat >>${folder}/in; env | sort | grep -v '^PWD=\\|^_=\\|^SHLVL=\\|^OLDPWD=' >>${folder}/env`,
+    directory,
+    `cat >>${directory}/in; env | sort | grep -v '^PWD=\\|^_=\\|^SHLVL=\\|^OLDPWD=' >>${directory}/env`,
   );
   events.emit({ name: 'peer.up', message: 'not asked for' });
   events.emit(LOST, 'cluster');
-  const [line = ''] = await fileHas(`${folder}/in`, 1);
+  const [line = ''] = await fileHas(`${directory}/in`, 1);
   expect(JSON.parse(line)).toMatchObject({ cluster: 'sim', teller: 'node1', dropped: 0, event: LOST });
-  const env = await fileHas(`${folder}/env`, 13);
+  const env = await fileHas(`${directory}/env`, 13);
   expect(env.filter((one) => !one.startsWith('PICKET_TIME=') && !one.startsWith('PATH='))).toEqual([
     'LC_ALL=C',
     'PICKET_CLUSTER=sim',
@@ -129,51 +134,57 @@ test('a program gets the event on its standard input and in its environment, and
     'PICKET_SEVERITY=warning',
     'PICKET_TELLER=node1',
   ]);
-  expect(await lines(`${folder}/in`)).toHaveLength(1);
+  expect(await lines(`${directory}/in`)).toHaveLength(1);
 });
 
-test('what the whole cluster knows is told by the coordinator alone, what one node sees by that node', async () => {
-  const { folder, events } = await bed(program(['*']), false);
-  await script(folder, `echo $PICKET_EVENT >>${folder}/told`);
+test('only the coordinator sends cluster-wide events, and each node sends its local events', async () => {
+  const { folder: directory, events } = await bed(program(['*']), false);
+  await script(directory, `echo $PICKET_EVENT >>${directory}/told`);
   events.emit(LOST, 'cluster');
   events.emit({ name: 'link.fault', message: 'a cable' });
-  expect(await fileHas(`${folder}/told`, 1)).toEqual(['link.fault']);
+  expect(await fileHas(`${directory}/told`, 1)).toEqual(['link.fault']);
 });
 
-test('one that fails is a warning and an event, once, and is not told of its own failure', async () => {
-  const { folder, events, names, notifier } = await bed(program(['*']));
-  await script(folder, `echo $PICKET_EVENT $PICKET_DROPPED >>${folder}/told; test -e ${folder}/mended`);
+test('a failing program causes one warning and one event, and is not notified of its own failure', async () => {
+  const { folder: directory, events, names, notifier } = await bed(program(['*']));
+  await script(
+    directory,
+    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told; test -e ${directory}/mended`,
+  );
   for (const name of ['node.lost', 'node.fenced'] as const) events.emit({ ...LOST, name });
-  await fileHas(`${folder}/told`, 2);
-  await until('it is known', () => notifier.warnings()[0]?.text.includes('2 events were not told') === true);
+  await fileHas(`${directory}/told`, 2);
+  await until(
+    'it is known',
+    () => notifier.warnings()[0]?.text.includes('2 events were not delivered') === true,
+  );
   expect(notifier.warnings().map(({ text }) => text)).toEqual([
-    `notify ${folder}/tell fails: it exited with 1; 2 events were not told`,
+    `cannot notify ${directory}/tell: the program exited with code 1; 2 events were not delivered`,
   ]);
   expect(names().filter((name) => name.startsWith('notify.'))).toEqual(['notify.failed']);
-  await writeFile(`${folder}/mended`, '');
+  await writeFile(`${directory}/mended`, '');
   events.emit({ ...LOST, name: 'node.joined' });
   await until('it works again', () => notifier.warnings().length === 0);
-  expect(await lines(`${folder}/told`)).toEqual(['node.lost 0', 'node.fenced 1', 'node.joined 2']);
+  expect(await lines(`${directory}/told`)).toEqual(['node.lost 0', 'node.fenced 1', 'node.joined 2']);
   expect(names().at(-1)).toBe('notify.ok');
 });
 
-test('one that hangs is ended with its children, and holds nobody up', async () => {
-  const { folder, events, notifier } = await bed(program(['*'], 300));
+test('a hanging program is killed with its children and blocks nothing', async () => {
+  const { folder: directory, events, notifier } = await bed(program(['*'], 300));
   await script(
-    folder,
-    `echo $PICKET_EVENT $PICKET_DROPPED >>${folder}/told\ntest $PICKET_EVENT = peer.up || sleep 1000`,
+    directory,
+    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told\ntest $PICKET_EVENT = peer.up || sleep 1000`,
   );
   events.emit({ ...LOST, name: 'peer.late' });
-  // Far more than may wait: emit returns at once all the same.
+  // This overflows the queue, but emit still returns immediately.
   for (let count = 0; count < 150; count++) events.emit({ ...LOST, name: 'peer.up' });
-  const told = await fileHas(`${folder}/told`, 101);
-  expect(told.slice(0, 2)).toEqual(['peer.late 0', 'peer.up 51']);
+  const received = await fileHas(`${directory}/told`, 101);
+  expect(received.slice(0, 2)).toEqual(['peer.late 0', 'peer.up 51']);
   await until('all are told', () => notifier.warnings().length === 0);
-  expect(await lines(`${folder}/told`)).toHaveLength(101);
+  expect(await lines(`${directory}/told`)).toHaveLength(101);
 });
 
-test('an address gets the event by POST, again when the server has trouble, and its path is not shown', async () => {
-  const { told, url } = await server((count) => (count === 1 ? 503 : 200));
+test('a webhook is sent by POST and retried on server errors, and its path is hidden', async () => {
+  const { told: received, url } = await server((count) => (count === 1 ? 503 : 200));
   const { events, notifier } = await bed(() => ({
     kind: 'url',
     target: url,
@@ -181,16 +192,16 @@ test('an address gets the event by POST, again when the server has trouble, and 
     timeout: 5_000,
   }));
   events.emit(LOST, 'cluster');
-  await until('it has been told', () => told.length === 2);
-  expect(told[1]).toMatchObject({ teller: 'node1', event: LOST });
+  await until('it has been told', () => received.length === 2);
+  expect(received[1]).toMatchObject({ teller: 'node1', event: LOST });
   expect(notifier.warnings()).toEqual([]);
 });
 
 test.each([
-  [404, 'it answered with HTTP status 404'],
-  [302, 'it answered with HTTP status 302'],
-])('an address that answers %i is not called again', async (status, said) => {
-  const { told, url } = await server(() => status);
+  [404, 'the server returned HTTP status 404'],
+  [302, 'the server returned HTTP status 302'],
+])('a webhook that returns %i is not retried', async (status, cause) => {
+  const { told: received, url } = await server(() => status);
   const { events, notifier, names } = await bed(() => ({
     kind: 'url',
     target: url,
@@ -200,14 +211,14 @@ test.each([
   events.emit(LOST);
   await until('it is known', () => notifier.warnings().length > 0);
   expect(notifier.warnings()[0]?.text).toBe(
-    `notify ${new URL(url).origin}/... fails: ${said}; 1 event was not told`,
+    `cannot notify ${new URL(url).origin}/...: ${cause}; 1 event was not delivered`,
   );
-  expect(told).toHaveLength(1);
+  expect(received).toHaveLength(1);
   expect(JSON.stringify(events.after(0))).not.toContain('secret-path');
   expect(names()).toContain('notify.failed');
 });
 
-test('of three nodes that all know of a loss one tells it', async () => {
+test('only one of three nodes sends the notification for a loss', async () => {
   const config = clusterConfig({ nodes: 3, services: [{ name: 'web' }] });
   const notify = [
     { kind: 'program', target: '/nowhere/page', events: ['node.lost'], timeout: 1_000 },

@@ -1,4 +1,4 @@
-/** Fence devices are looked at from every node that may use them, and what one node finds is known on all. */
+/** Every node checks the fence devices that it may use, and shares the results with all nodes. */
 import { describe, expect, test } from 'vitest';
 import { roundSpread, turnAt } from '#src/cluster/fence-devices/device-watch.ts';
 import { deviceFaults, devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
@@ -10,8 +10,8 @@ const HOUR = 3_600_000;
 const armed = (world: Awaited<ReturnType<typeof runningCluster>>, at: number, of: number) =>
   statusOf(world, at).nodes[of - 1]?.fencing;
 
-describe('a device that one node can not use', () => {
-  test('is told on every node, with the node that found it, until it works again', async () => {
+describe('a device that one node cannot use', () => {
+  test('is reported on every node, with the node that detected it, until it works again', async () => {
     const world = await runningCluster(THREE);
     await world.run(20_000);
     for (const at of [1, 2, 3]) expect(armed(world, at, 2)).toEqual({ armed: 'yes', why: '', proven: null });
@@ -31,7 +31,7 @@ describe('a device that one node can not use', () => {
       expect(armed(world, at, 2)).toMatchObject({
         armed: 'no',
         why: expect.stringMatching(
-          /^node1 can't use bmc2: Unable to connect.*; node3 can't use bmc2: Unable/,
+          /^node1 cannot use bmc2: Unable to connect.*; node3 cannot use bmc2: Unable/,
         ),
       });
       expect(armed(world, at, 1)?.armed).toBe('yes');
@@ -41,7 +41,7 @@ describe('a device that one node can not use', () => {
     expect(armed(world, 2, 2)?.armed).toBe('yes');
   });
 
-  test('is still told by a coordinator that came later', async () => {
+  test('is still reported by a later coordinator', async () => {
     const world = await runningCluster(THREE);
     world.power.setMode(2, 'wrong-password');
     await world.until('node 3 has found it', () => eventsOf(world, 3).some(isFailure), HOUR);
@@ -55,14 +55,14 @@ describe('a device that one node can not use', () => {
   });
 });
 
-test('a device that says off of a node that is alive is a fault, told on every node', async () => {
+test('a device that reports off for a live node is shown as faulty on every node', async () => {
   const world = await runningCluster(THREE);
   await world.run(20_000);
   world.power.setMode(2, 'lies');
   await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
   expect(statusOf(world, 1).warnings).toEqual([
     expect.stringMatching(
-      /^fence device bmc2 of node2 does not work .*says that node2 is off, and node2 is alive/,
+      /^fence device bmc2 of node2 is not working .*reports that node2 is off, but node2 is alive/,
     ),
   ]);
   expect(armed(world, 1, 2)?.why).toContain('node2 is alive');
@@ -70,7 +70,7 @@ test('a device that says off of a node that is alive is a fault, told on every n
   await world.until('all is well', () => statusOf(world, 1).warnings.length === 0, HOUR);
 });
 
-test('and it proves nothing: its node is fenced only when it has said on before the shot', async () => {
+test('such a device proves a fence only if it reported on before the power-off command', async () => {
   const world = await runningCluster({ ...THREE, services: [{ name: 'web' }] });
   world.power.setMode(2, 'lies');
   await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
@@ -87,22 +87,22 @@ test('and it proves nothing: its node is fenced only when it has said on before 
   );
 });
 
-test('nor does it once its node is silent, or once it could not be read', async () => {
+test('such a device stays untrusted when its node stops responding or it cannot be read', async () => {
   const world = await runningCluster(THREE);
   world.power.setMode(2, 'lies');
   await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
   world.power.setMode(2, 'wrong-password');
-  const isUnread = () => statusOf(world, 1).warnings.some((words) => words.includes('Unable to connect'));
+  const isUnread = () => statusOf(world, 1).warnings.some((text) => text.includes('Unable to connect'));
   await world.until('it can not be read', isUnread, HOUR);
   world.power.setMode(2, 'lies');
-  // Long enough for a node that is late to have its devices looked at again.
+  // This is long enough for the devices of a late node to be checked again.
   await world.run(30_000);
   for (const other of [1, 3]) world.network.cut(2, other);
   const isFenced = () =>
     [1, 3].some((at) => eventsOf(world, at).some(({ name }) => name === 'fence.succeeded'));
   await world.run(120_000);
   expect(isFenced()).toBe(false);
-  // Daemons that are started now can't find it out again.
+  // Restarted daemons cannot detect the fault again.
   for (const restarted of [1, 3]) {
     world.host(restarted).restartDaemon();
     await world.run(120_000);
@@ -111,19 +111,19 @@ test('nor does it once its node is silent, or once it could not be read', async 
   expect(armed(world, 1, 2)?.armed).toBe('no');
 });
 
-test('nor does it keep its node out when that is heard again', async () => {
+test('such a device does not exclude its node when heartbeats resume', async () => {
   const world = await runningCluster({ ...THREE, nodes: 2 });
   for (const node of [1, 2]) world.power.setMode(node, 'lies');
   const isKnown = (at: number) => armed(world, at, 3 - at)?.armed === 'no';
   await world.until('both are found', () => isKnown(1) && isKnown(2), HOUR);
   world.network.cut(1, 2);
   const hasFailed = (at: number) => eventsOf(world, at).some(({ name }) => name === 'fence.failed');
-  await world.until('nobody could be shot', () => hasFailed(1) && hasFailed(2));
+  await world.until('both fences have failed', () => hasFailed(1) && hasFailed(2));
   world.network.heal();
   await world.until('they are together again', () => isWhole(world), 180_000);
 });
 
-test('a device that hangs does not keep the others from being looked at', async () => {
+test('a hanging device does not block the checks of other devices', async () => {
   const world = await runningCluster(THREE);
   world.power.setMode(2, 'hangs');
   world.power.setMode(3, 'wrong-password');
@@ -132,7 +132,7 @@ test('a device that hangs does not keep the others from being looked at', async 
   expect(of('node3')?.at).toBeLessThan(of('node2')?.at ?? 0);
 });
 
-test('what is no fault in a record is not taken for one: whoever fences reads it', () => {
+test('invalid entries in a record are not treated as faults, because fencing reads the record', () => {
   const good = { node: 'node2', device: 'bmc2', since: 1, why: 'no answer' };
   const bad = [null, 7, 'bmc2', {}, { ...good, node: 3 }, { ...good, why: null }];
   for (const one of bad)
@@ -142,7 +142,7 @@ test('what is no fault in a record is not taken for one: whoever fences reads it
   expect(deviceFaults(new Map([[devicesKey(1), { key: devicesKey(1), stamp, value }]]), 1)).toEqual([good]);
 });
 
-test('no two nodes have the same turn at a device, and the next node has the first', () => {
+test('no two nodes check a device in the same slot, and the next node checks first', () => {
   const nodes = [1, 2, 5, 7].map((id) => ({ id }));
   for (const target of [1, 2, 5, 7]) {
     const others = nodes.map(({ id }) => id).filter((id) => id !== target);
@@ -153,7 +153,7 @@ test('no two nodes have the same turn at a device, and the next node has the fir
   expect(turnAt(nodes, 7, 1)).toBe(0);
 });
 
-test('nodes that have come into step come out of it in the next round', () => {
+test('nodes whose checks coincide are staggered again in the next round', () => {
   for (let round = 0; round < 50; round++) {
     const spreads = [1, 2, 3, 4].map((self) => roundSpread(4, self, round, 300_000));
     expect(new Set(spreads).size).toBe(4);

@@ -1,10 +1,10 @@
-/** What the ledger keeps of a node's complaints is bounded, and never at the cost of a device that is doubted. */
+/** The device faults that the ledger keeps per node are bounded, but an untrusted device is never dropped. */
 import { expect, test } from 'vitest';
 import { type DeviceFault, devicesRecord } from '#src/cluster/ledger/device-records.ts';
 
 const fault = (node: string): DeviceFault => ({ node, device: 'bmc', since: 1, why: 'no answer' });
 
-test('of too many faults those go first that doubt no device', () => {
+test('faults that do not make a device untrusted are dropped first', () => {
   const many = Array.from({ length: 80 }, (_, index) => fault(`n${index + 100}`));
   const doubts: DeviceFault[] = ['n998', 'n999'].map((node) => ({ ...fault(node), saysOff: true }));
   const { faults } = devicesRecord([...doubts, ...many]);

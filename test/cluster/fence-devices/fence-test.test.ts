@@ -1,4 +1,4 @@
-/** `picket fence --test`: every member tries out every device, and nothing is switched. */
+/** `picket fence --test`: every member tests every device without switching the power. */
 import { expect, test } from 'vitest';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
@@ -7,7 +7,7 @@ const THREE = { nodes: 3, services: [{ name: 'web' }] };
 const tried = (world: Awaited<ReturnType<typeof runningCluster>>, at: number, node: string) =>
   asked(world, world.host(at).daemon?.fenceTest({ node, who: 'erika' }), 600_000);
 
-test('works when all devices answer from all members, is remembered, and leaves the power alone', async () => {
+test('succeeds if all devices respond to all members, is recorded, and does not switch the power', async () => {
   const world = await runningCluster(THREE);
   const result = await tried(world, 3, 'node2');
   expect(result).toMatchObject({
@@ -19,7 +19,7 @@ test('works when all devices answer from all members, is remembered, and leaves 
     ],
   });
   expect(result.paths[0]?.result).toBe(
-    "reads on; whether it may switch power can't be seen; whether it is the device of node2 can't be seen (it tells nothing of the machine that it is in)",
+    'reports on; cannot verify that power control is allowed; cannot verify that it belongs to node2 (the device reports no GUID or serial number)',
   );
   await world.run(5_000);
   for (const at of [1, 2, 3])
@@ -28,18 +28,18 @@ test('works when all devices answer from all members, is remembered, and leaves 
   expect(eventsOf(world, 1).map(({ name }) => name)).not.toContain('fence.shot');
 });
 
-test('one that fails is named with the node that it fails from, and proves nothing', async () => {
+test('a failing device is listed with the node from which it fails, and the test does not pass', async () => {
   const world = await runningCluster(THREE);
   world.power.setMode(2, 'wrong-password');
   const result = await tried(world, 1, 'node2');
   expect(result.code).toBe('FAIL');
-  expect(result.message).toBe('2 of 2 ways to fence node2 do not work');
+  expect(result.message).toBe('2 of 2 paths to fence node2 failed the test');
   expect(result.paths.map(({ ok }) => ok)).toEqual([false, false]);
   expect(result.paths[1]?.result).toContain('Unable to connect/login');
   expect(statusOf(world, 1).nodes[1]?.fencing?.proven).toBeNull();
 });
 
-test('what it finds out is in status at once: the warning about a device comes and goes', async () => {
+test('the result immediately raises or clears the warning about a device', async () => {
   const world = await runningCluster(THREE);
   const warnings = () => [1, 2, 3].map((at) => statusOf(world, at).warnings.length);
   world.power.setMode(2, 'wrong-password');
@@ -55,21 +55,21 @@ test('what it finds out is in status at once: the warning about a device comes a
   expect(warnings()).toEqual([0, 0, 0]);
 });
 
-test('a device that hangs is waited for in sight of everybody, and the test ends', async () => {
+test('the wait for a hanging device is shown on all nodes, and the test finishes', async () => {
   const world = await runningCluster(THREE);
   world.power.setMode(2, 'hangs');
   const command = world.host(3).daemon?.fenceTest({ node: 'node2', who: 'erika' });
   await world.run(2_000);
   for (const at of [1, 3])
     expect(statusOf(world, at).waits.map(({ what }) => what)).toContain(
-      'testing whether node2 could be fenced, as erika asked; nothing is switched',
+      'testing the fence devices of node2 (requested by erika); its power is not affected',
     );
   const result = await asked(world, command, 600_000);
   expect(result.paths.map(({ ok }) => ok)).toEqual([false, false]);
   expect(statusOf(world, 1).waits).toEqual([]);
 });
 
-test('a member that is away was not tried, and that is not fine', async () => {
+test('an offline member is listed as not tested, which fails the test', async () => {
   const world = await runningCluster(THREE);
   await asked(world, world.host(1).daemon?.fence({ node: 'node3', action: 'off' }));
   const result = await tried(world, 1, 'node2');
@@ -77,9 +77,9 @@ test('a member that is away was not tried, and that is not fine', async () => {
   expect(result.paths[1]).toMatchObject({
     from: 'node3',
     ok: false,
-    result: 'not tried: node3 is no member now',
+    result: 'not tested: node3 is offline',
   });
-  // The one that is off can be tried out, too.
+  // The devices of the offline node can also be tested.
   expect((await tried(world, 1, 'node3')).paths[0]).toMatchObject({ from: 'node1', ok: true });
 });
 

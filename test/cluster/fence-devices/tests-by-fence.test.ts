@@ -1,4 +1,4 @@
-/** A device that has just fenced a node counts as one that works; nothing else that ends a fence says so of a device. */
+/** A device that has just fenced a node is treated as tested. No other fence outcome proves that a device works. */
 import { expect, test } from 'vitest';
 import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
@@ -19,7 +19,7 @@ function proven(change: Partial<FenceRecord>): readonly string[] {
   return tests.map(({ device, ok }) => `${device} ${ok}`);
 }
 
-test('the devices of the method that switched the node off', () => {
+test('the devices of the method that powered the node off are treated as tested', () => {
   const [device] = fenceDevices(NODE);
   expect(proven({})).toEqual([`${device?.label} true`]);
 });
@@ -29,7 +29,7 @@ test.each<[string, Partial<FenceRecord>]>([
   ['its watchdog has reset it', { method: 'self' }],
   ['another node fenced it', { by: 3 }],
   ['another node helped', { helper: 3 }],
-  ['it is still tried', { state: 'retrying' }],
-])('none when %s', (_, change) => {
+  ['the fence is still being retried', { state: 'retrying' }],
+])('no device is treated as tested when %s', (_, change) => {
   expect(proven(change)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** When a node unfences itself: only with a majority, again and again with growing pauses, and not twice in one boot. */
+/** A node unfences itself only with quorum, retries with backoff, and succeeds at most once per boot. */
 import { expect, test } from 'vitest';
 import {
   createUnfenceController,
@@ -14,7 +14,7 @@ import { SILENT } from '#test/host/silent-log.ts';
 interface Stage {
   readonly controller: UnfenceController;
   readonly clock: HandClock;
-  /** When the agent was called, by the clock. */
+  /** The times at which the agent was called. */
   readonly calls: readonly number[];
   readonly events: readonly string[];
   works: boolean;
@@ -79,7 +79,7 @@ function stage(note?: UnfenceNote): Stage {
   return Object.assign(self, { controller });
 }
 
-/** What is promised by now has come. */
+/** Waits for pending promises to settle. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -91,15 +91,15 @@ async function wind(clock: HandClock, seconds: number): Promise<void> {
   }
 }
 
-test('it waits for a majority, and nothing starts before', async () => {
+test('unfencing waits for quorum, and no service starts before it', async () => {
   const one = stage();
   one.quorate = false;
   await one.controller.begin();
   one.controller.follow();
   await wind(one.clock, 10);
   expect(one.calls).toEqual([]);
-  expect(one.controller.forbidsStart()).toBe('the unfencing of node1 has not finished (san)');
-  expect(one.controller.waits()[0]?.text).toContain('no member of a view with a majority yet');
+  expect(one.controller.forbidsStart()).toBe('unfencing of node1 has not finished (san)');
+  expect(one.controller.waits()[0]?.text).toContain('not a member of a quorate view yet');
   one.quorate = true;
   await wind(one.clock, 1);
   expect(one.calls).toHaveLength(1);
@@ -109,7 +109,7 @@ test('it waits for a majority, and nothing starts before', async () => {
   expect(one.events).toEqual(['unfence.started', 'unfence.succeeded']);
 });
 
-test('it is tried again after 1, 2, 4 ... 60 s until it succeeds; the same failure is one event', async () => {
+test('unfencing is retried after 1, 2, 4 ... 60 s, and a repeated failure emits one event', async () => {
   const one = stage();
   one.works = false;
   await one.controller.begin();
@@ -117,7 +117,7 @@ test('it is tried again after 1, 2, 4 ... 60 s until it succeeds; the same failu
   await settled();
   expect(one.controller.state()).toMatchObject({ ok: false, why: 'san: no such lun [exit code 1]' });
   expect(one.controller.waits()[0]?.text).toBe(
-    'node1 gives itself back what its fence took (san): failed once: san: no such lun [exit code 1]; next try in 1 s',
+    'node1 is unfencing itself with san: failed once: san: no such lun [exit code 1]; next attempt in 1 s',
   );
   await wind(one.clock, 190);
   const seconds = one.calls.map((at) => Math.round(at / 1000));
@@ -130,7 +130,7 @@ test('it is tried again after 1, 2, 4 ... 60 s until it succeeds; the same failu
   expect(one.calls).toHaveLength(10);
 });
 
-test('a daemon of the same boot does not repeat it; another boot, or other devices, do', async () => {
+test('unfencing is repeated only after a reboot or when the devices change', async () => {
   const note = { boot: 'boot1', devices: ['san'], at: 7 };
   const same = stage(note);
   await same.controller.begin();
@@ -152,7 +152,7 @@ test('a daemon of the same boot does not repeat it; another boot, or other devic
   expect(other.calls).toHaveLength(1);
 });
 
-test('the end of the view ends its agents, and the next view begins again', async () => {
+test('the agents are terminated when the view ends, and the next view starts over', async () => {
   const one = stage();
   one.hangs = true;
   await one.controller.begin();
@@ -170,7 +170,7 @@ test('the end of the view ends its agents, and the next view begins again', asyn
   expect(one.controller.forbidsStart()).toBeUndefined();
 });
 
-test('without <unfence> there is nothing to do or to say', async () => {
+test('without <unfence>, nothing is run or reported', async () => {
   const one = stage();
   one.devices = [];
   await one.controller.begin();

@@ -1,4 +1,4 @@
-/** An operator's directive that comes before the fence has begun: nobody shoots what counts as down. */
+/** A node that an operator confirms down before its fence has begun is not fenced. */
 import { expect, test } from 'vitest';
 import { createFenceController } from '#src/cluster/fencing/controller.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
@@ -8,7 +8,7 @@ import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { epoch, incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
 
-test('a node that was confirmed while agents of the view before still ran is not shot', async () => {
+test('a node that was confirmed down while agents of the previous view were running is not fenced', async () => {
   const agentsGone = Promise.withResolvers<void>();
   const began: string[] = [];
   const controller = createFenceController({
@@ -34,7 +34,7 @@ test('a node that was confirmed while agents of the view before still ran is not
     returned: () => false,
     powerOn: () => Promise.resolve(undefined),
     helpers: [],
-    askToFence: () => Promise.resolve(new Error('nobody to ask')),
+    askToFence: () => Promise.resolve(new Error('no helper is available')),
     asked: () => undefined,
     answersPing: () => Promise.resolve(undefined),
     clock: createClock(createTimeline(), NOW, { over: false }),

@@ -1,18 +1,18 @@
-/** An operator's directive that a node is down: refused while anything is heard of it, and void when it shows up after all. */
+/** confirm-down is refused while heartbeats arrive from the node, and is void if the node reappears. */
 import { describe, expect, test } from 'vitest';
 import { createWorld } from '#src/sim/world.ts';
 import { confirmDown, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
-/** Long enough for everything below to happen before anybody may go on without the missing. */
+/** initdead is long enough that no node continues without the missing ones during these tests. */
 const PATIENT = { nodes: 3, services: [{ name: 'a' }], heartbeat: { initdead: 60_000 } };
 
 const peerOf = (document: ReturnType<typeof statusOf>, name: string) =>
   document.nodes.find((node) => node.name === name);
 
 describe('confirm-down is refused', () => {
-  test('while a node that was restarted is heard, though it hears nobody', async () => {
+  test('while a restarted node sends heartbeats but receives none', async () => {
     const world = createWorld(1, { nodes: 2, services: [{ name: 'a' }] });
-    // What node 2 says arrives; what it is told does not.
+    // Packets from node 2 arrive, but packets to it do not.
     world.network.cut(1, 2, { oneWay: true });
     world.powerOnAll();
     await world.until('both beat', () => world.hosts.every(({ daemon }) => daemon !== undefined));
@@ -25,7 +25,7 @@ describe('confirm-down is refused', () => {
     expect(world.power.shots).toEqual([]);
   });
 
-  test('while a lost member is heard one way', async () => {
+  test('while heartbeats from a lost member arrive over a one-way link', async () => {
     const plan = { nodes: 2, services: [{ name: 'a', domain: 'first' }], domains: [prefers('first', 1, 2)] };
     const world = await runningCluster(plan);
     for (const { id } of world.hosts) world.power.setMode(id, 'fails');
@@ -46,9 +46,9 @@ test('a node that shows up after an operator confirmed it is waited for, not fen
   await world.until('node 1 waits', () => world.host(1).daemon !== undefined);
   await world.run(2_000);
   world.confirmOff(2);
-  const word = await confirmDown(world, 1, 'node2');
-  expect(word.code).toBe('AGAIN');
-  // It is up, but takes a while to find out what runs there; just then node 3 comes, too.
+  const confirmation = await confirmDown(world, 1, 'node2');
+  expect(confirmation.code).toBe('AGAIN');
+  // The node is up but slow to probe its services. Node 3 starts at the same time.
   world.services.behave('service:a', 2, { monitor: 'hang' });
   world.host(2).powerOn();
   await world.until('node 2 is heard', () => peerOf(statusOf(world, 1), 'node2')?.peer === 'up');
@@ -58,7 +58,7 @@ test('a node that shows up after an operator confirmed it is waited for, not fen
   expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'member', 'member']);
 });
 
-test('a node that shows up and vanishes again is not taken for down on the old word', async () => {
+test('an old confirmation does not apply to a node that reappears and is lost again', async () => {
   const world = createWorld(1, PATIENT);
   world.host(1).powerOn();
   await world.until('node 1 waits', () => world.host(1).daemon !== undefined);

@@ -1,4 +1,4 @@
-/** Signs by which one of two nodes takes itself for the one that is cut off. */
+/** How a node in a two-node cluster detects that it is the isolated one. */
 import { expect, test } from 'vitest';
 import { findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
@@ -36,29 +36,33 @@ const links = (...has: readonly boolean[]) =>
   Object.fromEntries(LINKS.map((link, at) => [link, has[at] ?? true]));
 
 test.each<[string, Parameters<typeof find>, string | undefined]>([
-  ['all cables in', [links(true, true)], undefined],
+  ['all links have a carrier', [links(true, true)], undefined],
   ['one heartbeat link without carrier', [links(false, true)], undefined],
-  ['no heartbeat link with carrier', [links(false, false)], 'no heartbeat link has a carrier here'],
+  ['no heartbeat link with carrier', [links(false, false)], 'no heartbeat link has a carrier on this node'],
   [
-    'no carrier where clients come in',
+    'no carrier on the client interface',
     [{ ...links(true, true), [WEB]: false }, { address: WEB }],
-    `the interface of ${WEB} has no carrier here`,
+    `the interface for ${WEB} has no carrier on this node`,
   ],
   [
-    'cables between the two nodes, which lose their carrier on both sides, while clients come in',
+    'direct links lose their carrier, but the client interface is up',
     [{ ...links(false, false), [WEB]: true }, { address: WEB }],
     undefined,
   ],
-  ['a ping target that answers', [links(true, true), { ping: 'answers' }], undefined],
+  ['a ping target that responds', [links(true, true), { ping: 'answers' }], undefined],
   [
-    'one that answers no more',
+    'a ping target that stopped responding',
     [links(true, true), { ping: 'silent' }],
-    "10.0.0.254 can't be reached from here any more",
+    'this node can no longer reach 10.0.0.254',
   ],
-  ['one that was silent long before', [links(true, true), { ping: 'dead for long' }], undefined],
+  [
+    'a ping target that has been unreachable for a long time',
+    [links(true, true), { ping: 'dead for long' }],
+    undefined,
+  ],
 ])('%s', async (_, input, sign) => expect((await find(...input)).sign).toBe(sign));
 
-test('only a ping target that answers tells that this node is not cut off', async () => {
+test('only a responding ping target proves that this node is not isolated', async () => {
   const reached = async (...input: Parameters<typeof find>): Promise<boolean> =>
     (await find(...input)).reached;
   expect(await reached(links(true, true))).toBe(false);

@@ -1,4 +1,4 @@
-/** A node is recorded as off and is heard all the same: whoever said so was wrong, and nothing more is started on that. */
+/** A node that is recorded as off still sends heartbeats. The proof was wrong, so no more services are started. */
 import { describe, expect, test } from 'vitest';
 import { findFalseFence, isConfirmedOff } from '#src/cluster/fencing/false-fence.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -13,7 +13,7 @@ import {
 } from '#test/cluster/support/cluster.ts';
 import { incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 
-test('nothing more is started, and everybody is told, until that node has really been off', async () => {
+test('no services start and all nodes warn until the node has really been off', async () => {
   const world = await runningCluster({
     nodes: 2,
     services: [
@@ -26,8 +26,8 @@ test('nothing more is started, and everybody is told, until that node has really
   world.network.cut(1, 2);
   await world.until('it is lost', () => statusOf(world, 1).nodes[1]?.standing === 'lost');
   await world.run(6_000);
-  const word = await confirmDown(world, 1, 'node2');
-  expect(word.code).toBe('SUCCESS');
+  const confirmation = await confirmDown(world, 1, 'node2');
+  expect(confirmation.code).toBe('SUCCESS');
   expect(statusOf(world, 1).warnings).toEqual([]);
   world.network.heal();
   await world.until('it is heard', () => statusOf(world, 1).nodes[1]?.peer === 'up');
@@ -35,11 +35,11 @@ test('nothing more is started, and everybody is told, until that node has really
   const enable = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'b' }));
   expect(enable).toMatchObject({
     code: 'FENCE',
-    message: expect.stringContaining('switch node2 off by hand'),
+    message: expect.stringContaining('power off node2 manually'),
   });
   await world.run(30_000);
   expect(world.services.starts).toEqual(['service:a@1']);
-  // An operator does as told.
+  // An operator follows the advice.
   world.host(2).powerOff();
   world.confirmOff(2);
   await world.until('b runs', () => serviceOn(world, 1, 'service:b').state === 'started');
@@ -48,7 +48,7 @@ test('nothing more is started, and everybody is told, until that node has really
   expect(statusOf(world, 1).warnings.join()).not.toContain('is recorded as off');
 });
 
-describe('it is a lie', () => {
+describe('a false fence is detected', () => {
   const heard = (state: PeerView['state'], own = incarnation(2), silentFor = 0): PeerView => ({
     id: 2,
     state,
@@ -59,9 +59,14 @@ describe('it is a lie', () => {
     links: [],
   });
   const cases: readonly (readonly [string, Parameters<typeof nodeEntry>[0], PeerView, boolean])[] = [
-    ['when the very daemon that was fenced is up', 'fenced', heard('up'), true],
+    ['when the fenced incarnation is up', 'fenced', heard('up'), true],
     ['when it is late', 'fenced', heard('late'), true],
-    ['when it was heard since it was off', 'fenced', heard('late', incarnation(2), 4_999), true],
+    [
+      'when it sent a heartbeat after it was recorded as off',
+      'fenced',
+      heard('late', incarnation(2), 4_999),
+      true,
+    ],
     ['when it has missed one heartbeat', 'fenced', heard('up', incarnation(2), 1_900), true],
     ['not when it has sent nothing since it was off', 'fenced', heard('up', incarnation(2), 5_000), false],
     ['not when it is dead', 'fenced', heard('dead'), false],
@@ -76,7 +81,7 @@ describe('it is a lie', () => {
     expect(found !== undefined).toBe(isFalseFence);
   });
 
-  test('a proof about another start of the daemon says nothing', () => {
+  test('a proof about another incarnation is ignored', () => {
     const ledger = ledgerOf(record('node:2', nodeEntry('fenced', incarnation(2))));
     expect(isConfirmedOff(ledger, member(2))).toBe(true);
     expect(isConfirmedOff(ledger, member(2, incarnation(2, 2)))).toBe(false);

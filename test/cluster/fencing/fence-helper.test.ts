@@ -1,4 +1,4 @@
-/** A member fences for its coordinator only, only what its own ledger calls lost, and no longer than that view lasts. */
+/** A member fences only for its coordinator, only nodes that are lost in its own ledger, and only within that view. */
 import { expect, test } from 'vitest';
 import { createFenceAgentRuns } from '#src/cluster/fencing/agent-runs.ts';
 import { createFenceHelper } from '#src/cluster/fencing/helper.ts';
@@ -29,7 +29,7 @@ const ORDER: Extract<Request, { type: 'fence' }> = {
   method: '',
 };
 
-/** Node 2 in view 9 of coordinator 1, with agents that end when the test says so. */
+/** Node 2 in view 9 of coordinator 1, with agents that exit when the test allows it. */
 function bed(given: { readonly ledger?: Ledger; readonly version?: number; readonly dies?: boolean } = {}) {
   let ledger = given.ledger ?? LOST;
   const asked: string[] = [];
@@ -81,7 +81,7 @@ function bed(given: { readonly ledger?: Ledger; readonly version?: number; reado
   };
 }
 
-test('the coordinator of the active view is obeyed, and hears what proves it', async () => {
+test('a request from the coordinator of the active view is executed and returns the evidence', async () => {
   const { deps, asked, end, turn } = bed();
   const answer = createFenceHelper(deps).answer(member(1), ORDER);
   await turn();
@@ -97,17 +97,17 @@ test('the coordinator of the active view is obeyed, and hears what proves it', a
 test.each([
   ['another node', {}, member(3), ORDER, /not the coordinator/],
   ['another view', {}, member(1), { ...ORDER, epoch: epoch(8) }, /not the coordinator/],
-  ['a later ledger', { version: 3 }, member(1), ORDER, /the ledger here is at version 3/],
-  ['an unknown fence', {}, member(1), { ...ORDER, id: '8-3' }, /knows nothing/],
-  ['its own end', {}, member(1), { ...ORDER, node: 2 }, /knows nothing/],
+  ['a later ledger', { version: 3 }, member(1), ORDER, /the local ledger is at version 3/],
+  ['an unknown fence', {}, member(1), { ...ORDER, id: '8-3' }, /no record of that fence/],
+  ['fencing the helper itself', {}, member(1), { ...ORDER, node: 2 }, /no record of that fence/],
   [
-    'a node that counts as down',
+    'a node that is recorded as down',
     {
       ledger: ledgerOf(record('node:3', nodeEntry('fenced', incarnation(3))), record(fenceKey('9-3'), FENCE)),
     },
     member(1),
     ORDER,
-    /does not say/,
+    /not recorded as being fenced/,
   ],
   [
     'a fence that waits',
@@ -119,36 +119,36 @@ test.each([
     },
     member(1),
     ORDER,
-    /does not say/,
+    /not recorded as being fenced/,
   ],
   [
-    'power for a lost node',
+    'powering on a lost node',
     {},
     member(1),
     { ...ORDER, step: 'power-on' as const },
-    /does not count as fenced/,
+    /not recorded as fenced/,
   ],
-])('it refuses a word about %s', async (_, given, from, order, words) => {
+])('a request is refused for %s', async (_, given, from, order, reason) => {
   const { deps, asked } = bed(given);
   expect(await createFenceHelper(deps).answer(from, order)).toMatchObject({
     type: 'refused',
-    reason: expect.stringMatching(words),
+    reason: expect.stringMatching(reason),
   });
   expect(asked).toEqual([]);
 });
 
-test('a word that the node is down ends the attempt', async () => {
+test('a confirmation that the node is down cancels the attempt', async () => {
   const { deps, asked, became, turn } = bed();
   const helper = createFenceHelper(deps);
   const answer = helper.answer(member(1), ORDER);
   await turn();
   became(ledgerOf(record('node:3', nodeEntry('fenced', incarnation(3))), record(fenceKey('9-3'), FENCE)));
   helper.follow();
-  expect(await answer).toMatchObject({ type: 'fenced', ok: false, reason: 'called off' });
+  expect(await answer).toMatchObject({ type: 'fenced', ok: false, reason: 'canceled' });
   expect(asked).toEqual(['off']);
 });
 
-test('the end of the view ends the attempt; a new view hears of this node when its agent is gone', async () => {
+test('the end of the view cancels the attempt, and the node joins a new view after its agent exits', async () => {
   const { deps, asked, end, turn } = bed({ dies: false });
   const room = createFenceAgentRuns(deps);
   expect(room.quiet()).toBeUndefined();
@@ -167,7 +167,7 @@ test('the end of the view ends the attempt; a new view hears of this node when i
   expect([quiet, room.quiet(), asked]).toEqual([true, undefined, ['off']]);
 });
 
-test('an agent that can not be killed keeps this node from no view', async () => {
+test('an agent that cannot be killed does not keep this node out of a view', async () => {
   const { deps, clock, turn } = bed({ dies: false });
   const room = createFenceAgentRuns(deps);
   void room.answer(member(1), ORDER);

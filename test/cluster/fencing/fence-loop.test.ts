@@ -1,4 +1,4 @@
-/** Which fences count for a loop; and that it keeps out the one that comes back, nobody else, and nobody who is needed. */
+/** Which fences form a loop. A loop excludes only the returning node, and only if it is not needed for quorum. */
 import { describe, expect, test } from 'vitest';
 import { findLoop, LOOP_WINDOW_MS, letIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { type FenceRecord, fenceKey, newFence } from '#src/cluster/ledger/records.ts';
@@ -25,7 +25,7 @@ const three = [fence('1-2', 2, 1), fence('2-1', 1, 2), fence('3-2', 2, 1)];
 describe('a loop', () => {
   const one = (last: LedgerRecord, now = NOW) => findLoop(ledgerOf(...three, last), 2, [1, 3], 3, now);
 
-  test('is more fences than the limit, by either of the other', () => {
+  test('is more fences than the limit, in either direction', () => {
     expect(findLoop(ledgerOf(...three), 2, [1, 3], 3, NOW)).toBeUndefined();
     expect(one(fence('4-1', 1, 2))).toMatchObject({ node: 2, other: 1, count: 4 });
     expect(findLoop(ledgerOf(...three, fence('4-1', 1, 2)), 2, [1], 0, NOW)).toBeUndefined();
@@ -34,10 +34,10 @@ describe('a loop', () => {
 
   test.each([
     ['of another pair', fence('4-2', 2, 3)],
-    ['that an operator asked for', fence('4-2', 2, 1, { asked: true })],
-    ['that was called off', fence('4-2', 2, 1, { state: 'called-off' })],
-    ['that goes on', fence('4-2', 2, 1, { state: 'running', ended: null })],
-    ['by the word of an operator', fence('4-2', 2, 1, { method: 'operator' })],
+    ['that an operator requested', fence('4-2', 2, 1, { asked: true })],
+    ['that was canceled', fence('4-2', 2, 1, { state: 'called-off' })],
+    ['that is still running', fence('4-2', 2, 1, { state: 'running', ended: null })],
+    ['that an operator confirmed', fence('4-2', 2, 1, { method: 'operator' })],
     ['by time', fence('4-2', 2, 1, { method: 'self' })],
     ['of a node that was found off', fence('4-2', 2, 1, { alreadyOff: true })],
     ['an hour ago', fence('4-2', 2, 1, { ended: NOW - LOOP_WINDOW_MS })],
@@ -45,11 +45,11 @@ describe('a loop', () => {
     expect(one(last)).toBeUndefined();
   });
 
-  test('counts a fence that a clock which was set back dates in the future', () => {
+  test('counts a fence that is dated in the future because the clock was set back', () => {
     expect(one(fence('4-2', 2, 1, { ended: NOW + 600 * MINUTE }))).toMatchObject({ count: 4 });
   });
 
-  test('is over an hour after the fence that made one too many', () => {
+  test('ends an hour after the fence that exceeded the limit', () => {
     const first = fence('0-2', 2, 1, { ended: NOW - 50 * MINUTE });
     const loop = one(first);
     expect(loop?.until).toBe(NOW + 10 * MINUTE);
@@ -57,13 +57,13 @@ describe('a loop', () => {
     expect(one(first, NOW + 10 * MINUTE)).toBeUndefined();
   });
 
-  test('is settled by a word about either of the two, but for later fences', () => {
+  test('is cleared by a directive for either node, except for later fences', () => {
     const before = ledgerOf(...three, fence('4-2', 2, 1));
     for (const node of [1, 2]) {
       const key = letInKey(node);
       const stamp = { epoch: EPOCH, version: 1 };
-      const word: LedgerRecord = { key, stamp, value: letIn(before, node, 'erika', NOW) };
-      const after = new Map(before).set(key, word);
+      const directive: LedgerRecord = { key, stamp, value: letIn(before, node, 'erika', NOW) };
+      const after = new Map(before).set(key, directive);
       expect(findLoop(after, 2, [1], 3, NOW)).toBeUndefined();
       const more = [6, 7].map((epoch) => fence(`${epoch}-2`, 2, 1));
       for (const record of more) after.set(record.key, record);
@@ -80,16 +80,18 @@ async function fencedAgain(world: World, node: number): Promise<void> {
   world.apply({ kind: 'heal' });
 }
 
-describe('a node that stays out', () => {
-  test('of three, is let in where the others have no quorum without it', async () => {
+describe('an excluded node', () => {
+  test('is admitted if the other nodes have no quorum without it', async () => {
     const plan = { nodes: 3, services: [{ name: 'a' }], fencing: { loopLimit: 1 } };
     const world = await runningCluster(plan);
     await fencedAgain(world, 3);
     await world.until('it is back', () => isWhole(world), 300_000);
     await fencedAgain(world, 3);
     const isOut = () =>
-      statusOf(world, 2).waits.some(({ what }) => what.startsWith('node3 stays out: it and node1'));
-    await world.until('it stays out', isOut, 300_000);
+      statusOf(world, 2).waits.some(({ what }) =>
+        what.startsWith('node3 is excluded from the cluster: it and node1'),
+      );
+    await world.until('it is excluded', isOut, 300_000);
     await world.run(60_000);
     expect(statusOf(world, 1).view?.members).toEqual(['node1', 'node2']);
     expect(statusOf(world, 3).view).toBeNull();
@@ -98,21 +100,21 @@ describe('a node that stays out', () => {
     await world.until('node 1 has a quorum with it', both, 120_000);
   });
 
-  test('comes in by the word of an operator, given at any member', async () => {
+  test('is admitted by an operator command on any member', async () => {
     const plan = { nodes: 3, services: [{ name: 'a' }], fencing: { loopLimit: 1 } };
     const world = await runningCluster(plan);
     await fencedAgain(world, 3);
     await world.until('it is back', () => isWhole(world), 300_000);
     await fencedAgain(world, 3);
-    const told = () => eventsOf(world, 1).filter(({ name }) => name === 'node.stays-out').length;
-    await world.until('node 1 tells of it', () => told() === 1, 300_000);
+    const exclusions = () => eventsOf(world, 1).filter(({ name }) => name === 'node.stays-out').length;
+    await world.until('node 1 tells of it', () => exclusions() === 1, 300_000);
     const command = { verb: 'online', node: 'node3', who: 'erika' } as const;
-    const said = await asked(world, world.host(2).daemon?.restrict(command));
-    expect(said).toMatchObject({ code: 'SUCCESS', message: expect.stringContaining('node3 is let in') });
+    const result = await asked(world, world.host(2).daemon?.restrict(command));
+    expect(result).toMatchObject({ code: 'SUCCESS', message: expect.stringContaining('node3 is admitted') });
     await world.until('it is in', () => isWhole(world), 60_000);
     expect(eventsOf(world, 2).map(({ message }) => message)).toContain(
-      'node3 is let in by erika: its fences of before count no more',
+      'node3 was admitted by erika; its earlier fences no longer count toward the limit',
     );
-    expect(told()).toBe(1);
+    expect(exclusions()).toBe(1);
   });
 });

@@ -1,4 +1,4 @@
-/** Since when a node counts as fenced, for a daemon that was started later. */
+/** The time from which a daemon that started later treats a node as fenced. */
 import { expect, test } from 'vitest';
 import { createFenceTimes, type FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { Clock } from '#src/host/ports.ts';
@@ -11,7 +11,7 @@ function timesOf(ledger: Parts[1], agreement: Parts[2], now: Clock['now']): Fenc
   return createFenceTimes(() => [{ id: 2 }, { id: 3 }], ledger, agreement, { now } as Clock);
 }
 
-test('what a daemon learns with its first view began with the daemon, and the rest when it was learned', () => {
+test('fences in the first view date from the daemon start, and later ones from when they were learned', () => {
   let now = 100;
   const agreement: { activeView: View | undefined; knowsPast: boolean } = {
     activeView: undefined,
@@ -26,7 +26,7 @@ test('what a daemon learns with its first view began with the daemon, and the re
   times.follow();
   now = 5_000;
   agreement.activeView = view(1, 1, 1);
-  // It was fenced while no daemon ran here. DRBD may have been connected since, and before this view.
+  // The node was fenced while no daemon ran here. DRBD may have been connected between then and this view.
   const two = record('node:2', nodeEntry('fenced', incarnation(2)));
   ledger = ledgerOf(two);
   times.follow();
@@ -38,7 +38,7 @@ test('what a daemon learns with its first view began with the daemon, and the re
   expect(times.of(3)).toBe(9_000);
 });
 
-test('a daemon that has lost its ledger and went on alone learns of old fences from the others, and they stay old', () => {
+test('old fences stay old when a daemon that lost its ledger learns of them from other nodes', () => {
   let now = 100;
   const own = record('node:2', nodeEntry('fenced', incarnation(2)));
   let ledger = ledgerOf();

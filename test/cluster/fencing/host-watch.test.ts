@@ -1,4 +1,4 @@
-/** Whether the host of a silent node has power, as far as ping tells. */
+/** Ping as evidence that the host of an unresponsive node has power. */
 import { expect, test } from 'vitest';
 import { createHostWatch, exclusiveAddresses } from '#src/cluster/fencing/host-watch.ts';
 import type { Commands } from '#src/host/ports.ts';
@@ -6,7 +6,7 @@ import { createClock } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { testDisk } from '#test/membership/support/disk.ts';
 
-test('an answer counts for the absence in which it came, and not for the next one', async () => {
+test('a ping reply applies only to the outage in which it arrived', async () => {
   const { timeline, life } = testDisk();
   let [isHeard, code] = [false, 0];
   const commands = {

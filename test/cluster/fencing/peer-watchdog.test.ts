@@ -1,4 +1,7 @@
-/** What a node that waits for its turn makes of the other one's timer, and what it says when that does not help. */
+/**
+ * How a node interprets the BMC watchdog of its peer during the fence delay, and what it reports if that is
+ * inconclusive.
+ */
 import { expect, test } from 'vitest';
 import { findUnfed, type PeerWatchdogDeps } from '#src/cluster/fencing/race-controller.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
@@ -14,17 +17,17 @@ function find(answer: BmcTimer | string, more: Partial<PeerWatchdogDeps> = {}): 
   return findUnfed(deps, new AbortController().signal);
 }
 
-test('a timer that was last fed with the last heartbeat shows a dead node', async () => {
+test('a timer that was last fed with the last heartbeat proves that the node is dead', async () => {
   expect(await find({ initialMs: 60_000, remainingMs: 49_400 })).toMatchObject({ unfedFor: 10_600 });
 });
 
-test('one that was fed since, or can not be read, is told of', async () => {
+test('a timer that was fed later or cannot be read is reported', async () => {
   expect(await find({ initialMs: 60_000, remainingMs: 59_900 })).toBe(
-    'it was fed 0.1 s ago, and the last heartbeat came 10.5 s ago',
+    'the watchdog was fed 0.1 s ago, and the last heartbeat arrived 10.5 s ago',
   );
-  expect(await find('its timer does not run')).toBe('its timer does not run');
+  expect(await find('the timer is not running')).toBe('the timer is not running');
 });
 
-test('nothing is said of a node that never fed one', async () => {
-  expect(await find('its timer does not run', { silence: () => undefined })).toBeUndefined();
+test('nothing is reported for a node that never fed a timer', async () => {
+  expect(await find('the timer is not running', { silence: () => undefined })).toBeUndefined();
 });

@@ -1,10 +1,10 @@
-/** Two nodes that ping: the one that reaches nothing at all does not shoot. */
+/** Two nodes with ping targets: a node that reaches nothing does not fence. */
 import { expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { eventsOf, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
-/** Node 1 carries more, so it would shoot first. */
+/** Node 1 has the higher fencing priority, so it would fence first. */
 const PLAN: ClusterPlan = {
   nodes: 2,
   services: [{ name: 'a', priority: 10, domain: 'first' }],
@@ -17,12 +17,12 @@ function isolate(world: World, node: number): void {
   world.pingTarget.setUp(false, node);
 }
 
-/** What the devices were told, without looks. */
+/** The commands sent to the devices, without status queries. */
 function offs(world: World): readonly string[] {
   return [...new Set(world.power.shots.filter((order) => order.startsWith('off')))];
 }
 
-test('the isolated node does not shoot although it would go first; the other one takes over', async () => {
+test('the isolated node does not fence despite its higher priority, and its peer takes over', async () => {
   const world = await runningCluster(PLAN);
   isolate(world, 1);
   // Node 1 reaches no device; node 2 does.
@@ -31,29 +31,31 @@ test('the isolated node does not shoot although it would go first; the other one
   expect(offs(world)).toEqual(['off node1']);
 });
 
-test('it says so for as long as it lasts, and shoots when it is isolated no more', async () => {
+test('a node reports its isolation while it lasts, and fences when it ends', async () => {
   const world = await runningCluster(PLAN);
   isolate(world, 1);
   for (const node of [1, 2]) world.power.setMode(node, 'fails');
-  // It lets the other one go first.
+  // The node yields to its peer.
   await world.run(80_000);
   expect(offs(world)).not.toContain('off node2');
   expect(eventsOf(world, 1).filter(({ name }) => name === 'fence.isolated')).toHaveLength(1);
   expect(statusOf(world, 1).fences[0]).toMatchObject({
     state: 'waiting',
-    lastError: expect.stringContaining('this node seems to be the isolated one: 10.0.0.254, 10.1.0.254'),
+    lastError: expect.stringContaining(
+      'this node appears to be isolated: it cannot reach 10.0.0.254, 10.1.0.254',
+    ),
   });
   expect(
     statusOf(world, 1)
       .waits.map(({ what }) => what)
       .join(),
-  ).toContain('this node seems to be the isolated one');
+  ).toContain('this node appears to be isolated');
   world.pingTarget.setUp(true, 1);
   world.power.setMode(2, 'ok');
-  await world.until('it goes on', () => offs(world).includes('off node2') && isWhole(world) === false);
+  await world.until('it continues', () => offs(world).includes('off node2') && isWhole(world) === false);
 });
 
-test('a node whose ping targets are dead, but which reaches the device of its peer, shoots', async () => {
+test('a node fences if its ping targets are dead but it reaches the device of its peer', async () => {
   const world = await runningCluster(PLAN);
   world.pingTarget.setUp(false);
   world.network.cut(1, 2);
@@ -61,7 +63,7 @@ test('a node whose ping targets are dead, but which reaches the device of its pe
   expect(offs(world)).toEqual(['off node2']);
 });
 
-test('a node that reaches its ping targets shoots, and goes on trying, when the device does not answer', async () => {
+test('a node that reaches its ping targets keeps trying to fence when the device does not respond', async () => {
   const world = await runningCluster(PLAN);
   world.power.setMode(2, 'fails');
   world.host(2).powerOff();
@@ -69,7 +71,7 @@ test('a node that reaches its ping targets shoots, and goes on trying, when the 
   expect(eventsOf(world, 1).filter(({ name }) => name === 'fence.isolated')).toEqual([]);
 });
 
-test('a silent ping target is told before it is needed', async () => {
+test('an unresponsive ping target is reported before it is needed', async () => {
   const world = await runningCluster(PLAN);
   world.pingTarget.setUp(false);
   await world.run(600_000);

@@ -1,4 +1,6 @@
-/** post_fail_delay gives a lost node time; in a split of two it comes on top of the tie-breaker, or both would shoot. */
+/**
+ * post_fail_delay gives a lost node time. In a two-node partition it is added to the fence delay, or both would fence.
+ */
 import { expect, test } from 'vitest';
 import { prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 
@@ -10,7 +12,7 @@ test.each([
   [2, 3],
   [2, 4],
 ])(
-  'of two nodes in a split exactly one shoots: node %i, which carries more (seed %i)',
+  'only node %i, which has the higher priority, fences in a two-node partition (seed %i)',
   async (heavy, seed) => {
     const light = 3 - heavy;
     const world = await runningCluster(
@@ -24,7 +26,7 @@ test.each([
     );
     world.network.cut(1, 2);
     const cut = world.now;
-    await world.until('somebody shoots', () => world.power.shots.length > 0);
+    await world.until('somebody fences', () => world.power.shots.length > 0);
     expect(world.now - cut).toBeGreaterThanOrEqual(DELAY_MS);
     await world.run(60_000);
     expect(world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual([`off node${light}`]);

@@ -1,4 +1,4 @@
-/** What two nodes are worth against each other, and who waits: from the record that both of them have. */
+/** The fencing priorities and delays of two nodes, computed from the ledger that both have. */
 import { describe, expect, test } from 'vitest';
 import {
   type LossTimes,
@@ -28,7 +28,7 @@ function race(self: number, owners: Readonly<Record<string, number>>, extra: Par
   return raceTurn({ ...input, mayBeOutdated: false, ...extra });
 }
 
-test('a node is worth one for each service that it owns, and its priority', () => {
+test('the weight of a node is the number of its services plus its priority', () => {
   const ledger = owned({ a: 1, b: 1, c: 2 });
   expect([1, 2].map((node) => weightOf(config, ledger, node))).toEqual([7, 1]);
   expect(weightOf(config, ledgerOf(), 1)).toBe(0);
@@ -36,32 +36,32 @@ test('a node is worth one for each service that it owns, and its priority', () =
 
 describe('of two nodes', () => {
   test.each([
-    ['the one that carries more goes first', { a: 2, b: 1 }, 2],
-    ['with equal loads the lower id goes first', { b: 1, c: 2 }, 1],
-    ['with nothing to carry the lower id goes first', {}, 1],
+    ['the node with the higher weight goes first', { a: 2, b: 1 }, 2],
+    ['the lower ID goes first if the weights are equal', { b: 1, c: 2 }, 1],
+    ['the lower ID goes first if there are no services', {}, 1],
   ])('%s', (_, owners, first) => {
     expect(race(first, owners).place).toBe('first');
     expect(race(3 - first, owners)).toMatchObject({
       place: 'second',
-      why: expect.stringContaining('lets the other go first'),
+      why: expect.stringContaining('yielding to the peer'),
     });
   });
 
-  test('a coordinator takes a turn of its own when a change that the other may not have decides who goes first', () => {
+  test('a coordinator uses a separate slot if the peer may have missed a change that decides the order', () => {
     expect(race(1, { a: 1 }, { ledgerBeforeDoubt: owned({ a: 2 }) })).toMatchObject({
       place: 'unsure',
-      why: expect.stringContaining('may not know of the last change'),
+      why: expect.stringContaining('may have missed the last change'),
     });
     expect(race(1, { a: 1 }, { ledgerBeforeDoubt: owned({ a: 1, b: 2 }) }).place).toBe('first');
     expect(race(2, { a: 1 }, { ledgerBeforeDoubt: owned({ a: 1, b: 2 }) }).place).toBe('second');
   });
 
-  test('a daemon that has just been started can not know what the one before it did last', () => {
+  test('a daemon that has just started cannot know the last changes of its predecessor', () => {
     expect(race(1, { a: 1 }, { mayBeOutdated: true }).place).toBe('unsure');
   });
 });
 
-describe('how long the power takes to go', () => {
+describe('the assumed power-off time', () => {
   const fence = (node: number, more: Partial<FenceRecord>) => ({
     ...newFence(node, 3 - node, { asked: false, lookFirst: false }, 1_000),
     state: 'fenced',
@@ -78,10 +78,10 @@ describe('how long the power takes to go', () => {
     );
 
   test.each<[string, Fences, number]>([
-    ['is guessed with care before anybody has seen it', [], 5_000],
-    ['is guessed for the one that was never fenced', [[1, { offMs: 400 }]], 5_000],
+    ['is a conservative estimate before any measurement', [], 5_000],
+    ['is estimated for a node that was never fenced', [[1, { offMs: 400 }]], 5_000],
     [
-      'is that of the slower one',
+      'is that of the slower node',
       [
         [1, { offMs: 400 }],
         [2, { offMs: 900 }],
@@ -89,7 +89,7 @@ describe('how long the power takes to go', () => {
       900,
     ],
     [
-      'is the longest of each',
+      'is the longest measurement of each node',
       [
         [1, { offMs: 6_100 }],
         [1, { offMs: 400 }],
@@ -97,9 +97,9 @@ describe('how long the power takes to go', () => {
       ],
       6_100,
     ],
-    ['is no longer than an order may take to land', [[1, { offMs: 50_000 }]], 20_000],
+    ['is capped at the time that a command may take', [[1, { offMs: 50_000 }]], 20_000],
     [
-      'is not what an operator said, or what was off before',
+      'ignores confirmations and nodes that were already off',
       [
         [1, { alreadyOff: true }],
         [2, { offMs: 1 }],
@@ -107,7 +107,7 @@ describe('how long the power takes to go', () => {
       5_000,
     ],
     [
-      'was within the whole fence, where an older version noted no more',
+      'is the whole fence duration if an older version recorded nothing else',
       [
         [1, { ended: 1_700 }],
         [2, { offMs: 1 }],
@@ -115,7 +115,7 @@ describe('how long the power takes to go', () => {
       700,
     ],
     [
-      'is not known from a fence that waited, where an older version noted no more',
+      'ignores a delayed fence if an older version recorded nothing else',
       [
         [1, {}],
         [2, { offMs: 1 }],
@@ -136,46 +136,51 @@ describe('how long the power takes to go', () => {
     expect(paceOf({ ...config, nodes }, ledgerOf()).offMs).toBe(25_000);
   });
 
-  test('is longer where a member has met a device that is slow to answer', () => {
-    const told = ledgerOf(record('devices:2', { faults: [], slowMs: 9_000 }));
-    expect(paceOf(config, told).offMs).toBe(9_000);
+  test('is longer if a member has seen a device respond slowly', () => {
+    const reported = ledgerOf(record('devices:2', { faults: [], slowMs: 9_000 }));
+    expect(paceOf(config, reported).offMs).toBe(9_000);
   });
 });
 
-describe('the loss was so long ago', () => {
+describe('the time since the loss', () => {
   const { deadtime, keepalive } = config.heartbeat;
   const heartbeat = { ...config.heartbeat, fastDeath: false };
   const both = { knownFor: 500, silentFor: deadtime + 500, unheardFor: deadtime + 500, restarted: false };
 
   test.each<[string, Place, Partial<LossTimes>, number]>([
-    ['as both have noticed it', 'second', {}, 500],
-    ['as both have noticed it, for the first one too', 'first', {}, 500],
-    ['as the last heartbeat that came after all', 'second', { knownFor: 50, silentFor: 100 }, 100 - deadtime],
+    ['counts from when both nodes detected it', 'second', {}, 500],
+    ['counts from when both nodes detected it, also for the first node', 'first', {}, 500],
     [
-      'as this node has known of it but for a deadtime',
+      'counts from a last heartbeat that arrived late',
+      'second',
+      { knownFor: 50, silentFor: 100 },
+      100 - deadtime,
+    ],
+    [
+      'counts from when this node detected it, less a deadtime',
       'second',
       { knownFor: deadtime + 70, silentFor: 0 },
       70,
     ],
     [
-      'as the daemon of the other has restarted, which is heard and hears nothing',
+      'counts from the restart of a peer that sends heartbeats but receives none',
       'second',
       { silentFor: 0, unheardFor: deadtime + keepalive + 500, restarted: true },
       500,
     ],
     [
-      'as the other may have noticed it',
+      'counts from when the peer may have detected it',
       'first',
       { unheardFor: deadtime + 500 + 3 * keepalive },
       500 + 3 * keepalive,
     ],
     [
-      'as known here when the other may have noticed it a little earlier',
+      'is the local time if the peer may have detected it slightly earlier',
       'first',
       { unheardFor: deadtime + keepalive },
       500,
     ],
-    ['as known here when the other never heard this node', 'first', { unheardFor: undefined }, 500],
+    ['is the local time if the peer never received a heartbeat', 'first', { unheardFor: undefined }, 500],
   ])('%s', (_, place, times, since) => {
     expect(sinceLoss(heartbeat, place, { ...both, ...times })).toBe(since);
   });

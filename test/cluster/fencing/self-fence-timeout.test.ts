@@ -1,4 +1,4 @@
-/** When a majority may count a node as reset by its own watchdog: what was told, by whom, and how long the asking took. */
+/** When a majority may treat a node as reset by its watchdog, given the members' reports and their response times. */
 import { expect, it } from 'vitest';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { type WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -21,16 +21,16 @@ const TERMS: WatchdogTerms = { boot: 'c', armed: true, patience: 10_000, timeout
 
 interface Case {
   readonly terms?: Partial<WatchdogTerms> | null;
-  /** For how long members 1 and 2 have told node 3 nothing when the wait begins; undefined: they do not say. */
+  /** How long members 1 and 2 have not acknowledged node 3 when the wait begins; undefined if not reported. */
   readonly silence?: readonly [number, number | undefined];
-  /** How long it takes member 2 to answer. */
+  /** The response time of member 2. */
   readonly answerMs?: number;
   readonly witness?: boolean;
 }
 
 interface Waited {
   readonly clock: HandClock;
-  /** When node 3 counted as fenced, ms since the begin. */
+  /** When node 3 was treated as fenced, in ms since the start. */
   fencedAt: number | undefined;
   readonly told: string[];
   go(ms: number): Promise<void>;
@@ -77,9 +77,9 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
       awaitingTimeout: (_node, why) => void waited.told.push(why),
     },
     async echoAge({ id }) {
-      const said = silence[id - 1];
+      const reported = silence[id - 1];
       if (id === 2) await pause(clock, answerMs);
-      return said === undefined ? undefined : said + clock.now();
+      return reported === undefined ? undefined : reported + clock.now();
     },
     nodeName: (id) => `node${id}`,
     clock,
@@ -88,41 +88,45 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
 }
 
 it.each<[string, Case, number]>([
-  ['patience and two timeouts after the last answer', { silence: [5_000, 5_000] }, 25_000],
-  ['the last of all members counts', { silence: [5_000, 2_000] }, 28_000],
-  ['at once when that is long ago', { silence: [30_000, 40_000] }, 0],
-  ['what the asking took is taken off', { silence: [30_000, 30_000], answerMs: 4_000 }, 12_000],
+  ['the feeding limit and two timeouts after the last acknowledgment', { silence: [5_000, 5_000] }, 25_000],
+  ['the latest acknowledgment of any member applies', { silence: [5_000, 2_000] }, 28_000],
+  ['immediately if the last acknowledgment is old', { silence: [30_000, 40_000] }, 0],
+  ['the response time is subtracted', { silence: [30_000, 30_000], answerMs: 4_000 }, 12_000],
   [
-    'the witness may have been its own: two timeouts at least',
+    'at least two timeouts if the node may have held the witness vote',
     { silence: [90_000, 90_000], witness: true },
     20_000,
   ],
-  ['by the times that it told, not by the file', { terms: { patience: 1_000, timeout: 2_000 } }, 5_000],
+  [
+    'the reported timings apply, not those in the file',
+    { terms: { patience: 1_000, timeout: 2_000 } },
+    5_000,
+  ],
 ])('%s', async (_title, given, expected) => {
   const waited = begin(given);
   await waited.go(60_000);
-  // It asks again each keepalive, and each deadtime while there is nothing to hear.
+  // The members are polled every keepalive, or every deadtime while no heartbeats arrive.
   expect(waited.fencedAt).toBeGreaterThanOrEqual(expected);
   expect(waited.fencedAt).toBeLessThan(expected + 5_600);
 });
 
 it.each<[string, Case]>([
-  ['one that never told of its watchdog', { terms: null }],
-  ['one whose watchdog is not armed', { terms: { armed: false } }],
-  ['one that feeds it without a majority', { terms: { strict: false } }],
-  ['one that told so in another boot', { terms: { boot: 'b' } }],
-])('%s is not counted, whatever the time, and that is said', async (_title, given) => {
+  ['a node that never reported a watchdog', { terms: null }],
+  ['a node whose watchdog is not armed', { terms: { armed: false } }],
+  ['a node that feeds its watchdog without a majority', { terms: { strict: false } }],
+  ['a node that reported its watchdog in another boot', { terms: { boot: 'b' } }],
+])('%s is never treated as fenced, and the reason is reported', async (_title, given) => {
   const waited = begin({ silence: [1e6, 1e6], ...given });
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
   expect(waited.told).toEqual([
-    'node3 has not told that its watchdog is armed, so time proves nothing of it',
+    'node3 has not reported an armed watchdog, so a timeout cannot prove that it is off',
   ]);
 });
 
-it('a member that does not say when it heard it last keeps everybody waiting', async () => {
+it('a member that does not report its last heartbeat from the node blocks the fence', async () => {
   const waited = begin({ silence: [1e6, undefined] });
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
-  expect(waited.told.at(-1)).toContain('nobody answers it any more');
+  expect(waited.told.at(-1)).toContain('they are no longer acknowledged');
 });

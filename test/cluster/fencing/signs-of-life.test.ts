@@ -1,4 +1,4 @@
-/** What is said of a node that may be down, and is not. */
+/** Messages about a node that seems to be down but is alive. */
 import { expect, test } from 'vitest';
 import {
   manualConfirmation,
@@ -16,35 +16,45 @@ if (peer === undefined) throw new Error('no peer');
 const SAME = 'both run the same version of Picket';
 
 test.each([
-  ['refused for its key', { unreadFor: 1, unreadAs: 'wrong-key' }, /another key file/, /the same key file/],
   [
-    'refused for a key not known here',
+    'rejected for its key',
+    { unreadFor: 1, unreadAs: 'wrong-key' },
+    /a different key file/,
+    /the same key file/,
+  ],
+  [
+    'rejected for an unknown key',
     { unreadFor: 1, unreadAs: 'other-key' },
-    /another key file than/,
+    /a different key file than/,
     /the same key file; on/,
   ],
   [
-    'refused for its cluster',
+    'rejected for its cluster name',
     { unreadFor: 1, unreadAs: 'other-name' },
-    /gives the cluster another name than that of node1/,
+    /the cluster name in its cluster.xml differs from the one on node1/,
     /scp node2:\/etc\/picket\/cluster.xml/,
   ],
-  ['refused for its version', { unreadFor: 1, unreadAs: 'later-version' }, /later version/, SAME],
+  ['rejected for its version', { unreadFor: 1, unreadAs: 'later-version' }, /later version/, SAME],
   [
-    'heard, and not understood',
+    'reporting an unknown state',
     { silentFor: 1, heartbeat: heartbeat({ state: 'unknown' }) },
     /later version/,
     SAME,
   ],
   [
-    'heard a while ago',
+    'late',
     { state: 'left', silentFor: 4_000, heartbeat: heartbeat() },
-    /may be alive: it was heard 4 s ago, and may count as off after 1 s more/,
+    /may be alive: its last heartbeat arrived 4 s ago; it can be treated as off after another 1 s/,
     '',
   ],
-  ['heard', { state: 'up', silentFor: 1, heartbeat: heartbeat() }, /it was heard just now/, ''],
-  ['heard, and does not hear', { silentFor: 1 }, /node1 hears it, and it does not hear node1/, /ping -c 3/],
-] as const)('of one that is %s', (_what, seen, what, wayOut) => {
+  ['heard', { state: 'up', silentFor: 1, heartbeat: heartbeat() }, /its last heartbeat arrived just now/, ''],
+  [
+    'sending heartbeats but receiving none',
+    { silentFor: 1 },
+    /node1 receives its heartbeats, but it receives none from node1/,
+    /ping -c 3/,
+  ],
+] as const)('a node that is %s', (_what, seen, what, wayOut) => {
   const sight = { self: 1, config, peers: [{ ...peer, ...seen }], view: undefined };
   const sign = signOfLife(2, sight);
   expect(sign?.what).toMatch(what);
@@ -56,24 +66,24 @@ test.each([
 
 const DARK = { self: 1, config, peers: [peer], view: undefined, silent: new Set([2]) };
 
-test('silence of a host is no proof, and whoever confirms it down is sent to look', () => {
+test('an unreachable host is not proof, so the operator is asked to check the host itself', () => {
   expect(observationsOf(2, DARK)).toEqual([
-    'its host does not answer ping: node2 has no power or has crashed, or the network to it is cut and it still runs',
+    'its host does not respond to ping: node2 has lost power, has crashed, or is still running but unreachable',
   ]);
   const { text, steps } = manualConfirmation(2, DARK);
-  expect(text).toContain('at the host itself');
+  expect(text).toContain('check the host itself');
   expect(steps).toMatchObject([{ command: ['picket', 'confirm-down', 'node2'] }]);
 });
 
-test('a host that answers that nobody listens has power: nobody confirms it down', () => {
+test('a host that reports a closed port has power, so confirm-down is not suggested', () => {
   const sight = { ...DARK, peers: [{ ...peer, refusedFor: 1 }] };
-  expect(observationsOf(2, sight).join()).toContain('picketd does not run there');
+  expect(observationsOf(2, sight).join()).toContain('picketd is not running there');
   expect(manualConfirmation(2, sight).text).toBe('');
 });
 
-test('a node whose own cables are out says that first', () => {
+test('a node whose own links are down reports that first', () => {
   const deaf = new Map(config.heartbeat.links.map((_, link) => [link, 'no carrier']));
-  expect(observationsOf(2, { ...DARK, deaf }).join()).toMatch(/no link of node1 works .*no carrier/);
+  expect(observationsOf(2, { ...DARK, deaf }).join()).toMatch(/all links on node1 are down .*no carrier/);
   const [look] = repairOwnLinks({ ...DARK, deaf }).steps;
   expect(look).toEqual({ command: ['ip', '-brief', 'link'], on: 'node1' });
 });

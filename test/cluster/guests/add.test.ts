@@ -1,4 +1,4 @@
-/** What stops `picket guest add`, what --force overrules, and what the administrator reads then. */
+/** What prevents `picket guest add`, what --force overrides, and the resulting messages. */
 import { expect, test } from 'vitest';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
@@ -12,9 +12,9 @@ const config = {
 } as never as typeof base;
 const ERROR: Finding = { severity: 'error', stops: 'start', text: 'there is no bridge br0', fix: 'make it' };
 const FILE = 'cluster.xml:3:1: error: there is no failoverdomain "x"';
-const WARNING = 'cluster.xml:2:1: warning: a password stands in this file';
+const WARNING = 'cluster.xml:2:1: warning: a password is stored in this file';
 
-/** Of a guest that runs on node1; only looks. */
+/** A dry run for a guest that runs on node1. */
 function add(
   command: Partial<GuestAddCommand>,
   { on = ['node1'], findings = [] as readonly Finding[], file = [] as readonly string[] } = {},
@@ -48,32 +48,36 @@ test('a guest that can run is added', async () => {
   expect(await add({})).toMatchObject({ ok: true, message: 'web can be added', problems: [] });
 });
 
-test('one that no libvirt knows is none, whatever is forced; unless a file defines it', async () => {
-  const findings = [{ ...ERROR, text: 'libvirt knows no guest web' }];
-  const nobody = await add({ force: true }, { on: [], findings });
-  expect(nobody).toMatchObject({ ok: false, message: 'libvirt knows no guest web (make it)', diff: [] });
+test('a guest that is unknown to libvirt is rejected even with --force, unless a file defines it', async () => {
+  const findings = [{ ...ERROR, text: 'guest web is not defined in libvirt' }];
+  const unknown = await add({ force: true }, { on: [], findings });
+  expect(unknown).toMatchObject({
+    ok: false,
+    message: 'guest web is not defined in libvirt (make it)',
+    diff: [],
+  });
   const attributes = { xmlfile: '/srv/web.xml' };
   expect(await add({ force: true, attributes }, { on: [], findings })).toMatchObject({ ok: true });
 });
 
-test('what nodes lack can be overruled, and the way is told', async () => {
+test('missing requirements on nodes can be overridden, and the message shows how', async () => {
   const refused = await add({}, { findings: [ERROR] });
-  expect(refused.message).toBe('web is not added; --force adds it all the same');
+  expect(refused.message).toBe('web was not added; use --force to add it anyway');
   expect(refused.problems).toEqual(['there is no bridge br0 (make it)']);
   expect(await add({ force: true }, { findings: [ERROR] })).toMatchObject({ ok: true });
 });
 
-test('an error of the file can not, and its warnings are not about this', async () => {
+test('an error in cluster.xml cannot be overridden, and its unrelated warnings are hidden', async () => {
   const refused = await add({ force: true }, { findings: [ERROR], file: [FILE] });
-  expect(refused).toMatchObject({ ok: false, message: 'web is not added' });
+  expect(refused).toMatchObject({ ok: false, message: 'web was not added' });
   expect(refused.problems).toEqual(['there is no bridge br0 (make it)', FILE]);
 });
 
-test('a guest that would have to leave at once is told of', async () => {
+test('a guest that would be moved immediately is reported', async () => {
   const { ok, problems } = await add({ domain: 'only2' });
   expect(ok).toBe(false);
   expect(problems).toEqual([
-    'it runs on node1, which its failover domain does not allow: it would move away at once',
+    'it is running on node1, which is outside its failover domain, so it would be moved immediately',
   ]);
   expect(await add({ domain: 'only2' }, { on: ['node2'] })).toMatchObject({ ok: true });
 });

@@ -1,4 +1,4 @@
-/** What a node does before it starts a guest: nothing is started that another node's libvirt runs. */
+/** The checks before a guest starts: a guest that is running in libvirt on another node is not started. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { createGuestCare } from '#src/cluster/guests/care.ts';
@@ -10,7 +10,7 @@ const START = {
   service: 'vm:web',
 } as never as Operation;
 
-/** The start of a guest that runs there; and what was done for it, in order. */
+/** Starts a guest that is running on `there`, and records the steps in order. */
 async function start(there: string | undefined, outdated?: string, unrecorded?: string) {
   const done: string[] = [];
   const care = createGuestCare({
@@ -44,18 +44,18 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
   return { result: await agents.find('vm')?.start(START), done };
 }
 
-test('libvirt may take it while it is started here', async () => {
+test('libvirt may start the guest while Picket is starting it here', async () => {
   expect(await start(undefined)).toEqual({
     result: { ok: true },
     done: ['web may start', 'started', 'web may not start'],
   });
 });
 
-test('what runs on another node is not started a second time', async () => {
+test('a guest that is running on another node is not started again', async () => {
   const { result, done } = await start('n2');
   expect(result).toMatchObject({
     ok: false,
-    reason: expect.stringMatching(/^it runs on n2, where somebody/),
+    reason: expect.stringMatching(/^it is already running on n2, where it was started or moved manually/),
   });
   expect(done).toEqual(['web may start', 'web may not start']);
 });

@@ -1,4 +1,4 @@
-/** What libvirt's hook reads: the guests of cluster.xml, and those that this daemon starts at this moment. */
+/** The files that the libvirt hook reads: the guests in cluster.xml, and those that this daemon is starting. */
 import { expect, test } from 'vitest';
 import { createGuestNotes } from '#src/cluster/guests/hook-notes.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -10,15 +10,15 @@ function notes(disk = new Map<string, string>()) {
     writeDurably: async (path: string, data: Uint8Array) => void disk.set(path, Buffer.from(data).toString()),
     makeDirectory: async () => {},
     remove: async (path: string) => void disk.delete(path),
-    list: async (folder: string) =>
+    list: async (directory: string) =>
       [...disk.keys()]
-        .filter((path) => path.startsWith(`${folder}/`))
-        .map((path) => path.slice(folder.length + 1)),
+        .filter((path) => path.startsWith(`${directory}/`))
+        .map((path) => path.slice(directory.length + 1)),
   };
   return { disk, notes: createGuestNotes(files, { state: '/state', run: '/run/guests' }, SILENT) };
 }
 
-test('a start is noted as long as any of them lasts, and none after a crash', async () => {
+test('a note exists while any start is in progress, and none remains after a crash', async () => {
   const { disk, notes: own } = notes();
   await own.admit('web', 'start');
   await own.admit('web', 'start');
@@ -32,7 +32,7 @@ test('a start is noted as long as any of them lasts, and none after a crash', as
   expect([...disk.keys()]).toEqual([]);
 });
 
-test('a guest that comes may not be started for it, and each note says whose it is', async () => {
+test('the note for an incoming migration does not allow a start, and each note names its owner', async () => {
   const { disk, notes: own } = notes(new Map([['/proc/self/stat', '7 (picketd) S 1 ...']]));
   await own.begin();
   await own.admit('web', 'coming');
@@ -45,7 +45,7 @@ test('a guest that comes may not be started for it, and each note says whose it 
   ]);
 });
 
-test('no name leads out of the folder', async () => {
+test('a guest name cannot escape the directory', async () => {
   const { disk, notes: own } = notes();
   await own.admit('../../etc/passwd', 'start');
   expect([...disk.keys()]).toEqual([]);

@@ -1,4 +1,4 @@
-/** What libvirt's hook is told: a guest starts only where and when the ledger says so. */
+/** The verdicts for the libvirt hook: a guest starts only where and when the ledger allows it. */
 import { expect, test } from 'vitest';
 import { mayStartHere } from '#src/cluster/guests/start-guard.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -10,7 +10,7 @@ const base = clusterConfig({ nodes: 2, services: [{ name: 'disk' }] });
 const [service] = base.services;
 const resource = service?.resources[0];
 if (service === undefined || resource === undefined) throw new Error('the sample has no service');
-/** A guest inside a service, beside what it needs. */
+/** A guest in a service, together with the resources that it needs. */
 const config = {
   nodes: base.nodes,
   services: [{ ...service, resources: [resource, { ...resource, ...GUEST }] }],
@@ -36,7 +36,7 @@ const HERE = {
 } as const;
 
 test.each([[{ state: 'starting', owner: 1 }], [{ state: 'started', owner: 1 }]] as const)(
-  '%o: it may',
+  '%o: the start is allowed',
   (entry) => {
     expect(verdict(entry).allowed).toBe(true);
     expect(verdict(entry, { coming: true }).allowed).toBe(true);
@@ -44,11 +44,11 @@ test.each([[{ state: 'starting', owner: 1 }], [{ state: 'started', owner: 1 }]] 
   },
 );
 
-test('what migrates here may come, also when this daemon is only just back, but nobody may start it here', () => {
+test('an incoming migration is allowed even right after a daemon restart, but a start is not', () => {
   expect(verdict(HERE, { coming: true }).allowed).toBe(true);
   expect(verdict(HERE, { coming: true, doubt: DOUBT }).allowed).toBe(true);
   expect(verdict(HERE).message).toMatch(
-    /: it is on its way here from node2, and a second copy would destroy/,
+    /: it is being migrated here from node2, and a second copy would destroy/,
   );
 });
 
@@ -69,24 +69,24 @@ test.each([
   [{ state: 'stopped', frozen: true }, /picket thaw service:disk, then picket enable/],
   [
     { state: 'failed', owner: 2 },
-    /it is failed: because; first remove the cause of that; then stop what is left of it on node2 .*, then: picket disable service:disk;/,
+    /it is in the failed state \(because; first fix the cause; then stop its remaining resources on node2 .*, then run: picket disable service:disk;/,
   ],
   [
     { state: 'started', owner: 2, frozen: true },
-    /To have it here: picket thaw service:disk, then picket migrate/,
+    /To migrate it here: picket thaw service:disk, then picket migrate/,
   ],
   [undefined, /the cluster has not placed it yet/],
-] as const)('%o: it may not', (entry, words) => {
+] as const)('%o: the start is refused', (entry, expected) => {
   const { allowed, message, steps = [] } = verdict(entry);
   expect(allowed).toBe(false);
   expect(verdict(entry, { coming: true })).toEqual({ allowed, message, steps });
   expect(steps.length).toBeGreaterThan(0);
   for (const step of steps) expect(message).toContain(commandLine(step));
-  expect(message).toMatch(/^web0 is kept by Picket as service:disk: /);
-  expect(message).toMatch(words);
+  expect(message).toMatch(/^web0 is managed by Picket as service:disk: /);
+  expect(message).toMatch(expected);
 });
 
-test("a guest that is not in cluster.xml is nobody else's business", () => {
+test('a guest that is not in cluster.xml is not restricted', () => {
   expect(verdict(undefined, { doubt: DOUBT, guest: 'other' })).toEqual({
     allowed: true,
     message: 'other is not in cluster.xml',

@@ -1,4 +1,4 @@
-/** Grey failure: a member whose disk takes no more writes, though its heartbeats go on. It is as good as dead. */
+/** Gray failure: a member that sends heartbeats but cannot write to its disk is treated as dead. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
@@ -43,7 +43,7 @@ describe.each(['fail', 'hang'] as const)('a disk whose writes %s', (writes) => {
   );
 });
 
-test('one slow moment of a disk costs nothing', async () => {
+test('a briefly slow disk has no effect', async () => {
   const world = await runningCluster({ nodes: 2, services: [{ name: 'web' }, { name: 'db' }] });
   world.host(2).disk.writes = 'fail';
   void world.host(1).daemon?.service({ verb: 'freeze', service: 'web' });

@@ -1,4 +1,4 @@
-/** `<health>` and `needs`: a node that is unwell loses what needs it to be well, and everybody is told. */
+/** `<health>` and `needs`: an unhealthy node loses the services that need the check, and all nodes report it. */
 import { describe, expect, test } from 'vitest';
 import type { HealthCheck } from '#src/config/model.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -6,7 +6,7 @@ import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 
-/** Answers as the world's ping target does for each node. */
+/** Uses the simulated ping target of each node. */
 const UPLINK: HealthCheck = {
   name: 'uplink',
   kind: 'ping',
@@ -50,8 +50,8 @@ describe('a node that fails a health check', () => {
     for (const node of [1, 2, 3])
       expect(health(world, node, 1)).toMatchObject([{ name: 'uplink', state: 'failing' }]);
     expect(health(world, 3, 2)).toMatchObject([{ name: 'uplink', state: 'ok', why: '' }]);
-    const told = eventsOf(world, 1).find(({ name }) => name === 'health.failed');
-    expect(told?.message).toBe('health check uplink fails on node1: 10.0.0.254 does not answer');
+    const event = eventsOf(world, 1).find(({ name }) => name === 'health.failed');
+    expect(event?.message).toBe('health check uplink fails on node1: 10.0.0.254 does not answer');
     const explained = await asked(world, world.host(3).daemon?.explain('web'));
     const node1 = explained.explanations[0]?.nodes.find(({ node }) => node === 'node1');
     expect(node1).toMatchObject({
@@ -60,7 +60,7 @@ describe('a node that fails a health check', () => {
     });
   });
 
-  test('gets them back by its failover domain once it has been well for failback_delay', async () => {
+  test('gets them back through the failover domain once it has been healthy for failback_delay', async () => {
     const world = await cluster({ failback: true });
     world.apply({ kind: 'ping-target', up: false, node: 1 });
     await world.until('web has moved', () => world.where('service:web').includes(2));
@@ -71,7 +71,7 @@ describe('a node that fails a health check', () => {
     expect(world.now - since).toBeGreaterThan(15_000);
   });
 
-  test('keeps them when no other node is well, and is known to be unwell by the next coordinator', async () => {
+  test('keeps them if no other node is healthy, and the next coordinator knows that it is unhealthy', async () => {
     const world = await cluster({ nodes: [2, 1, 3] });
     for (const node of [1, 2, 3]) world.apply({ kind: 'ping-target', up: false, node });
     await world.run(20_000);

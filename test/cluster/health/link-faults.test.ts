@@ -1,4 +1,4 @@
-/** What is wrong with the links, named in a sentence, as a node in the middle of it sees it. */
+/** One-sentence descriptions of link faults, from the perspective of an affected node. */
 import { expect, test } from 'vitest';
 import { linkFaults } from '#src/cluster/health/link-faults.ts';
 import type { LinkView, PeerView } from '#src/membership/peer-view.ts';
@@ -6,7 +6,7 @@ import { heartbeat, incarnation } from '#test/membership/support/samples.ts';
 
 type Seen = 'up' | 'half' | 'down';
 
-/** A peer as node 1 sees it: its links, and on each of them of whom it says that the link is up. */
+/** A peer as seen by node 1: its links, and the nodes that it reports as up on each link. */
 function peer(
   id: number,
   links: readonly (readonly [Seen, readonly number[]])[],
@@ -69,7 +69,7 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
         ['half', []],
       ]),
     ],
-    ['link sn: node2 does not hear node1; bcn is fine'],
+    ['link sn: node2 receives no heartbeats from node1; bcn is fine'],
   ],
   [
     'one of three is cut off',
@@ -83,10 +83,10 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
         ['up', [1]],
       ]),
     ],
-    ['link sn: node2 hears nobody; bcn is fine'],
+    ['link sn: node2 receives no heartbeats; bcn is fine'],
   ],
   [
-    'this one of three is cut off',
+    'this node is cut off from two others',
     [
       peer(2, [
         ['up', ALL],
@@ -97,10 +97,10 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
         ['down', [2]],
       ]),
     ],
-    ['link sn: node1 hears nobody; bcn is fine'],
+    ['link sn: node1 receives no heartbeats; bcn is fine'],
   ],
   [
-    'two others do not hear each other',
+    'two other nodes have no contact',
     [
       peer(2, [
         ['up', [1]],
@@ -114,7 +114,7 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
     ['link bcn: down between node2 and node3; sn is fine'],
   ],
   [
-    'both links, differently',
+    'different faults on both links',
     [
       peer(2, [
         ['down', []],
@@ -125,7 +125,7 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
         ['half', [2]],
       ]),
     ],
-    ['link bcn: node2 hears nobody', 'link sn: node3 does not hear node1'],
+    ['link bcn: node2 receives no heartbeats', 'link sn: node3 receives no heartbeats from node1'],
   ],
   [
     'a pulled cable',
@@ -142,7 +142,7 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
     ['link sn: down between node1 and node2 (node2: no carrier); bcn is fine'],
   ],
   [
-    'a dead node tells nothing',
+    'a dead node indicates no link fault',
     [
       peer(
         2,
@@ -160,7 +160,7 @@ test.each<readonly [string, readonly PeerView[], readonly string[]]>([
   expect(found.map(({ text }) => text)).toEqual(texts);
 });
 
-test('a peer of an older version, that says nothing of others, is not held to it', () => {
+test('an older peer that does not report on other nodes is not blamed', () => {
   const old = peer(2, [['up', ALL]]);
   const silent = {
     ...old,
@@ -173,7 +173,7 @@ test('a peer of an older version, that says nothing of others, is not held to it
   expect(linkFaults({ ...input, peers: [silent, peer(3, [['up', ALL]])] })).toEqual([]);
 });
 
-test('a node whose own interface is out says so of itself', () => {
+test('a node reports that its own interface is down', () => {
   const input = { self: 1, links: ['bcn', 'sn'], nodeName: (id: number) => `node${id}` };
   const out = (link: number) => link !== 1;
   const down = (id: number) =>

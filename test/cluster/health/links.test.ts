@@ -1,4 +1,4 @@
-/** Two links: the loss of one costs a session its way, and nobody anything else; what is wrong is named. */
+/** With two links, the loss of one only reroutes sessions, and the fault is reported. */
 import { expect, test } from 'vitest';
 import { createWorld } from '#src/sim/world.ts';
 import { eventsOf, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
@@ -14,7 +14,7 @@ test.each([0, 1])('link %i is cut and stays cut: commands work, nothing is fence
   const { warntime, keepalive } = world.config.heartbeat;
   const epoch = statusOf(world, 1).view?.epoch;
   world.network.cut(1, 2, { link });
-  // Longer than warntime, shorter than deadtime: no kernel has noticed yet that a session's way is gone.
+  // The wait is between warntime and deadtime, so no kernel has detected yet that a session has lost its route.
   await world.run(warntime + 2 * keepalive);
   const moved = world.host(1).daemon?.service({ verb: 'relocate', service: 'web', node: 'node2' });
   await world.until('web runs on node2', () => world.where('service:web').includes(2));
@@ -27,7 +27,7 @@ test.each([0, 1])('link %i is cut and stays cut: commands work, nothing is fence
 
 const THREE = { nodes: 3, services: [{ name: 'a' }] };
 
-test('a node that falls off one link is named by all, and so is its return', async () => {
+test('all nodes report a node that loses one link, and its recovery', async () => {
   const world = await runningCluster(THREE);
   const { deadtime, keepalive } = world.config.heartbeat;
   const epoch = statusOf(world, 1).view?.epoch;
@@ -35,51 +35,51 @@ test('a node that falls off one link is named by all, and so is its return', asy
   await world.run(deadtime + 4 * keepalive);
   for (const id of [1, 2, 3]) {
     expect(statusOf(world, id).warnings, `node ${id}`).toEqual([
-      expect.stringMatching(/^link link1: node2 hears nobody; link0 is fine\. To mend it, .*: ping /),
+      expect.stringMatching(/^link link1: node2 receives no heartbeats; link0 is fine\. Check .*: ping /),
     ]);
   }
   world.network.heal();
   await world.run(4 * keepalive);
   expect(statusOf(world, 1).warnings).toEqual([]);
-  const told = eventsOf(world, 1).filter(({ name }) => name.startsWith('link.'));
-  expect(told.map(({ name, node, message }) => [name, node ?? '', message])).toEqual([
-    ['link.down', 'node2', 'link link1 to node2 is down: not heard'],
-    ['link.fault', '', 'link link1: node2 hears nobody; link0 is fine'],
+  const linkEvents = eventsOf(world, 1).filter(({ name }) => name.startsWith('link.'));
+  expect(linkEvents.map(({ name, node, message }) => [name, node ?? '', message])).toEqual([
+    ['link.down', 'node2', 'link link1 to node2 is down: no heartbeat'],
+    ['link.fault', '', 'link link1: node2 receives no heartbeats; link0 is fine'],
     ['link.up', 'node2', 'link link1 to node2 is up'],
-    ['link.ok', '', 'link link1 is fine again'],
+    ['link.ok', '', 'link link1 has recovered'],
   ]);
   expect(statusOf(world, 1).view?.epoch).toBe(epoch);
 });
 
-test('a link whose peer dies is not called fine before it carries heartbeats again', async () => {
+test('a link whose peer dies is not reported as recovered before it carries heartbeats again', async () => {
   const world = await runningCluster({ nodes: 2, services, domains }, 5);
   const { deadtime, keepalive } = world.config.heartbeat;
-  const told = (): readonly string[] =>
+  const linkEvents = (): readonly string[] =>
     eventsOf(world, 1).flatMap(({ name }) => (name === 'link.ok' ? name : []));
   world.network.cut(1, 2, { link: 1 });
   await world.run(deadtime + 4 * keepalive);
   world.host(2).powerOff();
   await world.run(3 * deadtime);
-  expect(told()).toEqual([]);
+  expect(linkEvents()).toEqual([]);
   world.network.heal();
   world.host(2).powerOn();
-  await world.until('the link is fine', () => told().length === 1);
+  await world.until('the link is fine', () => linkEvents().length === 1);
 });
 
-test('a cable that works in one direction only is named for that', async () => {
+test('a one-way link is reported as such', async () => {
   const world = await runningCluster(THREE);
   const { deadtime, keepalive } = world.config.heartbeat;
   world.network.cut(1, 2, { link: 0, oneWay: true });
   await world.run(deadtime + 5 * keepalive);
   expect(statusOf(world, 1).warnings).toEqual([
-    expect.stringContaining('link link0: node2 does not hear node1; link1 is fine'),
+    expect.stringContaining('link link0: node2 receives no heartbeats from node1; link1 is fine'),
   ]);
   expect(statusOf(world, 2).warnings).toEqual([
-    expect.stringContaining('link link0: node2 does not hear node1; link1 is fine'),
+    expect.stringContaining('link link0: node2 receives no heartbeats from node1; link1 is fine'),
   ]);
 });
 
-test('a node boots without the address of one link, is a member over the other, and uses the first when it is there', async () => {
+test('a node that boots without the address of one link joins over the other, and adds the first later', async () => {
   const world = createWorld(3, THREE);
   world.network.interfaces.become(2, 0, 'no-address');
   world.powerOnAll();
@@ -87,11 +87,11 @@ test('a node boots without the address of one link, is a member over the other, 
   const { keepalive } = world.config.heartbeat;
   await world.run(4 * keepalive);
   expect(statusOf(world, 2).warnings).toEqual([
-    expect.stringMatching(/^link link0: node2 does not use it yet: .*EADDRNOTAVAIL; link1 is fine\. /),
+    expect.stringMatching(/^link link0: node2 is not using it yet: .*EADDRNOTAVAIL; link1 is fine\. /),
   ]);
   expect(statusOf(world, 2).nodes[1]?.links.map(({ up }) => up)).toEqual([false, true]);
   expect(statusOf(world, 1).warnings).toEqual([
-    expect.stringContaining('link link0: node2 hears nobody; link1 is fine'),
+    expect.stringContaining('link link0: node2 receives no heartbeats; link1 is fine'),
   ]);
   world.network.interfaces.become(2, 0, 'up');
   await world.run(10_000);
@@ -99,7 +99,7 @@ test('a node boots without the address of one link, is a member over the other, 
   expect(statusOf(world, 1).nodes[1]?.links.map(({ up }) => up)).toEqual([true, true]);
 });
 
-test('a link that comes and goes within two keepalives is not worth a word', async () => {
+test('an outage shorter than two keepalives is not reported', async () => {
   const world = await runningCluster(THREE);
   const { keepalive } = world.config.heartbeat;
   for (let round = 0; round < 5; round++) {
@@ -111,7 +111,7 @@ test('a link that comes and goes within two keepalives is not worth a word', asy
   expect(eventsOf(world, 1).filter(({ name }) => name.startsWith('link.'))).toEqual([]);
 });
 
-test('while a node is late, its fence device is tried: a broken one is known before it is needed', async () => {
+test('the fence device of a late node is checked, so a fault is known before the device is needed', async () => {
   const world = await runningCluster(THREE);
   await world.run(20_000);
   world.power.setMode(2, 'fails');
@@ -120,7 +120,7 @@ test('while a node is late, its fence device is tried: a broken one is known bef
     statusOf(world, 1).warnings.some((text) => text.startsWith('fence device bmc2 of node2 does not work')),
   );
   expect(eventsOf(world, 1).map(({ name }) => name)).not.toContain('peer.dead');
-  // Nobody but the coordinator would use it; what it found is known everywhere.
+  // Only the coordinator would use the device, but its result is shared with all nodes.
   await world.until('node 3 knows', () => statusOf(world, 3).warnings.length > 0);
   expect(statusOf(world, 3).warnings).toEqual([
     expect.stringContaining('fence device bmc2 of node2 does not work from node1: Connection timed out'),

@@ -1,4 +1,4 @@
-/** A daemon that does not stay up is told of on the other nodes; a few planned restarts are not. */
+/** The other nodes report a daemon that keeps restarting, but not a few planned restarts. */
 
 import { expect, test } from 'vitest';
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
@@ -21,25 +21,25 @@ function watched() {
   return { start, texts };
 }
 
-test('three restarts within minutes, until it has stayed up for ten', () => {
+test('three restarts within minutes are reported until the daemon has stayed up for ten minutes', () => {
   const { start, texts } = watched();
   start(5);
   start(6, MINUTE);
   start(7, MINUTE);
   expect(texts()).toEqual([]);
   start(8, MINUTE);
-  expect(texts()).toEqual([expect.stringMatching(/^picketd of n2 does not stay up: it has ended 3 times/)]);
+  expect(texts()).toEqual([expect.stringMatching(/^picketd keeps restarting on n2: it has exited 3 times/)]);
   expect(texts(11 * MINUTE)).toEqual([]);
 });
 
-test('starts of another boot, and such as are far apart, are no series', () => {
+test('starts in another boot, or far apart, do not form a series', () => {
   const { start, texts } = watched();
   for (const count of [1, 2, 3, 4]) start(count, 0, `boot ${count}`);
   for (const count of [5, 6, 7, 8]) start(count, 11 * MINUTE);
   expect(texts()).toEqual([]);
 });
 
-test('what that node says of it itself counts instead, in whatever words', () => {
+test("the node's own warning takes precedence, regardless of its wording", () => {
   const restarts = (node: string, count: number) => condition('daemon.restarting', { node, count });
   const own = { ...restarts('n2', 9), text: 'as a later version puts it' };
   expect(untold([restarts('n2', 3), restarts('n3', 3)], [own])).toEqual([restarts('n3', 3)]);

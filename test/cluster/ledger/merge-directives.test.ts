@@ -1,6 +1,6 @@
 /**
- * What operators restrict holds until somebody takes it back who knew of it, and what was taken back does not return, in whatever
- * groups the nodes part and meet: random histories, compared with who has heard of which word.
+ * A restriction holds until it is lifted by a node that knew of it, and a lifted restriction never returns, however the
+ * nodes partition and merge. Random histories are compared with a model of the directives that each node has seen.
  */
 import { expect, test } from 'vitest';
 import { createDirectiveCounter, type Restricts } from '#src/cluster/ledger/directive-effects.ts';
@@ -52,7 +52,7 @@ const SUBJECTS: readonly Subject[] = [
   },
 ];
 
-/** Words that were heard of, and those of them that were taken back. */
+/** The directives that a node has seen, and those of them that were lifted. */
 interface Heard {
   readonly said: readonly number[];
   readonly lifted: readonly number[];
@@ -61,18 +61,18 @@ interface Heard {
 const NOTHING: Heard = { said: [], lifted: [] };
 
 function together(all: readonly Heard[]): Heard {
-  return { said: all.flatMap(({ said }) => said), lifted: all.flatMap(({ lifted }) => lifted) };
+  return { said: all.flatMap(({ said: issued }) => issued), lifted: all.flatMap(({ lifted }) => lifted) };
 }
 
 interface Node {
-  /** Which start of its daemon. */
+  /** The incarnation of its daemon. */
   readonly life: number;
   readonly view: Epoch | undefined;
-  /** Of that view, in which life. */
+  /** The members of that view, with their incarnations. */
   readonly members: ReadonlyMap<number, number>;
   readonly ledger: Ledger;
   readonly heard: Heard;
-  /** What it had heard before the last change in this view. */
+  /** The directives that it had seen before the last change in this view. */
   readonly before: Heard;
 }
 
@@ -84,7 +84,7 @@ function memberIn(id: number, { life }: Node): Member {
   return member(id, incarnation(id, life));
 }
 
-/** A change that a member never stored, which has gone on since, was never in force; unless that one may have forgotten it. */
+/** A change was never committed if a member moved on without storing it, unless that member may have lost its state. */
 function counts(node: Node, present: ReadonlyMap<number, Node>): Heard {
   const missed = [...present].filter(
     ([id, { view, heard }]) =>
@@ -99,8 +99,8 @@ function counts(node: Node, present: ReadonlyMap<number, Node>): Heard {
   return { said: node.heard.said.filter((word) => !node.heard.lifted.includes(word)), lifted: [] };
 }
 
-/** Plays one history. Throws where a ledger says something else than what its node has heard. */
-function play(dice: Dice, { restricts, key, isOn, value }: Subject): void {
+/** Simulates one history. Throws if a ledger disagrees with the directives that its node has seen. */
+function simulate(dice: Dice, { restricts, key, isOn, value }: Subject): void {
   const nodes = new Map(IDS.map((id) => [id, blank(0)]));
   for (let step = 1; step <= 14; step++) {
     const started = dice.pick(IDS);
@@ -122,15 +122,15 @@ function play(dice: Dice, { restricts, key, isOn, value }: Subject): void {
     let node = { view, members: lives, ledger: merged, heard, before: heard };
     const count = createDirectiveCounter(node.ledger, ids, `view ${view.number} of step ${step}`);
     for (let version = 0; version < 4; version++) {
-      // Some go away before they have stored it; then the view is over.
+      // Some members fail before they store the change, which ends the view.
       const isLast = dice.chance(0.2);
       for (const [id, { life }] of present) if (!isLast || dice.chance(0.5)) nodes.set(id, { ...node, life });
       if (isLast) break;
       const on = dice.chance(0.5);
       const changes = [...count(new Map([[key, value(on, node.ledger)]]), restricts)].map(
-        ([one, said]): [string, LedgerRecord] => [
+        ([one, issued]): [string, LedgerRecord] => [
           one,
-          { key: one, stamp: { epoch: view, version }, value: said },
+          { key: one, stamp: { epoch: view, version }, value: issued },
         ],
       );
       const after = on
@@ -138,15 +138,17 @@ function play(dice: Dice, { restricts, key, isOn, value }: Subject): void {
         : { ...node.heard, lifted: node.heard.said };
       node = { ...node, ledger: new Map([...node.ledger, ...changes]), heard: after, before: node.heard };
     }
-    for (const { ledger, heard: words } of nodes.values())
-      expect(isOn(ledger), `step ${step}`).toBe(words.said.some((word) => !words.lifted.includes(word)));
+    for (const { ledger, heard: directives } of nodes.values())
+      expect(isOn(ledger), `step ${step}`).toBe(
+        directives.said.some((word) => !directives.lifted.includes(word)),
+      );
   }
 }
 
 test.each(SUBJECTS)('$name', (subject) => {
   for (let seed = 1; seed <= 150; seed++) {
     try {
-      play(createDice(seed), subject);
+      simulate(createDice(seed), subject);
     } catch (error) {
       throw new Error(`seed ${seed}`, { cause: error });
     }
@@ -156,7 +158,7 @@ test.each(SUBJECTS)('$name', (subject) => {
 const frozen = entry('started', { frozen: true });
 const disabling = entry('stopping', { after: 'disable' });
 
-/** What the side with the higher stamps has; what was said on the other; the service when they have met. */
+/** The entry in the partition with the higher stamps, the entry in the other partition, and the merged entry. */
 test.each([
   ['frozen', entry('started'), frozen, { state: 'started', frozen: true }],
   ['disabled, and it waits', entry('stopped'), entry('disabled'), { state: 'disabled', owner: 0 }],
@@ -176,16 +178,16 @@ test.each([
     entry('started'),
     { owner: 2, after: 'relocate' },
   ],
-])('a service that was %s on the other side', (_, here, there, met) => {
-  const said = (ledger: Ledger, value: unknown, version: number, by: number): Ledger =>
+])('a service that was %s in the other partition', (_, here, there, met) => {
+  const issued = (ledger: Ledger, value: unknown, version: number, by: number): Ledger =>
     new Map([
       ...ledger,
       ...[...createDirectiveCounter(ledger, [by], `of ${by}`)(new Map([[WEB, value]]))].map(
         ([key, one]) => [key, record(key, one, { version })] as const,
       ),
     ]);
-  const common = said(ledgerOf(), here, 1, 0);
-  const acceptances = [said(common, here, 3, 1), said(common, there, 2, 2)].map((ledger, index) => ({
+  const common = issued(ledgerOf(), here, 1, 0);
+  const acceptances = [issued(common, here, 3, 1), issued(common, there, 2, 2)].map((ledger, index) => ({
     member: member(index + 1),
     known: [],
     view: epoch(2),
@@ -196,16 +198,19 @@ test.each([
   expect(serviceEntry(merged, WEB)).toMatchObject(met);
 });
 
-test.each([2, 4])('a service that was removed on the other side, at version %i, is not missed', (version) => {
-  const said = createDirectiveCounter(ledgerOf(), [1], 'of 1')(new Map([[WEB, frozen]]));
-  const here = ledgerOf(...[...said].map(([key, value]) => record(key, value, { version: 3 })));
-  const acceptances = [here, ledgerOf(record(WEB, null, { version }))].map((ledger, index) => ({
-    member: member(index + 1),
-    known: [],
-    view: epoch(2),
-    services: [],
-    ledger,
-  }));
-  const merged = mergeWithDirectives({ epoch: epoch(9), acceptances }, IDS);
-  expect(serviceEntry(merged, WEB)).toEqual(version > 3 ? undefined : frozen);
-});
+test.each([2, 4])(
+  'a service that was removed in the other partition, at version %i, stays removed',
+  (version) => {
+    const issued = createDirectiveCounter(ledgerOf(), [1], 'of 1')(new Map([[WEB, frozen]]));
+    const here = ledgerOf(...[...issued].map(([key, value]) => record(key, value, { version: 3 })));
+    const acceptances = [here, ledgerOf(record(WEB, null, { version }))].map((ledger, index) => ({
+      member: member(index + 1),
+      known: [],
+      view: epoch(2),
+      services: [],
+      ledger,
+    }));
+    const merged = mergeWithDirectives({ epoch: epoch(9), acceptances }, IDS);
+    expect(serviceEntry(merged, WEB)).toEqual(version > 3 ? undefined : frozen);
+  },
+);

@@ -1,4 +1,4 @@
-/** In a new view: proofs speak of one start of a daemon only, and the fence that begins is on record whatever the clock says. */
+/** In a new view, a proof covers only one incarnation, and a new fence is recorded regardless of the clock. */
 import { describe, expect, test } from 'vitest';
 import { type MergeContext, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { FENCE_HISTORY, fenceKey, fenceRecords, newFence } from '#src/cluster/ledger/records.ts';
@@ -11,7 +11,7 @@ import { NOW } from '#test/resources/service-samples.ts';
 
 const CONTEXT = mergeContext();
 
-/** The view of nodes 1 and 2, who know these members of old, while node 3 is missing. */
+/** The view of nodes 1 and 2, which know these earlier members, while node 3 is missing. */
 function without3(
   records: readonly LedgerRecord[],
   known: readonly Member[],
@@ -35,7 +35,7 @@ describe('a node that was fenced', () => {
     expect(fences(ledger)).toEqual([]);
   });
 
-  test('and has been promised a view as a new start since, is lost: the old proof says nothing', () => {
+  test('is lost if a later incarnation was promised a view, because the old proof does not apply', () => {
     const ordered = incarnation(3, 2);
     const ledger = without3([fencedAs(incarnation(3))], [member(3, ordered)]);
     expect(nodeRecord(ledger, 3)).toMatchObject({ standing: 'lost', incarnation: ordered });
@@ -46,11 +46,11 @@ describe('a node that was fenced', () => {
 describe('a lost node is recorded', () => {
   const starts = [2, 3, 1].map((count) => member(3, incarnation(3, count)));
 
-  test('as its last known start', () => {
+  test('with its last known incarnation', () => {
     expect(nodeRecord(without3([], starts), 3).incarnation).toEqual(incarnation(3, 3));
   });
 
-  test('as the start that is heard right now, which is the one that is shot', () => {
+  test('with the incarnation that is sending heartbeats, which is the one that is fenced', () => {
     const heard = (id: number): Incarnation | undefined => (id === 3 ? incarnation(3, 7) : undefined);
     expect(nodeRecord(without3([], starts, { heard }), 3).incarnation).toEqual(incarnation(3, 7));
   });
@@ -73,12 +73,12 @@ describe('a view with a member that has lost its ledger', () => {
 
   test('trusts no old proof', () => expect(trusts(true)).toBe('lost'));
 
-  test('leaves none to the next one either, when it has no quorum to act on that', () =>
+  test('passes no old proof to the next view, even if it has no quorum', () =>
     expect(trusts(false)).toBe('member'));
 });
 
-test('after a clock was set back, the fence that begins is kept, and older ones make room', () => {
-  // All of them lie in what is the future now.
+test('after the clock was set back, the new fence is kept and older ones are pruned', () => {
+  // All of these fences are now dated in the future.
   const kept = Array.from({ length: FENCE_HISTORY }, (_, index) =>
     record(
       fenceKey(`5-${index}`),

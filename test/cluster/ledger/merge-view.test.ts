@@ -1,4 +1,4 @@
-/** The ledger of a new view, from what its members said: reports win, operators' directives survive, the missing are lost. */
+/** Merging the ledger of a new view: reports win, operator directives survive, and missing nodes are lost. */
 import { describe, expect, test } from 'vitest';
 import { findDoubts, type MergeContext, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { type FenceRecord, fenceRecords, newFence, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -15,8 +15,8 @@ import { entry, NOW } from '#test/resources/service-samples.ts';
 const WEB = 'service:web';
 const CONTEXT = mergeContext([{ name: 'web' }]);
 
-/** What node `id` says: its ledger, and how the service is there. */
-function says(id: number, state: LocalState | undefined, ledger: Ledger = ledgerOf()): Acceptance {
+/** The acceptance of node `id`: its ledger and the local state of the service. */
+function acceptance(id: number, state: LocalState | undefined, ledger: Ledger = ledgerOf()): Acceptance {
   const services = state === undefined ? [] : [{ service: WEB, state, reason: '' }];
   return { member: member(id), known: [], view: epoch(8), ledger, services };
 }
@@ -43,23 +43,26 @@ describe('a node that was fenced', () => {
   const node = (standing: 'member' | 'fenced', id: number, count = 1) =>
     record(`node:${id}`, nodeEntry(standing, incarnation(id, count)));
   const owner = (first: readonly LedgerRecord[], second: readonly LedgerRecord[]) => {
-    const sides = [says(1, 'stopped', ledgerOf(...first)), says(2, 'may-run', ledgerOf(...second))];
-    return serviceEntry(merge([...sides, says(4, undefined)]), WEB)?.owner;
+    const sides = [
+      acceptance(1, 'stopped', ledgerOf(...first)),
+      acceptance(2, 'may-run', ledgerOf(...second)),
+    ];
+    return serviceEntry(merge([...sides, acceptance(4, undefined)]), WEB)?.owner;
   };
 
-  test('does not overrule the others with what it noted alone, whatever its stamp', () => {
+  test('does not override the other nodes with what it recorded alone, regardless of its stamp', () => {
     expect(owner([node('fenced', 2), onNode3], [node('member', 2), alone])).toBe(3);
   });
 
-  test('tells of what the others do not know', () => {
+  test('contributes records that the other nodes lack', () => {
     expect(owner([node('fenced', 2)], [node('member', 2), alone])).toBe(2);
   });
 
-  test('counts by its stamps when it has been a member since', () => {
+  test('is merged by its stamps if it has been a member since', () => {
     expect(owner([node('fenced', 2), onNode3], [node('member', 2, 2), alone])).toBe(2);
   });
 
-  test('counts by its stamps when it says the same of the other', () => {
+  test('is merged by its stamps if it also records the other node as fenced', () => {
     const both = [node('member', 2), node('fenced', 1), alone];
     expect(owner([node('fenced', 2), node('member', 1), onNode3], both)).toBe(2);
   });
@@ -67,12 +70,16 @@ describe('a node that was fenced', () => {
 
 test.each([
   ['its node is still in the same boot', incarnation(1, 1), 1],
-  ['its node has booted since, and may have been fenced by one that took it over', incarnation(7, 2), 0],
+  [
+    'its node has rebooted since, and may have been fenced by a node that took the service over',
+    incarnation(7, 2),
+    0,
+  ],
 ])('a service waits to be restarted in place while %s', (_, now, expected) => {
   const series = { since: NOW, count: 2, here: 2, total: 2, node: 1, last: NOW, next: NOW, why: 'died' };
   const waits = entry('recovering', { owner: 0, target: 1, unsteady: series });
   const ledger = ledgerOf(record('node:1', nodeEntry('member', incarnation(1, 1))), web(waits));
-  const alone = { ...says(1, 'stopped', ledger), member: member(1, now) };
+  const alone = { ...acceptance(1, 'stopped', ledger), member: member(1, now) };
   const merged = serviceEntry(merge([alone], { startUp: true }), WEB);
   expect(merged?.state).toBe('recovering');
   expect(returnsTo(merged as ServiceEntry)).toBe(expected);
@@ -98,13 +105,13 @@ describe('what a member reports', () => {
       { state: 'stopped', owner: 0, lastOwner: 2 },
     ],
     [
-      'may run: it is looked at first',
+      'may be running: it is probed first',
       entry('started', { owner: 2 }),
       [[2, 'may-run']],
       { state: 'checking', owner: 2 },
     ],
     [
-      'found running though nobody was told to',
+      'found running without a start command',
       entry('stopped'),
       [[2, 'running']],
       { state: 'started', owner: 2 },
@@ -119,7 +126,7 @@ describe('what a member reports', () => {
       { state: 'error' },
     ],
     [
-      'running on another than its owner, who may run it: error',
+      'running on another node while its owner may be running it: error',
       entry('started', { owner: 1 }),
       [
         [1, 'may-run'],
@@ -143,14 +150,14 @@ describe('what a member reports', () => {
       { state: 'stopping', owner: 2, after: 'disable' },
     ],
     [
-      'start not carried out: it waits for a node',
+      'start not executed: it waits for a node',
       entry('starting', { owner: 2 }),
       [[2, 'stopped']],
       { state: 'stopped', owner: 0 },
     ],
-    ['start carried out', entry('starting', { owner: 2 }), [[2, 'running']], { state: 'started', owner: 2 }],
+    ['start executed', entry('starting', { owner: 2 }), [[2, 'running']], { state: 'started', owner: 2 }],
     [
-      'between two nodes, both in doubt: they are asked later',
+      'migrating, both nodes in doubt: they are probed later',
       between,
       [
         [1, 'may-run'],
@@ -159,7 +166,7 @@ describe('what a member reports', () => {
       { state: 'migrating', owner: 1, migration: TO_2 },
     ],
     [
-      'between two nodes, each said to run it at its time: they are asked later',
+      'migrating, each node reported running it at some time: they are probed later',
       between,
       [
         [1, 'running'],
@@ -168,7 +175,7 @@ describe('what a member reports', () => {
       { state: 'migrating', owner: 1, migration: TO_2 },
     ],
     [
-      'between two nodes, of which the first has booted since: the other is asked',
+      'migrating, and the first node has rebooted: the other is probed',
       between,
       [
         [1, 'stopped'],
@@ -177,7 +184,7 @@ describe('what a member reports', () => {
       { state: 'checking', owner: 2 },
     ],
     [
-      'between two nodes that have both booted since: it waits for a node',
+      'migrating, and both nodes have rebooted: it waits for a node',
       between,
       [
         [1, 'stopped'],
@@ -200,35 +207,38 @@ describe('what a member reports', () => {
   ];
   test.each(cases)('%s', (_, before, reports, after) => {
     const ledger = ledgerOf(web(before), ...known(1, 2));
-    const said = new Map(reports);
-    const merged = merge([1, 2].map((id) => says(id, said.get(id) ?? 'stopped', ledger)));
+    const states = new Map(reports);
+    const merged = merge([1, 2].map((id) => acceptance(id, states.get(id) ?? 'stopped', ledger)));
     expect(serviceEntry(merged, WEB)).toMatchObject(after);
   });
 
-  test('an owner that says nothing of the service has proven nothing', () => {
+  test('an owner that does not report on the service proves nothing', () => {
     const ledger = ledgerOf(web(entry('started', { owner: 2 })), ...known(1, 2));
-    const merged = merge([says(1, 'stopped', ledger), says(2, undefined, ledger)]);
+    const merged = merge([acceptance(1, 'stopped', ledger), acceptance(2, undefined, ledger)]);
     expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'checking', owner: 2 });
   });
 
-  test('one that may run it beside its owner is in doubt', () => {
+  test('a node other than the owner that may be running it is in doubt', () => {
     const ledger = ledgerOf(web(entry('started', { owner: 1 })), ...known(1, 2));
-    const acceptances = [says(1, 'running', ledger), says(2, 'may-run', ledger)];
+    const acceptances = [acceptance(1, 'running', ledger), acceptance(2, 'may-run', ledger)];
     expect(findDoubts(acceptances, merge(acceptances))).toEqual([{ service: WEB, node: 2 }]);
   });
 
-  test('the target of a migration may run it, and nobody stops it for that', () => {
+  test('the target of a migration may be running it, and it is not stopped there', () => {
     const ledger = ledgerOf(web(between), ...known(1, 2));
-    const acceptances = [says(1, 'may-run', ledger), says(2, 'may-run', ledger)];
+    const acceptances = [acceptance(1, 'may-run', ledger), acceptance(2, 'may-run', ledger)];
     expect(findDoubts(acceptances, merge(acceptances))).toEqual([]);
   });
 });
 
 describe('a node that is missing', () => {
   const owned = ledgerOf(web(entry('started', { owner: 3 })), ...known(1, 2, 3));
-  const both = (ledger: Ledger): Acceptance[] => [says(1, 'stopped', ledger), says(2, 'stopped', ledger)];
+  const both = (ledger: Ledger): Acceptance[] => [
+    acceptance(1, 'stopped', ledger),
+    acceptance(2, 'stopped', ledger),
+  ];
 
-  test('is lost, its fence is on record, and what it owned stays with it', () => {
+  test('is lost, gets a fence record, and keeps its services', () => {
     const merged = merge(both(owned));
     expect(nodeRecord(merged, 3)).toMatchObject({ standing: 'lost', incarnation: incarnation(3) });
     expect(fenceRecords(merged).map(({ record: one }) => one)).toMatchObject([
@@ -240,7 +250,7 @@ describe('a node that is missing', () => {
   test.each([
     ['an operator', 'off'],
     ['DRBD', undefined],
-  ] as const)('as %s had it fenced: only an operator counts as one', (_who, wish) => {
+  ] as const)('after %s requested its fence is marked as requested only for an operator', (_who, wish) => {
     const merged = merge(both(owned), { context: { whyFenced: () => ({ text: 'asked', wish }) } });
     expect(nodeRecord(merged, 3).why).toBe('asked');
     expect(fenceRecords(merged).map(({ record: one }) => [one.asked, one.wish])).toEqual([
@@ -248,24 +258,21 @@ describe('a node that is missing', () => {
     ]);
   });
 
-  test.each([true, false])(
-    'and whose fence goes on is still fenced by who asked (an operator: %s)',
-    (asked) => {
-      const fence = newFence(3, 1, { asked, lookFirst: false }, NOW);
-      const lost = ledgerOf(...known(1, 2), record('node:3', nodeEntry('lost')), record('fence:8-3', fence));
-      const fences = fenceRecords(merge(both(lost))).map(({ record: one }) => [one.state, one.asked]);
-      expect(fences).toEqual([
-        ['called-off', asked],
-        ['running', asked],
-      ]);
-    },
-  );
+  test.each([true, false])('keeps its requester when the fence continues (an operator: %s)', (asked) => {
+    const fence = newFence(3, 1, { asked, lookFirst: false }, NOW);
+    const lost = ledgerOf(...known(1, 2), record('node:3', nodeEntry('lost')), record('fence:8-3', fence));
+    const fences = fenceRecords(merge(both(lost))).map(({ record: one }) => [one.state, one.asked]);
+    expect(fences).toEqual([
+      ['called-off', asked],
+      ['running', asked],
+    ]);
+  });
 
-  test('is not written as lost by a view that may not fence', () => {
+  test('is not recorded as lost by a view that may not fence', () => {
     expect(nodeRecord(merge(both(owned), { context: { mayFence: false } }), 3).standing).toBe('member');
   });
 
-  test.each(['fenced', 'left'] as const)('and %s gives its service up', (standing) => {
+  test.each(['fenced', 'left'] as const)('and %s releases its service', (standing) => {
     const ledger = ledgerOf(
       web(entry('started', { owner: 3 })),
       ...known(1, 2),
@@ -280,19 +287,19 @@ describe('a node that is missing', () => {
     [3, 2, 2],
     [2, 3, 2],
   ])(
-    'and fenced in the middle of a migration from %i to %i leaves it to node %i, which is asked',
+    'and fenced during a migration from %i to %i leaves the service to node %i, which is probed',
     (owner, to, left) => {
       const ledger = ledgerOf(
         web({ ...between, owner, migration: { ...TO_2, to } }),
         ...known(1, 2),
         record('node:3', nodeEntry('fenced')),
       );
-      const merged = merge([says(1, 'stopped', ledger), says(2, 'may-run', ledger)]);
+      const merged = merge([acceptance(1, 'stopped', ledger), acceptance(2, 'may-run', ledger)]);
       expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'checking', owner: left });
     },
   );
 
-  test('like the other side of a migration gives the service up when both are fenced, and not before', () => {
+  test('together with the other end of a migration releases the service only when both are fenced', () => {
     const lost = (third: 'fenced' | 'lost'): Ledger =>
       ledgerOf(
         web({ ...between, owner: 2, migration: { ...TO_2, to: 3 } }),
@@ -300,22 +307,25 @@ describe('a node that is missing', () => {
         record('node:2', nodeEntry('fenced')),
         record('node:3', nodeEntry(third)),
       );
-    expect(serviceEntry(merge([says(1, 'stopped', lost('fenced'))]), WEB)).toMatchObject({ owner: 0 });
-    expect(serviceEntry(merge([says(1, 'stopped', lost('lost'))]), WEB)).toMatchObject({ owner: 3 });
+    expect(serviceEntry(merge([acceptance(1, 'stopped', lost('fenced'))]), WEB)).toMatchObject({ owner: 0 });
+    expect(serviceEntry(merge([acceptance(1, 'stopped', lost('lost'))]), WEB)).toMatchObject({ owner: 3 });
   });
 
-  test.each(['fenced', 'left'] as const)('at start-up counts as lost, though it was %s once', (standing) => {
-    const ledger = ledgerOf(
-      web(entry('started', { owner: 3 })),
-      ...known(1, 2),
-      record('node:3', nodeEntry(standing)),
-    );
-    const merged = merge(both(ledger), { startUp: true });
-    expect(nodeRecord(merged, 3).standing).toBe('lost');
-    expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'started', owner: 3 });
-  });
+  test.each(['fenced', 'left'] as const)(
+    'at startup is treated as lost, even if it was recorded as %s',
+    (standing) => {
+      const ledger = ledgerOf(
+        web(entry('started', { owner: 3 })),
+        ...known(1, 2),
+        record('node:3', nodeEntry(standing)),
+      );
+      const merged = merge(both(ledger), { startUp: true });
+      expect(nodeRecord(merged, 3).standing).toBe('lost');
+      expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'started', owner: 3 });
+    },
+  );
 
-  test("at start-up is fenced by an operator's word, with the words on record", () => {
+  test("at startup is fenced by an operator's confirmation, which is recorded", () => {
     const context = { confirmedDown: new Map([[3, 'confirmed down by root']]) };
     const merged = merge(both(owned), { startUp: true, context });
     expect(nodeRecord(merged, 3)).toMatchObject({ standing: 'fenced', why: 'confirmed down by root' });
@@ -323,7 +333,7 @@ describe('a node that is missing', () => {
   });
 });
 
-describe('a fence that has not come to an end', () => {
+describe('an unfinished fence', () => {
   const open = (over: Partial<FenceRecord> = {}): FenceRecord => ({
     ...newFence(3, 1, { asked: false, lookFirst: false }, 1),
     ...over,
@@ -337,68 +347,68 @@ describe('a fence that has not come to an end', () => {
   const fencesOf = (ledger: Ledger): ReadonlyMap<string, FenceRecord> =>
     new Map(fenceRecords(ledger).map(({ id, record: one }) => [id, one]));
 
-  test('is called off when its node is back, and says whether that has booted', () => {
-    const all = [1, 2, 3].map((id) => says(id, 'stopped', ledgerWith(open())));
+  test('is canceled when its node rejoins, and records whether the node rebooted', () => {
+    const all = [1, 2, 3].map((id) => acceptance(id, 'stopped', ledgerWith(open())));
     expect(fencesOf(merge(all)).get('8-3')).toMatchObject({
       state: 'called-off',
-      evidence: 'node3 is back without having been off',
+      evidence: 'node3 rejoined without having been powered off',
     });
     const reborn = [
       ...all.slice(0, 2),
-      { ...says(3, 'stopped'), member: { id: 3, incarnation: incarnation(9) } },
+      { ...acceptance(3, 'stopped'), member: { id: 3, incarnation: incarnation(9) } },
     ];
     expect(fencesOf(merge(reborn)).get('8-3')).toMatchObject({
       state: 'called-off',
-      evidence: 'node3 is back after a boot, which proves that nothing of before runs',
+      evidence: 'node3 rejoined after a reboot, which proves that its old services have stopped',
     });
   });
 
   test.each([
-    ['that has shot', open(), true],
-    ['that waited before its next shot', open({ state: 'retrying' }), true],
-    ['that has not shot yet', open({ state: 'waiting' }), false],
-    ['that went on with one that has shot', open({ state: 'waiting', resumed: true }), true],
-  ])('and %s goes on in the next view, which knows of its shots', (_, fence, resumed) => {
-    const fences = fencesOf(merge([1, 2].map((id) => says(id, 'stopped', ledgerWith(fence)))));
-    expect(fences.get('8-3')).toMatchObject({ state: 'called-off', evidence: 'goes on as 9-3' });
+    ['past its first attempt', open(), true],
+    ['waiting for its next attempt', open({ state: 'retrying' }), true],
+    ['before its first attempt', open({ state: 'waiting' }), false],
+    ['the continuation of an attempted fence', open({ state: 'waiting', resumed: true }), true],
+  ])('that is %s continues in the next view, which knows of its earlier attempts', (_, fence, resumed) => {
+    const fences = fencesOf(merge([1, 2].map((id) => acceptance(id, 'stopped', ledgerWith(fence)))));
+    expect(fences.get('8-3')).toMatchObject({ state: 'called-off', evidence: 'continued as 9-3' });
     expect(fences.get('9-3')).toMatchObject({ state: 'running', resumed });
   });
 
-  test('leaves power that is due to the next view, not to a start or a node that is back', () => {
+  test('passes a pending power-on to the next view, except at startup or if the node has rejoined', () => {
     const due = ledgerWith(open({ state: 'fenced', restore: 'configured' }), 'fenced');
-    const two = [1, 2].map((id) => says(id, 'stopped', due));
+    const two = [1, 2].map((id) => acceptance(id, 'stopped', due));
     expect(fencesOf(merge(two)).get('8-3')?.restore).toBe('configured');
     const started = fencesOf(merge(two, { startUp: true }));
     expect(started.get('8-3')?.restore).toBeUndefined();
     expect(started.get('9-3')).toMatchObject({ resumed: true });
     expect(
-      fencesOf(merge([1, 2, 3].map((id) => says(id, 'stopped', due)))).get('8-3')?.restore,
+      fencesOf(merge([1, 2, 3].map((id) => acceptance(id, 'stopped', due)))).get('8-3')?.restore,
     ).toBeUndefined();
   });
 });
 
 describe('a member', () => {
-  test('that was lost or fenced is one again by its own word', () => {
+  test('that was lost or fenced becomes a member again by joining', () => {
     const ledger = ledgerOf(record('node:2', nodeEntry('lost')), ...known(1));
-    expect(nodeRecord(merge([says(1, 'stopped', ledger), says(2, 'stopped')]), 2)).toMatchObject({
+    expect(nodeRecord(merge([acceptance(1, 'stopped', ledger), acceptance(2, 'stopped')]), 2)).toMatchObject({
       standing: 'member',
       incarnation: incarnation(2),
     });
   });
 
-  test('that stays one is one by the new view, and since when it was', () => {
+  test('that remains is recorded with the new view and its original join time', () => {
     const ledger = ledgerOf(...known(1, 2));
-    const merged = merge([says(1, 'stopped', ledger), says(2, 'stopped', ledger)]);
+    const merged = merge([acceptance(1, 'stopped', ledger), acceptance(2, 'stopped', ledger)]);
     expect(nodeRecord(merged, 2)).toEqual(nodeRecord(ledger, 2));
     expect(merged.get('node:2')?.stamp).toMatchObject({ epoch: { number: 9 } });
   });
 });
 
-test('what did not change keeps its stamp, what did has that of the new view', () => {
+test('keeps the stamps of unchanged records, while changed records get the stamp of the new view', () => {
   const ledger = ledgerOf(web(entry('started', { owner: 1 }), 7), ...known(1, 2));
-  const merged = merge([says(1, 'running', ledger), says(2, 'stopped', ledger)]);
+  const merged = merge([acceptance(1, 'running', ledger), acceptance(2, 'stopped', ledger)]);
   expect(merged.get(WEB)?.stamp).toEqual({ epoch: epoch(1), version: 7 });
-  const changed = merge([says(1, 'stopped', ledger), says(2, 'stopped', ledger)]);
+  const changed = merge([acceptance(1, 'stopped', ledger), acceptance(2, 'stopped', ledger)]);
   expect(changed.get(WEB)?.stamp).toEqual({ epoch: epoch(9), version: 0 });
 });
 
@@ -413,24 +423,21 @@ describe('the watchdog of a member', () => {
   });
 
   test.each([
-    [
-      'that had left is not counted on until it tells again: it was stopped, and the boot is the same',
-      'left',
-    ],
-    ['that was a member goes on', 'member'],
+    ['that had left is not relied on until it reports again, because it was stopped in this boot', 'left'],
+    ['that remains a member is still relied on', 'member'],
   ] as const)('%s', (_, standing) => {
     const before = ledgerOf(armed, record('node:2', nodeEntry(standing, incarnation(2))), ...known(1));
-    const merged = merge([says(1, 'stopped', before), says(2, 'stopped', before)]);
+    const merged = merge([acceptance(1, 'stopped', before), acceptance(2, 'stopped', before)]);
     expect(countedOn(merged, 2)?.armed).toBe(standing === 'member' ? true : undefined);
   });
 });
 
 describe('a member that has lost its ledger', () => {
   const others = [record('node:1', nodeEntry('fenced')), web(entry('started', { owner: 1 }))];
-  const blank = { ...says(2, 'stopped'), view: undefined };
+  const blank = { ...acceptance(2, 'stopped'), view: undefined };
 
-  test('may have been in a view with a node that counts as fenced elsewhere: that one is lost, and keeps its service', () => {
-    const merged = merge([blank, says(3, 'stopped', ledgerOf(...others))]);
+  test('may have shared a view with a node that is recorded as fenced, so that node is lost and keeps its service', () => {
+    const merged = merge([blank, acceptance(3, 'stopped', ledgerOf(...others))]);
     expect(nodeRecord(merged, 1).standing).toBe('lost');
     expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'started', owner: 1 });
     expect(fenceRecords(merged)).toMatchObject([{ record: { node: 1, lookFirst: true } }]);
@@ -443,13 +450,13 @@ describe('a member that has lost its ledger', () => {
     const alone = mergeView(input, context);
     expect(serviceEntry(alone, WEB)?.state).toBe('disabled');
     const enabled = ledgerOf(...known(1, 3), web(entry('started', { owner: 3 })));
-    const merged = merge([says(2, 'stopped', alone), says(3, 'running', enabled)], { context });
+    const merged = merge([acceptance(2, 'stopped', alone), acceptance(3, 'running', enabled)], { context });
     expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'started', owner: 3 });
   });
 
-  test('takes nothing from a proof that an operator gave in this life of the daemon', () => {
+  test('does not invalidate a confirmation that an operator gave to this incarnation', () => {
     const context = { confirmedDown: new Map([[1, 'confirmed down by root']]) };
-    const merged = merge([blank, says(3, 'stopped', ledgerOf(...others))], { context });
+    const merged = merge([blank, acceptance(3, 'stopped', ledgerOf(...others))], { context });
     expect(nodeRecord(merged, 1).standing).toBe('fenced');
     expect(serviceEntry(merged, WEB)?.owner).toBe(0);
   });
@@ -459,13 +466,16 @@ describe('records of a later version', () => {
   const HOW = { asked: false, lookFirst: false };
   const quiescing = record(WEB, { ...entry('started', { owner: 1 }), state: 'quiescing' });
 
-  test('a service in a state that is not known stays as it is, and the view forms', () => {
-    const merged = merge([says(1, 'running', ledgerOf(quiescing, ...known(1, 2))), says(2, 'stopped')]);
+  test('a service in an unknown state is left unchanged, and the view forms', () => {
+    const merged = merge([
+      acceptance(1, 'running', ledgerOf(quiescing, ...known(1, 2))),
+      acceptance(2, 'stopped'),
+    ]);
     expect(merged.get(WEB)?.value).toEqual(quiescing.value);
     expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'error', foreignState: 'quiescing', owner: 1 });
   });
 
-  test('a fence without what another version has left out is completed', () => {
+  test('a fence record is completed with the fields that another version omitted', () => {
     const { lastError: _lastError, evidence: _evidence, ...left } = newFence(2, 1, HOW, 5);
     const whole = record('fence:1-1', newFence(2, 1, HOW, 4));
     const found = fenceRecords(ledgerOf(record('fence:1-2', left), whole));
@@ -473,10 +483,10 @@ describe('records of a later version', () => {
     expect(found[0]?.record).toBe(whole.value);
   });
 
-  test('fields that are not known outlive what this version writes', () => {
+  test('unknown fields are preserved when this version writes a record', () => {
     const service = record(WEB, { ...entry('started', { owner: 2 }), colour: 'red' });
     const node = record('node:2', { ...nodeEntry('lost', incarnation(2)), rack: 7 });
-    const merged = merge([says(1, 'stopped'), says(2, 'stopped', ledgerOf(service, node))]);
+    const merged = merge([acceptance(1, 'stopped'), acceptance(2, 'stopped', ledgerOf(service, node))]);
     expect(merged.get(WEB)?.value).toMatchObject({ state: 'stopped', colour: 'red' });
     expect(merged.get('node:2')?.value).toMatchObject({ standing: 'member', rack: 7 });
   });

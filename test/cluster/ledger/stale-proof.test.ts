@@ -1,4 +1,4 @@
-/** A proof that a node is down is about one start of its daemon: a high stamp does not make it hold for a later one. */
+/** A proof that a node is down covers one incarnation. A high stamp does not extend it to a later one. */
 import { expect, test } from 'vitest';
 import { mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -11,24 +11,24 @@ import { entry } from '#test/resources/service-samples.ts';
 
 const WEB = 'service:web';
 
-/** What is written of node 1 in its `count`th start. */
+/** The record of node 1 in incarnation `count`. */
 function node1(standing: NodeStanding, count: number, number: number): LedgerRecord {
   return record('node:1', nodeEntry(standing, incarnation(count, count)), { epoch: epoch(number) });
 }
 
 /**
- * Node 1 was lost. Node 3, alone, was told by an operator that it is down, and counted further. Then node 1 booted, and
- * a view of 1 and 2 gave it the service. Now 1 is cut off, and 2, which was alone for a while, meets 3.
+ * Node 1 was lost. An operator confirmed it down on the isolated node 3, which reached a higher stamp. Then node 1
+ * booted, and a view of nodes 1 and 2 gave it the service. Now node 1 is cut off, and node 2 merges with node 3.
  */
 function meet(two: Ledger, three: Ledger): Ledger {
-  const says = (id: number, ledger: Ledger): Acceptance => ({
+  const acceptance = (id: number, ledger: Ledger): Acceptance => ({
     member: member(id),
     known: [member(id)],
     view: epoch(8),
     ledger,
     services: [{ service: WEB, state: 'stopped', reason: '' }],
   });
-  const acceptances = [says(2, two), says(3, three)];
+  const acceptances = [acceptance(2, two), acceptance(3, three)];
   return mergeView(
     { epoch: epoch(20, 2), members: [member(2), member(3)], acceptances, startUp: false },
     mergeContext([{ name: 'web' }]),
@@ -36,7 +36,7 @@ function meet(two: Ledger, three: Ledger): Ledger {
 }
 
 test.each(['fenced', 'left'] as const)(
-  'a node that came back runs its services on, although the one that was alone has it as %s: it is lost, and fenced first',
+  'a node that came back is lost and must be fenced, although an isolated node records it as %s',
   (standing) => {
     const here = record(WEB, entry('started', { owner: 1 }), { epoch: epoch(5), version: 1 });
     const ledger = meet(ledgerOf(node1('member', 2, 5), here), ledgerOf(node1(standing, 1, 10)));
@@ -45,17 +45,17 @@ test.each(['fenced', 'left'] as const)(
   },
 );
 
-test('a proof of a later start of its daemon covers the earlier ones', () => {
+test('a proof for a later incarnation covers the earlier ones', () => {
   const ledger = meet(ledgerOf(node1('member', 2, 5)), ledgerOf(node1('fenced', 3, 10)));
   expect(nodeRecord(ledger, 1)).toMatchObject({ standing: 'fenced', incarnation: { count: 3 } });
 });
 
-test('a proof with the higher stamp holds for the same start', () => {
+test('the proof with the higher stamp wins for the same incarnation', () => {
   const ledger = mergeLedgers([ledgerOf(node1('member', 2, 5)), ledgerOf(node1('fenced', 2, 6))]);
   expect(nodeRecord(ledger, 1).standing).toBe('fenced');
 });
 
-test('the order of merging does not matter for what is said of a node', () => {
+test('the merge order does not affect the record of a node', () => {
   const records = [node1('fenced', 1, 10), node1('member', 2, 5), node1('fenced', 2, 7)];
   const orders = [
     [0, 1, 2],

@@ -1,4 +1,4 @@
-/** What a node says of its lockspaces while it can't keep them: never that it has none. */
+/** A node that cannot manage its lockspaces never reports that it has none. */
 import { expect, test } from 'vitest';
 import { createLockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
@@ -19,7 +19,7 @@ const START: Extract<LockspaceOrder, { step: 'start' }> = {
   lockspaces: [{ name: 'images', members: [1], fresh: [1], left: [] }],
 };
 
-test('the program that holds them ends: the node still has them, and takes them over again after a pause', async () => {
+test('if the holder process exits, the node keeps its lockspaces and takes them over after a delay', async () => {
   const { timeline, files, life, done } = testDisk();
   const followed: ((how: string) => void)[] = [];
   const nothing = (): Promise<void> => Promise.resolve();
@@ -34,9 +34,9 @@ test('the program that holds them ends: the node still has them, and takes them 
     replaysOnLeave: async () => false,
     peers: () => Promise.resolve([]),
     lockspaces: () => Promise.resolve(new Map([['images', followed.length === 0 ? [] : [1]]])),
-    follow(_folder, told, ended) {
+    follow(_directory, onEvent, ended) {
       followed.push(ended);
-      told({ lockspace: 'images', joins: true, number: 1 });
+      onEvent({ lockspace: 'images', joins: true, number: 1 });
       return Promise.resolve({ held: false, end: () => {} });
     },
   };
@@ -59,7 +59,7 @@ test('the program that holds them ends: the node still has them, and takes them 
 
   followed[0]?.('it was killed');
   await timeline.run(1_000, () => {});
-  expect(await done(keeper.answer(LOOK))).toEqual({ problem: 'it is about to take its lockspaces over' });
+  expect(await done(keeper.answer(LOOK))).toEqual({ problem: 'it has not taken over its lockspaces yet' });
   await done(keeper.follow());
   expect(followed).toHaveLength(1);
   await timeline.run(5_000, () => {});
@@ -68,9 +68,9 @@ test('the program that holds them ends: the node still has them, and takes them 
 });
 
 test.each([
-  ['with lockspaces of its own: nobody may go on without it', ['images'], { foreign: true }],
+  ['with its own lockspaces: no node may continue without it', ['images'], { foreign: true }],
   ['without any', [], { lockspaces: [] }],
-])('dlm_controld leads the lock manager, %s', async (_, names, answer) => {
+])('dlm_controld controls the lock manager, %s', async (_, names, answer) => {
   const { timeline, files, life, done } = testDisk();
   const lockManager = {
     isDlmControldInUse: async () => true,
@@ -94,11 +94,11 @@ test.each([
   expect(keeper.mayHaveAny()).toBe(true);
   await done(keeper.follow());
   expect(await done(keeper.answer(LOOK))).toMatchObject(answer);
-  // Else the watchdog would reset a node that has left in good order.
+  // Otherwise the watchdog would reset a node that left cleanly.
   expect(keeper.mayHaveAny()).toBe(false);
 });
 
-test('nobody held them, and that could not be noted: they count as stopped also after the next try', async () => {
+test('unheld lockspaces are still treated as stopped after a retry, even if that could not be recorded', async () => {
   const { timeline, files, life, done } = testDisk();
   const notes = {
     peers: { 1: boot(1) },
@@ -121,7 +121,7 @@ test('nobody held them, and that could not be noted: they count as stopped also 
     peers: async () => [1],
     lockspaces: async () => new Map([['images', [1]]]),
     replaysOnLeave: async () => false,
-    // Who looks begins to hold them, so only the first is told that nobody did.
+    // A check also starts holding the lockspaces, so only the first check finds them unheld.
     follow: async () => {
       isFull = looks === 0;
       return { held: looks++ > 0, end: () => {} };
@@ -182,8 +182,8 @@ function mounting() {
         peers: async () => [],
         replaysOnLeave: async () => false,
         lockspaces: async () => new Map([['images', members]]),
-        async follow(_folder, told) {
-          told({ lockspace: 'images', joins: true, number: 1 });
+        async follow(_directory, onEvent) {
+          onEvent({ lockspace: 'images', joins: true, number: 1 });
           return { held: true, end: () => {} };
         },
       },
@@ -191,7 +191,7 @@ function mounting() {
   return { timeline, done, keeperWith };
 }
 
-test('an order to leave that comes when the next mount has begun is not taken for that', async () => {
+test('a leave command that arrives after the next mount has begun does not apply to that mount', async () => {
   const { done, keeperWith } = mounting();
   const keeper = keeperWith(async () => {}, []);
   await done(keeper.follow());
@@ -201,7 +201,7 @@ test('an order to leave that comes when the next mount has begun is not taken fo
   });
 });
 
-test('a daemon ends before the kernel has heard that a mount may go on: the next one tells it, once', async () => {
+test('if a daemon exits before it lets a mount continue, its successor notifies the kernel once', async () => {
   const { timeline, done, keeperWith } = mounting();
   const answers: string[] = [];
   const first = keeperWith(() => new Promise(() => {}), []);

@@ -1,4 +1,4 @@
-/** Which lockspaces have to be started anew, by what each node has. */
+/** Which lockspaces must be restarted, given the state on each node. */
 import { describe, expect, it } from 'vitest';
 import {
   type Lockspace,
@@ -24,7 +24,7 @@ const plan = (
 };
 
 describe('a lockspace', () => {
-  it('that is the same on all its members is left alone, whoever else is lost', () => {
+  it('that is the same on all its members is unaffected by the loss of other nodes', () => {
     const found = plan(
       [
         [1, has([3, 1], [1, 2])],
@@ -36,21 +36,21 @@ describe('a lockspace', () => {
     expect(found).toMatchObject({ kind: 'settled', members: [1, 2], waitsFor: [] });
   });
 
-  it('waits for a member that is lost until that is proven off', () => {
+  it('waits for a lost member until it is confirmed off', () => {
     const left = [[2, has([3, 1], [1, 2])]] as const;
     expect(plan(left, [1])).toMatchObject({ kind: 'waits', waitsFor: [1] });
     expect(plan(left)).toMatchObject({ kind: 'round', members: [2], fresh: [], left: [] });
   });
 
-  it('that was stopped waits for who may have joined with a start that came to nobody else', () => {
+  it('that was stopped waits for nodes that may have joined in a start that no other node received', () => {
     const stopped = [[2, has([3, 1], [2], { stopped: true })]] as const;
     expect(plan(stopped, [1])).toMatchObject({ kind: 'waits', waitsFor: [1] });
     expect(plan(stopped)).toMatchObject({ kind: 'round', members: [2] });
-    // While it runs, all who have it are known.
+    // While the lockspace is running, all its members are known.
     expect(plan([[2, has([3, 1], [2])]], [1])).toMatchObject({ kind: 'settled' });
   });
 
-  it('that nobody has yet waits for all that are lost: any of them may have it', () => {
+  it('that no member has yet waits for all lost nodes, because any of them may have it', () => {
     expect(
       plan(
         [
@@ -74,7 +74,7 @@ describe('a lockspace', () => {
     ).toMatchObject({ kind: 'round', members: [1, 2], fresh: [1, 2] });
   });
 
-  it('is started anew for who joins and who leaves', () => {
+  it('is restarted when a node joins or leaves', () => {
     expect(
       plan([
         [1, has([3, 1], [1])],
@@ -90,7 +90,7 @@ describe('a lockspace', () => {
     ).toMatchObject({ kind: 'round', members: [1], left: [2] });
   });
 
-  it('is started anew where a start was cut short', () => {
+  it('is restarted after an interrupted start', () => {
     const both = [1, 2];
     expect(
       plan([
@@ -106,7 +106,7 @@ describe('a lockspace', () => {
     ).toMatchObject({ kind: 'round' });
   });
 
-  it('does not take a node back that it went on without: that node has to boot', () => {
+  it('does not readmit an evicted node until the node has rebooted', () => {
     const seen = [
       [1, has([5, 1], [1])],
       [2, has([3, 1], [1, 2])],

@@ -1,9 +1,9 @@
-/** A cluster file system that a new version of cluster.xml brings is mounted like one that was there from the beginning. */
+/** A cluster file system that a new version of cluster.xml adds is mounted like any other. */
 import { expect, test } from 'vitest';
 import { runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
 import { nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
 
-test('it is mounted in the view in which it came', async () => {
+test('the file system is mounted in the view in which it was added', async () => {
   const world = await runningCluster({ nodes: 2, services: [{ name: 'web', resources: [res('ip')] }] });
   const files = { ...res('images'), type: 'simfs', id: 'simfs:images' };
   const next = nextVersion(world.config, 2, [...world.config.services, svc('files', files)]);

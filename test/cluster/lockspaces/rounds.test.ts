@@ -1,4 +1,4 @@
-/** When a coordinator has lockspaces go on. */
+/** When the coordinator resumes lockspaces. */
 import { expect, test } from 'vitest';
 import type { LockspaceAnswer, LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createLockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
@@ -9,7 +9,7 @@ const JOINING: LockspaceAnswer = {
   lockspaces: [{ name: 'images', phase: 'joining', round: undefined, members: [], stopped: false }],
 };
 
-test('none goes on while the view decides nothing, nor when that begins after it was stopped', async () => {
+test('no lockspace resumes while the view cannot make decisions, even if that begins after the stop', async () => {
   const timeline = createTimeline();
   const steps: LockspaceOrder['step'][] = [];
   let mayDecide = false;
@@ -36,7 +36,7 @@ test('none goes on while the view decides nothing, nor when that begins after it
   rounds.stop();
 });
 
-test('a round is under way until its members have answered, and not while it waits for a decision', async () => {
+test('a round is in progress until its members respond, but not while it waits for a decision', async () => {
   const timeline = createTimeline();
   const answer = Promise.withResolvers<LockspaceAnswer>();
   const rounds = createLockspaceRounds({
@@ -59,7 +59,7 @@ test('a round is under way until its members have answered, and not while it wai
   rounds.stop();
 });
 
-test('only a member that has said so has no lockspace: a node outside the view may not be recorded as left', async () => {
+test('only a member that has reported so has no lockspace, so a non-member cannot be recorded as left', async () => {
   const rounds = createLockspaceRounds({
     view: view(1, 1, 1),
     order: async () => ({ lockspaces: [] }),

@@ -1,4 +1,4 @@
-/** What status says of a lockspace: whether it goes on, who holds it up, and since when. */
+/** The status of a lockspace: whether it is running, which node blocks it, and since when. */
 import { describe, expect, it } from 'vitest';
 import type { LockspaceStatus } from '#src/api/types/status.ts';
 import { type Lockspace, planLockspaces } from '#src/cluster/lockspaces/plan.ts';
@@ -6,7 +6,7 @@ import { readShown, type ShownLockspaces, showLockspaces } from '#src/cluster/lo
 
 const NOW = 1_000_000;
 const EARLIER = NOW - 60_000;
-/** As a node has it that was told of nodes 1 and 2. */
+/** The lockspace on a node whose members are nodes 1 and 2. */
 const IN: Lockspace = { name: 'images', phase: 'in', round: [3, 1], members: [1, 2], stopped: false };
 const JOINING: Lockspace = { ...IN, phase: 'joining', round: undefined, members: [] };
 
@@ -41,27 +41,27 @@ const RUNNING: LockspaceStatus = {
 };
 
 describe('a lockspace', () => {
-  it('runs on its nodes, for as long as it did before', () => {
+  it('is running on its nodes and keeps its start time', () => {
     const both = [[1, IN] as const, [2, IN] as const];
     expect(shown(both)).toEqual({ lockspaces: [{ ...RUNNING, since: NOW }], waits: [] });
     expect(shown(both, { before: RUNNING })).toEqual({ lockspaces: [RUNNING], waits: [] });
   });
 
-  it('is blocked from the moment on at which one of them is lost, and waits for that one', () => {
+  it('is blocked as soon as one of its nodes is lost, and waits for that node', () => {
     const { lockspaces, waits } = shown([[2, IN]], { lost: [1], before: RUNNING });
     const blocked = { state: 'blocked', nodes: ['node2'], waitsFor: ['node1'], since: NOW };
-    expect(lockspaces).toEqual([{ ...RUNNING, ...blocked, why: 'node1 may still have it' }]);
+    expect(lockspaces).toEqual([{ ...RUNNING, ...blocked, why: 'node1 may still be using it' }]);
     expect(waits).toEqual([
       {
-        what: 'the lockspace images is blocked: node1 may still have it',
+        what: 'lockspace images is blocked: node1 may still be using it',
         since: NOW,
         until: null,
-        ends: 'node1 is proven off, or answers',
+        ends: 'node1 is confirmed off or responds again',
       },
     ]);
   });
 
-  it('goes on while the daemon of a node restarts, unless it was stopped or somebody joins', () => {
+  it('keeps running while a daemon restarts, unless it was stopped or a node joins', () => {
     const restarting = { restarting: [1], before: RUNNING };
     expect(shown([[2, IN]], restarting)).toEqual({ lockspaces: [RUNNING], waits: [] });
     const blocked = { lockspaces: [{ state: 'blocked', waitsFor: ['node1'] }] };
@@ -77,7 +77,7 @@ describe('a lockspace', () => {
     ).toMatchObject(blocked);
   });
 
-  it('is blocked where the view may not decide, with the reason', () => {
+  it('is blocked, with the reason, if the view cannot make decisions', () => {
     const undecided = 'no quorum: 1 of 3 votes';
     expect(shown([[2, IN]], { undecided })).toMatchObject({
       lockspaces: [{ state: 'blocked', waitsFor: [], why: undecided }],
@@ -85,18 +85,20 @@ describe('a lockspace', () => {
     });
   });
 
-  it('that went on without a node takes nobody in before that has booted', () => {
+  it('that evicted a node admits no node until the evicted one has rebooted', () => {
     const { waits } = shown([
       [1, { ...IN, round: [5, 1], members: [1] }],
       [2, IN],
       [3, JOINING],
     ]);
-    expect(waits).toMatchObject([{ ends: 'node2 has been rebooted: the others went on without it' }]);
+    expect(waits).toMatchObject([
+      { ends: 'node2 has been rebooted, because the other nodes continued without it' },
+    ]);
   });
 });
 
-it('what a later version tells in another way is not shown', () => {
+it('in an unknown format from a later version is not shown', () => {
   const nothing = { lockspaces: [], waits: [] };
-  for (const told of [undefined, null, 'images', {}, { lockspaces: {}, waits: [] }])
-    expect(readShown(told)).toEqual(nothing);
+  for (const value of [undefined, null, 'images', {}, { lockspaces: {}, waits: [] }])
+    expect(readShown(value)).toEqual(nothing);
 });

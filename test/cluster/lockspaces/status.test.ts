@@ -1,4 +1,4 @@
-/** Every member says the same of a lockspace, though only the coordinator sees it on all nodes. */
+/** Every member shows the same lockspace status, although only the coordinator sees all nodes. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -13,45 +13,45 @@ function sharedByThree(): Promise<World> {
 }
 
 /** `images running: node1, node2` */
-function said({ lockspaces = [] }: StatusDocument): string {
+function summary({ lockspaces = [] }: StatusDocument): string {
   return lockspaces.map(({ name, state, nodes }) => `${name} ${state}: ${nodes.join(', ')}`).join();
 }
 
-async function allSay(world: World, words: string): Promise<void> {
+async function allShow(world: World, expected: string): Promise<void> {
   const members = world.hosts.filter(({ daemon }) => daemon !== undefined);
-  await world.until(`all say "${words}"`, () =>
-    members.every(({ id }) => said(statusOf(world, id)) === words),
+  await world.until(`all say "${expected}"`, () =>
+    members.every(({ id }) => summary(statusOf(world, id)) === expected),
   );
 }
 
-test('it runs, is blocked by a coordinator that can not be fenced, and goes on when that is confirmed off', async () => {
+test('a lockspace is blocked by a coordinator that cannot be fenced, and resumes after confirm-down', async () => {
   const world = await sharedByThree();
-  await allSay(world, 'images running: node1, node2, node4');
+  await allShow(world, 'images running: node1, node2, node4');
   world.power.setMode(1, 'fails');
   world.host(1).powerOff();
-  await allSay(world, 'images blocked: node2, node4');
+  await allShow(world, 'images blocked: node2, node4');
   const blocked = [2, 5].map((node) => statusOf(world, node));
   const since = blocked[0]?.lockspaces?.[0]?.since;
   for (const { lockspaces, waits } of blocked) {
-    expect(lockspaces).toMatchObject([{ waitsFor: ['node1'], since, why: 'node1 may still have it' }]);
+    expect(lockspaces).toMatchObject([{ waitsFor: ['node1'], since, why: 'node1 may still be using it' }]);
     expect(waits).toContainEqual(
-      expect.objectContaining({ what: 'the lockspace images is blocked: node1 may still have it', since }),
+      expect.objectContaining({ what: 'lockspace images is blocked: node1 may still be using it', since }),
     );
   }
   await world.run(30_000);
-  // Another view, with another coordinator: it has waited all the time.
+  // The start of the wait is preserved in a new view with another coordinator.
   world.host(2).powerOff();
   await world.until('node 2 is lost', () => statusOf(world, 3).view?.members.includes('node2') === false);
-  await allSay(world, 'images blocked: node4');
+  await allShow(world, 'images blocked: node4');
   expect(statusOf(world, 5).lockspaces).toMatchObject([{ since }]);
   await confirmDown(world, 5, 'node1');
-  await allSay(world, 'images running: node4');
+  await allShow(world, 'images running: node4');
   expect(statusOf(world, 5).waits.filter(({ what }) => what.includes('images'))).toEqual([]);
 });
 
-test('it runs on while a daemon restarts, also when the others form a view meanwhile', async () => {
+test('a lockspace keeps running while a daemon restarts, even if the other nodes form a view', async () => {
   const world = await sharedByThree();
-  await allSay(world, 'images running: node1, node2, node4');
+  await allShow(world, 'images running: node1, node2, node4');
   world.host(3).powerOff();
   await world.run(4_000);
   world.host(2).restartDaemon();
@@ -60,5 +60,5 @@ test('it runs on while a daemon restarts, also when the others form a view meanw
   await world.until('the others are among themselves', () =>
     others.every((node) => statusOf(world, node).view?.members.length === 3),
   );
-  await allSay(world, 'images running: node1, node2, node4');
+  await allShow(world, 'images running: node1, node2, node4');
 });

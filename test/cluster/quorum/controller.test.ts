@@ -1,4 +1,4 @@
-/** What a view may do was decided when it was formed, together with its ledger; more than that it never may. */
+/** The rights of a view are decided when it is formed, together with its ledger, and are never extended. */
 import { expect, test } from 'vitest';
 import { createQuorumController, type QuorumControllerDeps } from '#src/cluster/quorum/controller.ts';
 import { createRandom } from '#src/host/random.ts';
@@ -66,7 +66,7 @@ function bed(config = WITNESSED) {
   };
 }
 
-test('a vote that comes after the view was formed gives it no right; the view is given up for a new one', async () => {
+test('a vote that arrives after the view was formed grants no rights, so a new view is formed', async () => {
   const at = bed();
   at.reach(false);
   await at.controller.start();
@@ -92,11 +92,11 @@ test('the first view after a start is not formed without quorum while a node is 
   expect(controller.merged(merge(true, 1, 2), new Map())).toBe(true);
   // An operator accounts for the other one.
   expect(controller.merged(merge(true, 1), new Map([[2, 'confirmed']]))).toBe(false);
-  // Later views are formed all the same, and start nothing.
+  // Later views are still formed, but start nothing.
   expect(controller.merged(merge(false, 1), new Map())).toBe(false);
 });
 
-test('only one of two nodes without a witness asks its ping targets', () => {
+test('only a node in a two-node cluster without a witness checks its ping targets', () => {
   const ping = { ping: ['10.0.0.254'] };
   const pair = bed(clusterConfig({ nodes: 2, services: [], heartbeat: ping }));
   expect(pair.controller.permit(2)).toBeTypeOf('function');

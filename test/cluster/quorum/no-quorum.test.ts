@@ -1,4 +1,4 @@
-/** A node that has lost its quorum: what it does with its own services, when, and how it says so. */
+/** What a node does with its services after losing quorum, and what it reports. */
 import { describe, expect, test } from 'vitest';
 import { createNoQuorum } from '#src/cluster/quorum/no-quorum.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
@@ -21,7 +21,7 @@ const PLAN: ClusterPlan = {
   domains: [prefers('third', 3, 1, 2)],
 };
 
-/** Node 3 is alone, and its device does not answer, so that it lives. */
+/** Node 3 is isolated, and survives because its fence device does not respond. */
 async function lonely(plan: Partial<ClusterPlan> = {}): Promise<World> {
   const world = await runningCluster({ ...PLAN, ...plan });
   world.power.setMode(3, 'fails');
@@ -31,7 +31,7 @@ async function lonely(plan: Partial<ClusterPlan> = {}): Promise<World> {
   return world;
 }
 
-function told(world: World): readonly string[] {
+function eventNames(world: World): readonly string[] {
   return eventsOf(world, 3).flatMap(({ name }) => (name.startsWith('quorum.') ? name : []));
 }
 
@@ -42,16 +42,16 @@ function waits(world: World): string {
 }
 
 describe('the minority of three', () => {
-  test('keeps its service for no_quorum_grace and says until when', async () => {
+  test('keeps its service for no_quorum_grace and shows the deadline', async () => {
     const world = await lonely({ quorum: { noQuorumGrace: 20_000 } });
     await world.run(15_000);
     expect(world.where('service:c')).toEqual([3]);
-    expect(waits(world)).toContain('no quorum (1 of 3 votes): the services here will be stopped');
+    expect(waits(world)).toContain('quorum lost (1 of 3 votes): the services on this node will be stopped');
     const wait = statusOf(world, 3).waits.find(({ what }) => what.startsWith('no quorum'));
     const left = (wait?.until ?? 0) - statusOf(world, 3).at;
     expect(left).toBeGreaterThan(0);
     expect(left).toBeLessThan(5_000);
-    expect(told(world)).toEqual(['quorum.lost']);
+    expect(eventNames(world)).toEqual(['quorum.lost']);
   });
 
   test('stops it then, and starts nothing', async () => {
@@ -60,13 +60,13 @@ describe('the minority of three', () => {
     await world.run(60_000);
     expect(world.services.starts).toHaveLength(3);
     expect(world.where('service:c')).toEqual([]);
-    expect(waits(world)).toContain('the services here were stopped');
-    expect(told(world)).toEqual(['quorum.lost', 'quorum.stopping', 'quorum.stopped']);
-    // What the others do is none of its business.
+    expect(waits(world)).toContain('the services on this node have been stopped');
+    expect(eventNames(world)).toEqual(['quorum.lost', 'quorum.stopping', 'quorum.stopped']);
+    // The services of the majority are unaffected.
     expect(['service:a', 'service:b'].flatMap((id) => world.where(id)).toSorted()).toEqual([1, 2]);
   });
 
-  test('starts it again when the others are back', async () => {
+  test('starts it again when the other nodes return', async () => {
     const world = await lonely();
     await world.until('it is stopped', () => world.where('service:c').length === 0);
     world.network.heal();
@@ -75,11 +75,11 @@ describe('the minority of three', () => {
       () => isWhole(world) && world.where('service:c').length === 1,
       120_000,
     );
-    expect(told(world).at(-1)).toBe('quorum.regained');
+    expect(eventNames(world).at(-1)).toBe('quorum.regained');
     expect(waits(world)).toBe('');
   });
 
-  test('that is back within the grace has touched nothing', async () => {
+  test('changes nothing if quorum returns within the grace period', async () => {
     const world = await lonely({ quorum: { noQuorumGrace: 30_000 } });
     await world.run(10_000);
     world.network.heal();
@@ -89,15 +89,15 @@ describe('the minority of three', () => {
     expect(world.services.starts).toHaveLength(3);
   });
 
-  test('with the policy to freeze leaves it running', async () => {
+  test('leaves it running with the freeze policy', async () => {
     const world = await lonely({ quorum: { noQuorumPolicy: 'freeze' } });
     await world.run(60_000);
     expect(world.where('service:c')).toEqual([3]);
-    expect(waits(world)).toContain('the services here stay as they are, no other is started');
-    expect(told(world)).toEqual(['quorum.lost', 'quorum.frozen']);
+    expect(waits(world)).toContain('the services on this node keep running, but no others are started');
+    expect(eventNames(world)).toEqual(['quorum.lost', 'quorum.frozen']);
   });
 
-  test('leaves alone what an operator froze', async () => {
+  test('does not stop a frozen service', async () => {
     const world = await runningCluster(PLAN);
     void world.host(1).daemon?.service({ verb: 'freeze', service: 'c' });
     await world.until('it is frozen', () => serviceOn(world, 3, 'service:c').frozen);
@@ -108,14 +108,16 @@ describe('the minority of three', () => {
     expect(world.where('service:c')).toEqual([3]);
   });
 
-  test('that cannot stop it says so, keeps trying, and confirms nothing', async () => {
+  test('reports a failed stop, keeps retrying, and confirms nothing', async () => {
     const world = await runningCluster(PLAN);
     world.services.behave('service:c', 3, { stop: 'fail' });
     world.power.setMode(3, 'fails');
     world.network.cut(3, 1);
     world.network.cut(3, 2);
-    await world.until('it has tried', () => told(world).includes('quorum.stop-failed'));
-    expect(statusOf(world, 3).warnings.join()).toContain('service:c could not be stopped without quorum');
+    await world.until('it has tried', () => eventNames(world).includes('quorum.stop-failed'));
+    expect(statusOf(world, 3).warnings.join()).toContain(
+      'service:c could not be stopped after quorum was lost',
+    );
     await world.run(20_000);
     expect(world.where('service:c')).toEqual([3]);
     world.services.behave('service:c', 3, { stop: 'ok' });
@@ -124,7 +126,7 @@ describe('the minority of three', () => {
   });
 });
 
-test('a daemon that is killed and started again under its services, alone, stops them after initdead and grace', async () => {
+test('an isolated daemon that restarts with running services stops them after initdead and the grace period', async () => {
   const world = await lonely({ quorum: { noQuorumGrace: 30_000 } });
   world.host(3).killDaemon(1_000);
   await world.run(25_000);
@@ -141,7 +143,7 @@ test('view changes of the majority stop nothing', async () => {
   expect(world.services.stops.filter((stop) => !stop.endsWith('@2'))).toEqual([]);
 });
 
-test('a node without any grace waits for an agreement in progress without turning in circles', async () => {
+test('a node without a grace period waits for an agreement in progress without busy-looping', async () => {
   const timeline = createTimeline();
   let quorate = true;
   let asked = 0;
@@ -170,7 +172,7 @@ test('a node without any grace waits for an agreement in progress without turnin
   watch.stop();
 });
 
-test('a quorum that returns while services are being stopped spares what others depend on', async () => {
+test('if quorum returns while services are being stopped, their dependencies keep running', async () => {
   const timeline = createTimeline();
   let quorate = true;
   const running = new Set(['service:base', 'service:user']);

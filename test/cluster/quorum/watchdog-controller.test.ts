@@ -1,4 +1,4 @@
-/** What a node does with its watchdog when it leaves, and what it tells the others to reckon with. */
+/** How a node handles its watchdog when it leaves, and which timeout it reports to the other nodes. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
@@ -60,25 +60,25 @@ test.each([
   ['softdog', 10_000],
   // Its chipset may count down twice.
   ['iTCO_wdt', 20_000],
-])('the others are told by when %s has reset this node: %i ms', async (identity, timeout) => {
-  const told: string[] = [];
+])('the reported reset time for %s is %i ms', async (identity, timeout) => {
+  const reported: string[] = [];
   const controller = controllerWith({
     watchdogs: { open: async () => ({ ...FACTS, identity, feed: () => {}, close: () => {} }) },
     epoch: () => ({ number: 1, coordinator: 1 }) as never,
     tell: async (report) => {
-      told.push(report.reason ?? '');
+      reported.push(report.reason ?? '');
       return true;
     },
   });
   await controller.begin();
-  expect(told.map((text) => JSON.parse(text))).toContainEqual(
+  expect(reported.map((text) => JSON.parse(text))).toContainEqual(
     expect.objectContaining({ armed: true, timeout }),
   );
   expect(controller.status()?.timeout).toBe(timeout);
   controller.stop();
 });
 
-/** The watchdog of a BMC, which only one may have open, and which refuses feedings while `isDeaf`. */
+/** A BMC watchdog that only one process may open, and that rejects feeding while `isDeaf`. */
 async function withBmc() {
   const clock = handClock();
   const bmc = { isOpen: false, isDeaf: false, fedAt: 0 };
@@ -103,7 +103,7 @@ async function withBmc() {
   return { clock, bmc, controller, pass };
 }
 
-test('feedings that fail for a while do not reset the node: they go on within the timeout', async () => {
+test('temporary feeding failures do not reset the node, because feeding is retried within the timeout', async () => {
   const { bmc, controller, pass } = await withBmc();
   bmc.isDeaf = true;
   await pass(5);
@@ -114,7 +114,7 @@ test('feedings that fail for a while do not reset the node: they go on within th
   expect(bmc.fedAt).toBeGreaterThan(5_000);
 });
 
-test('a node that can not feed before its shot counts as one that stands still: the other may find it so', async () => {
+test('a node that cannot feed before fencing is treated as stalled, because its peer may see it that way', async () => {
   const { clock, bmc, controller, pass } = await withBmc();
   await pass(2);
   expect(controller.feedBeforeFence()).toBe(-Infinity);

@@ -1,4 +1,4 @@
-/** Two nodes and a witness: who has its vote goes on, and only who has it shoots. */
+/** Two nodes and a witness: only the node with the witness vote fences and continues. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { createWorld } from '#src/sim/world.ts';
@@ -13,8 +13,8 @@ const quorum = {
 };
 const PAIR: ClusterPlan = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }], quorum };
 
-/** Nodes whose device was told to turn them off. */
-function shot(world: World): readonly string[] {
+/** The nodes for which a power-off command was sent. */
+function powerOffs(world: World): readonly string[] {
   return [...new Set(world.power.shots.filter((order) => order.startsWith('off')))];
 }
 
@@ -24,17 +24,17 @@ async function allRunOn(world: World, node: number, within?: number): Promise<vo
 }
 
 test.each([1, 2, 3, 4, 5, 6])(
-  'nodes that lose each other: exactly the one with the vote shoots and goes on (seed %i)',
+  'in a partition, only the node with the vote fences and continues (seed %i)',
   async (seed) => {
     const world = await runningCluster(PAIR, seed);
     world.network.cut(1, 2);
-    await world.until('one shoots', () => shot(world).length > 0);
-    const survivor = shot(world)[0] === 'off node2' ? 1 : 2;
+    await world.until('one fences', () => powerOffs(world).length > 0);
+    const survivor = powerOffs(world)[0] === 'off node2' ? 1 : 2;
     await allRunOn(world, survivor);
     await world.run(20_000);
-    expect(shot(world)).toHaveLength(1);
+    expect(powerOffs(world)).toHaveLength(1);
     expect(statusOf(world, survivor)).toMatchObject({
-      view: { quorate: true, reason: expect.stringContaining("the witness's included") },
+      view: { quorate: true, reason: expect.stringContaining('including the witness') },
       witness: { reachable: true, ours: true, holders: [`node${survivor}`] },
     });
     world.network.heal();
@@ -42,25 +42,22 @@ test.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-test.each([1, 2])(
-  'the one that does not reach the witness is the one that is shot (node %i)',
-  async (lonely) => {
-    const world = await runningCluster(PAIR);
-    world.witness.setUp(false, lonely);
-    world.network.cut(1, 2);
-    await allRunOn(world, 3 - lonely);
-    expect(shot(world)).toEqual([`off node${lonely}`]);
-  },
-);
+test.each([1, 2])('the node that cannot reach the witness is fenced (node %i)', async (lonely) => {
+  const world = await runningCluster(PAIR);
+  world.witness.setUp(false, lonely);
+  world.network.cut(1, 2);
+  await allRunOn(world, 3 - lonely);
+  expect(powerOffs(world)).toEqual([`off node${lonely}`]);
+});
 
-test('a node that dies is fenced by the other, with the witness in place of its vote', async () => {
+test('a dead node is fenced by its peer, with the witness replacing its vote', async () => {
   const world = await runningCluster(PAIR);
   world.host(1).powerOff();
   await allRunOn(world, 2);
 });
 
 describe('without the witness', () => {
-  test('two nodes run as before, and the missing vote is told', async () => {
+  test('two nodes keep running, and the missing vote is reported', async () => {
     const world = await runningCluster(PAIR);
     world.witness.setUp(false);
     await world.run(30_000);
@@ -69,14 +66,14 @@ describe('without the witness', () => {
     expect(world.services.starts).toHaveLength(2);
   });
 
-  test('the survivor of two shoots nobody and says what it waits for; it goes on when the witness is back', async () => {
+  test('the survivor does not fence, reports why it waits, and continues when the witness returns', async () => {
     const world = await runningCluster(PAIR);
-    // Where the device answered, the one that is off would be switched on.
+    // If the device responded, the dead node would be powered on.
     world.power.setMode(1, 'fails');
     world.witness.setUp(false);
     world.host(1).powerOff();
     await world.run(60_000);
-    expect(shot(world)).toEqual([]);
+    expect(powerOffs(world)).toEqual([]);
     expect(statusOf(world, 2)).toMatchObject({
       view: { members: ['node2'], quorate: false, mayStart: false },
     });
@@ -91,11 +88,11 @@ describe('without the witness', () => {
   });
 });
 
-test('a vote that is lost in the middle of a fence ends the fence; regained, it goes on', async () => {
+test('a fence is suspended when the vote is lost, and continues when it is regained', async () => {
   const world = await runningCluster(PAIR);
   world.power.setMode(1, 'fails');
   world.host(1).powerOff();
-  await world.until('it tries', () => shot(world).includes('off node1'));
+  await world.until('it tries', () => powerOffs(world).includes('off node1'));
   world.witness.setUp(false);
   await world.until('it is not quorate', () => statusOf(world, 2).view?.quorate === false);
   const before = world.power.shots.length;
@@ -106,9 +103,9 @@ test('a vote that is lost in the middle of a fence ends the fence; regained, it 
   await allRunOn(world, 2);
 });
 
-test('the vote follows when its holder is gone for good, also to a node with older epochs', async () => {
+test('the vote moves when its holder is gone permanently, even to a node with older epochs', async () => {
   const world = await runningCluster(PAIR);
-  // Node 2 is shot and counts on alone, with every change of its membership.
+  // Node 2 is fenced, and keeps increasing its epoch with every membership change.
   world.witness.setUp(false, 1);
   world.network.cut(1, 2);
   await allRunOn(world, 2);
@@ -127,14 +124,14 @@ test('the vote follows when its holder is gone for good, also to a node with old
 });
 
 describe('a node that starts alone', () => {
-  test('begins after initdead with the vote, once the other is proven off', async () => {
+  test('continues after initdead with the vote, once its peer is confirmed off', async () => {
     const world = createWorld(1, PAIR);
     world.host(1).powerOn();
     await allRunOn(world, 1, 90_000);
     expect(serviceOn(world, 1, 'service:a').state).toBe('started');
   });
 
-  test('without the witness waits, and says for what', async () => {
+  test('waits without the witness, and reports why', async () => {
     const world = createWorld(1, PAIR);
     world.witness.setUp(false);
     world.host(1).powerOn();
@@ -147,20 +144,23 @@ describe('a node that starts alone', () => {
     await allRunOn(world, 1);
   });
 
-  test.each([1, 2, 3, 4])('two that start apart from each other: one of them (seed %i)', async (seed) => {
-    const world = createWorld(seed, PAIR);
-    world.network.cut(1, 2);
-    world.powerOnAll();
-    await world.until(
-      'all runs',
-      () => ['a', 'b'].every((name) => world.where(`service:${name}`).length === 1),
-      120_000,
-    );
-    expect(shot(world)).toHaveLength(1);
-  });
+  test.each([1, 2, 3, 4])(
+    'is the only one to continue if both start in a partition (seed %i)',
+    async (seed) => {
+      const world = createWorld(seed, PAIR);
+      world.network.cut(1, 2);
+      world.powerOnAll();
+      await world.until(
+        'all runs',
+        () => ['a', 'b'].every((name) => world.where(`service:${name}`).length === 1),
+        120_000,
+      );
+      expect(powerOffs(world)).toHaveLength(1);
+    },
+  );
 });
 
-test('one node of four that is alone leaves the vote to those whom it makes a majority', async () => {
+test('an isolated node of four leaves the vote to the nodes that it gives a majority', async () => {
   const services = ['a', 'b', 'c', 'd'].map((name) => ({ name }));
   const world = await runningCluster({ nodes: 4, services, quorum: { ...quorum, expectedVotes: 5 } });
   for (const node of [1, 2, 3, 4]) world.power.setMode(node, 'fails');
@@ -173,7 +173,7 @@ test('one node of four that is alone leaves the vote to those whom it makes a ma
   expect(statusOf(world, 4).view).toMatchObject({ members: ['node4'], quorate: false });
 });
 
-test('four nodes in halves: the side with the vote goes on, the other stops its services', async () => {
+test('when four nodes split in half, the half with the vote continues and the other stops its services', async () => {
   const services = ['a', 'b', 'c', 'd'].map((name) => ({ name }));
   const world = await runningCluster({ nodes: 4, services, quorum: { ...quorum, expectedVotes: 5 } });
   for (const node of [1, 2, 3, 4]) world.power.setMode(node, 'fails');

@@ -1,4 +1,4 @@
-/** The coordinator's controller: whom it gives orders, and of whom it believes that nothing runs there. */
+/** The service controller: which nodes receive commands, and on which nodes it assumes that nothing runs. */
 import { describe, expect, test } from 'vitest';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
@@ -21,7 +21,7 @@ interface Probe {
   readonly orders: readonly string[];
 }
 
-/** Node 1 coordinates itself and node 2 of three; nobody answers an order. */
+/** Node 1 coordinates a view with node 2 in a three-node cluster. Commands get no response. */
 function coordinator(web: ServiceEntry, doubts: readonly Doubt[] = []): Probe {
   const timeline = createTimeline();
   const config = clusterConfig({ nodes: 3, services: [{ name: 'web' }] });
@@ -49,8 +49,8 @@ function coordinator(web: ServiceEntry, doubts: readonly Doubt[] = []): Probe {
   return { controller, timeline, orders };
 }
 
-describe('an order', () => {
-  test('to a member that does not answer is followed up', async () => {
+describe('a command', () => {
+  test('to a member that does not respond is followed up', async () => {
     const { controller, timeline, orders } = coordinator(entry('started', { owner: 2 }));
     controller.apply(WEB, { type: 'disable' });
     await timeline.run(5_000, () => {});
@@ -58,18 +58,18 @@ describe('an order', () => {
     expect(new Set(orders)).toEqual(new Set([`stop ${WEB}@2`]));
   });
 
-  test('to a node that is no member is given to nobody, and is not asked about for ever', async () => {
+  test('to a non-member is not sent, and is not followed up forever', async () => {
     const { controller, timeline, orders } = coordinator(entry('started', { owner: 3 }));
     controller.apply(WEB, { type: 'disable' });
     await timeline.run(5_000, () => {});
     expect(orders).toEqual([]);
-    // The fence settles it.
+    // The fence resolves it.
     controller.ownerGone(3, 'fenced by node1');
     expect(controller.entry(WEB)).toMatchObject({ state: 'disabled', owner: 0 });
   });
 });
 
-describe('something may run on a node', () => {
+describe('a service may be running on a node', () => {
   const cases: readonly (readonly [string, ServiceEntry, readonly Doubt[], boolean])[] = [
     ['that owns a service', entry('started', { owner: 2 }), [], true],
     ['about which a doubt is open', entry('started', { owner: 1 }), [{ service: WEB, node: 2 }], true],
@@ -77,9 +77,9 @@ describe('something may run on a node', () => {
     ['not when the service is elsewhere', entry('started', { owner: 1 }), [], false],
     ['not for a doubt about another node', entry('started', { owner: 2 }), [], false],
   ];
-  test.each(cases)('%s', (words, web, doubts, is) => {
-    const node = words.includes('another') ? 1 : 2;
-    const others = words.includes('another') ? [{ service: WEB, node: 2 }] : doubts;
+  test.each(cases)('%s', (title, web, doubts, is) => {
+    const node = title.includes('another') ? 1 : 2;
+    const others = title.includes('another') ? [{ service: WEB, node: 2 }] : doubts;
     expect(coordinator(web, others).controller.mayRunOn(node)).toBe(is);
   });
 });

@@ -1,4 +1,4 @@
-/** Services that depend on others: who waits for whom when things start, stop, fail, move and die. */
+/** The order of dependent services when they start, stop, fail, move and lose their node. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -18,7 +18,7 @@ const GUEST = 'service:guest';
 
 type Named = Partial<ServiceConfig> & { readonly name: string };
 
-/** `guest` stands first in the file: the order comes from `depend` alone. */
+/** `guest` is listed first in the file, so only `depend` determines the order. */
 function plan(guest: Partial<Named> = {}, more: Partial<ClusterPlan> = {}): ClusterPlan {
   return {
     nodes: 2,
@@ -35,7 +35,7 @@ function order(world: World, command: ServiceCommand, node = 2): Promise<Command
   return asked(world, world.host(node).daemon?.service(command));
 }
 
-/** What really began and ended, in order: `+disk@1 +guest@1 -guest@1`. */
+/** The actual starts and stops, in order: `+disk@1 +guest@1 -guest@1`. */
 function really(world: World): string {
   return world.events
     .filter(({ who }) => who === 'world')
@@ -46,8 +46,8 @@ function really(world: World): string {
     });
 }
 
-describe('a service that depends on another, hard', () => {
-  test('starts after it, on the same node', async () => {
+describe('a service with a hard dependency', () => {
+  test('starts after the dependency, on the same node', async () => {
     const world = await runningCluster(plan());
     expect(really(world)).toBe('+disk@1 +guest@1');
   });
@@ -59,7 +59,7 @@ describe('a service that depends on another, hard', () => {
     await world.run(5_000);
     expect(serviceOn(world, 1, GUEST)).toMatchObject({ state: 'stopped', owner: null });
     expect(statusOf(world, 1).waits.map(({ what }) => what)).toContainEqual(
-      `${GUEST} waits for ${DISK}, on which it depends: disabled`,
+      `${GUEST} cannot start because it depends on ${DISK} (disabled)`,
     );
     await order(world, { verb: 'enable', service: 'disk' });
     await world.until('both run again', () => isWhole(world));
@@ -77,7 +77,7 @@ describe('a service that depends on another, hard', () => {
     expect(really(world)).toBe(`+disk@1 +guest@1 -guest@1 -disk@1 ${then}`);
   });
 
-  test('is stopped first when it fails, and back when it is', async () => {
+  test('is stopped first when the dependency fails, and restarts after it', async () => {
     const world = await runningCluster(plan());
     world.services.crash(DISK, 1);
     await world.until('it was noticed', () => serviceOn(world, 1, DISK).state !== 'started');
@@ -86,7 +86,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.services.stops).toEqual(['service:guest@1', 'service:disk@1']);
   });
 
-  test('fails on its own without disturbing it', async () => {
+  test('can fail without affecting the dependency', async () => {
     const world = await runningCluster(plan());
     world.services.crash(GUEST, 1);
     await world.until('it was noticed', () => serviceOn(world, 1, GUEST).state !== 'started');
@@ -94,7 +94,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.services.stops).toEqual(['service:guest@1']);
   });
 
-  test('moves with it when its node leaves or dies, and back with it when its domain wants that', async () => {
+  test('moves with the dependency when its node leaves or dies, and fails back with it', async () => {
     const back = plan();
     const services = back.services.map((one) =>
       one.name === 'disk' ? { ...one, autoFailback: 'on' as const, failbackDelay: 5_000 } : one,
@@ -115,7 +115,7 @@ describe('a service that depends on another, hard', () => {
     );
   });
 
-  test('can go nowhere else, and the operator is told why', async () => {
+  test('cannot move to another node, and the error explains why', async () => {
     const world = await runningCluster(plan());
     const refused = await order(world, { verb: 'relocate', service: 'guest', node: 'node2' });
     expect(refused).toMatchObject({ code: 'DEPEND', owner: 'node1' });
@@ -124,7 +124,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.services.stops).toEqual([]);
   });
 
-  test('is not enabled while that is disabled, as with rgmanager', async () => {
+  test('cannot be enabled while the dependency is disabled, as in rgmanager', async () => {
     const disabled = plan({ autostart: false });
     const services = disabled.services.map((one) => ({ ...one, autostart: false }));
     const world = await runningCluster({ ...disabled, services });
@@ -132,13 +132,13 @@ describe('a service that depends on another, hard', () => {
     expect(refused).toMatchObject({ code: 'DEPEND' });
     expect(refused.message).toContain(`picket enable ${DISK}`);
     expect(serviceOn(world, 1, GUEST).state).toBe('disabled');
-    // Both at once, in the wrong order: it waits for what is on its way.
+    // Both are enabled concurrently in the wrong order, so the dependent waits for the start in progress.
     void world.host(1).daemon?.service({ verb: 'enable', service: 'disk' });
     expect(await order(world, { verb: 'enable', service: 'guest' }, 1)).toMatchObject({ code: 'SUCCESS' });
     expect(really(world)).toBe('+disk@1 +guest@1');
   });
 
-  test('that is frozen keeps it from being stopped', async () => {
+  test('prevents the dependency from stopping while it is frozen', async () => {
     const world = await runningCluster(plan());
     await order(world, { verb: 'freeze', service: 'guest' });
     for (const verb of ['disable', 'stop', 'restart', 'relocate'] as const) {
@@ -149,7 +149,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.services.stops).toEqual([]);
   });
 
-  test('that cannot be stopped keeps it from being stopped until somebody has cleaned up', async () => {
+  test('that fails to stop prevents the dependency from stopping until it is cleaned up', async () => {
     const world = await runningCluster(plan());
     world.services.behave(GUEST, 1, { stop: 'fail' });
     void world.host(2).daemon?.service({ verb: 'disable', service: 'disk' });
@@ -159,9 +159,11 @@ describe('a service that depends on another, hard', () => {
     expect(serviceOn(world, 2, DISK).state).toBe('stopping');
     const coordinator = statusOf(world, 1).view?.coordinator === 'node1' ? 1 : 2;
     const waits = statusOf(world, coordinator).waits.map(({ what, ends }) => `${what}; ${ends}`);
-    expect(waits).toContainEqual(expect.stringContaining(`${DISK} stops after ${GUEST} (failed: clean up`));
     expect(waits).toContainEqual(
-      expect.stringContaining(`what depends on it has stopped there; ${GUEST}: first remove the cause`),
+      expect.stringContaining(`${DISK} will stop after ${GUEST} (failed: clean up`),
+    );
+    expect(waits).toContainEqual(
+      expect.stringContaining(`the services that depend on it have stopped; ${GUEST}: first fix the cause`),
     );
     world.services.cleanUp(GUEST, 1);
     await order(world, { verb: 'disable', service: 'guest' });
@@ -169,7 +171,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.where(DISK)).toEqual([]);
   });
 
-  test('is not started again in place while that is down, though both failed together', async () => {
+  test('is not restarted in place while the dependency is down, even if both failed together', async () => {
     const world = await runningCluster(plan());
     world.services.crash(DISK, 1);
     world.services.crash(GUEST, 1);
@@ -179,7 +181,7 @@ describe('a service that depends on another, hard', () => {
     expect(world.services.starts.slice(2)).toEqual(['service:disk@1', 'service:guest@1']);
   });
 
-  test('goes on in the right order under the next coordinator', async () => {
+  test('continues in the right order under the next coordinator', async () => {
     const world = await runningCluster(plan({}, { nodes: 3, domains: [prefers('first', 3, 2, 1)] }));
     const coordinator = world.hosts.find(({ name }) => statusOf(world, 3).view?.coordinator === name);
     world.services.behave(GUEST, 3, { stop: 'slow' });
@@ -195,8 +197,8 @@ describe('a service that depends on another, hard', () => {
   });
 });
 
-describe('a service that depends on another, soft', () => {
-  test('starts after it, anywhere, and goes on without it', async () => {
+describe('a service with a soft dependency', () => {
+  test('starts after the dependency on any node, and keeps running without it', async () => {
     const soft = plan({ dependMode: 'soft', domain: 'second' });
     const world = await runningCluster({
       ...soft,

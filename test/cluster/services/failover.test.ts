@@ -1,4 +1,4 @@
-/** From the first boot to the loss of a node: what starts when, and never before the lost one is confirmed off. */
+/** From the first boot to the loss of a node: the start order, and no failover before the node is confirmed off. */
 import { describe, expect, test } from 'vitest';
 import { createWorld } from '#src/sim/world.ts';
 import {
@@ -20,7 +20,9 @@ describe('a cold start', () => {
     world.host(1).powerOn();
     await world.run(40_000);
     expect(world.services.starts).toEqual([]);
-    expect(statusOf(world, 1).waits[0]?.what).toMatch(/^waiting for node2 before anything is started/);
+    expect(statusOf(world, 1).waits[0]?.what).toMatch(
+      /^waiting for node2 to join.*; no services are started/,
+    );
     world.host(2).powerOn();
     await world.until('everything runs', () => isWhole(world));
     const order = eventsOf(world, 1).filter(({ name }) => name === 'service.starting');
@@ -56,8 +58,8 @@ describe('a node that loses power', () => {
     world.host(1).powerOff();
     const lost = world.now;
     await world.until('web runs on node 2', () => world.where('service:web').includes(2));
-    await world.until('everybody knows', () => serviceOn(world, 2, 'service:web').state === 'started');
-    const told = simulation(world, 2, { node: 'node1', service: 'service:web' });
+    await world.until('all nodes know', () => serviceOn(world, 2, 'service:web').state === 'started');
+    const emitted = simulation(world, 2, { node: 'node1', service: 'service:web' });
     const wanted = [
       'peer.late',
       'peer.dead',
@@ -67,18 +69,18 @@ describe('a node that loses power', () => {
       'service.starting',
       'service.started',
     ];
-    // A service that starts here names node 2, not node 1: the order across both is what counts.
-    expect(told.filter((name) => wanted.includes(name)).slice(-wanted.length)).toEqual(wanted);
+    // The event of a service that starts here names node 2, so the order is checked across both nodes.
+    expect(emitted.filter((name) => wanted.includes(name)).slice(-wanted.length)).toEqual(wanted);
     expect(world.now - lost).toBeGreaterThanOrEqual(
       world.config.heartbeat.deadtime - world.config.heartbeat.keepalive,
     );
   });
 
-  test('comes back by itself, with what was fenced running on where it went', async () => {
+  test('can rejoin while its services keep running on the other node', async () => {
     const world = await runningCluster(TWO);
     world.host(1).powerOff();
     await world.run(20_000);
-    // Found off, it stays off until somebody switches it on.
+    // A node that was found off stays off until an operator powers it on.
     expect(world.host(1).powered).toBe(false);
     world.host(1).powerOn();
     await world.until('both are members', () => isWhole(world));
@@ -88,12 +90,12 @@ describe('a node that loses power', () => {
 
 describe('a fence device', () => {
   test.each(['fails', 'hangs', 'wrong-password', 'does-nothing'] as const)(
-    'that %s holds every start back until it works',
+    'that %s blocks all starts until it works',
     async (mode) => {
       const services = [{ name: 'web', domain: 'first' }];
       const world = await runningCluster({ nodes: 2, services, domains: [prefers('first', 1, 2)] });
       world.power.setMode(1, mode);
-      // The host lives on, cut off, so nothing but the device can prove anything.
+      // The host is cut off but still running, so only the device can provide proof.
       world.network.cut(1, 2);
       world.power.setMode(2, 'hangs');
       await world.run(90_000);
@@ -112,7 +114,7 @@ describe('a fence device', () => {
     },
   );
 
-  test('that is missing leaves it to an operator, who is told how', async () => {
+  test('that is missing requires an operator, and the status shows the command', async () => {
     const services = [{ name: 'web', domain: 'first' }];
     const plan = {
       nodes: 2,

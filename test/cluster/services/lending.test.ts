@@ -1,4 +1,4 @@
-/** A migration whose source has to give something up first: what each node is told, and in which order. */
+/** A migration whose source must share its disks first: the commands to each node, and their order. */
 import { expect, test } from 'vitest';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createMigrationRunner } from '#src/cluster/services/migration-runner.ts';
@@ -12,11 +12,11 @@ async function migrate(
   mustLend: boolean,
   lent: Performed,
 ): Promise<{ readonly told: readonly string[]; readonly event: ServiceEvent | undefined }> {
-  const told: string[] = [];
+  const commands: string[] = [];
   let migrated = false;
   const { migrate: go } = createMigrationRunner({
     async perform(node, _service, operation) {
-      told.push(`${operation}@${node}`);
+      commands.push(`${operation}@${node}`);
       if (operation === 'lend') return lent;
       if (operation === 'migrate') migrated = true;
       return operation === 'probe'
@@ -31,24 +31,27 @@ async function migrate(
     log: SILENT,
   });
   const event = await go('service:web', { node: 1, to: 2 }, () => true);
-  return { told, event };
+  return { told: commands, event };
 }
 
-test('the source gives its disks free, then the target takes them', async () => {
-  const { told, event } = await migrate(true, DONE);
-  expect(told.slice(0, 3)).toEqual(['lend@1', 'prepare@2', 'migrate@1']);
+test('the source shares its disks before the target activates them', async () => {
+  const { told: commands, event } = await migrate(true, DONE);
+  expect(commands.slice(0, 3)).toEqual(['lend@1', 'prepare@2', 'migrate@1']);
   expect(event).toMatchObject({ outcome: 'moved' });
 });
 
-test('a source that has nothing to give is not asked: an earlier version does not know the order', async () => {
+test('a source with nothing to share gets no command, because earlier versions do not support it', async () => {
   expect((await migrate(false, DONE)).told.slice(0, 2)).toEqual(['prepare@2', 'migrate@1']);
 });
 
 test.each<Performed>([
   { kind: 'done', ok: false, reason: 'LVM says no', state: 'running' },
   { kind: 'unknown', reason: 'LVM says no' },
-])('a source that does not begins nothing, and the target is not tried again and again: %o', async (lent) => {
-  const { told, event } = await migrate(true, lent);
-  expect(told).toEqual(['lend@1', 'probe@1']);
-  expect(event).toMatchObject({ outcome: 'refused', reason: "n1 can't share its disks: LVM says no" });
-});
+])(
+  'if the source does not share, nothing starts and the target is not retried repeatedly: %o',
+  async (lent) => {
+    const { told: commands, event } = await migrate(true, lent);
+    expect(commands).toEqual(['lend@1', 'probe@1']);
+    expect(event).toMatchObject({ outcome: 'refused', reason: 'n1 cannot share its disks: LVM says no' });
+  },
+);

@@ -1,4 +1,4 @@
-/** Operators' migrations on simulated clusters: what is refused and how, what is shown meanwhile, what becomes of them. */
+/** Requested migrations on simulated clusters: refusals, progress in the status, and outcomes. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -30,7 +30,7 @@ async function underWay(world: World): Promise<void> {
 }
 
 describe('migrate', () => {
-  test.each([1, 2])('moves a guest without a stop, asked at node %i', async (at) => {
+  test.each([1, 2])('moves a guest without stopping it (command on node %i)', async (at) => {
     const world = await runningCluster(TWO);
     const result = await asked(world, order(world, 'migrate', 'node2', ID, at));
     expect(result).toEqual({ code: 'SUCCESS', message: `${ID} is now running on node2`, owner: 'node2' });
@@ -39,7 +39,7 @@ describe('migrate', () => {
     expect(world.services.stops).toEqual([]);
   });
 
-  test('is monitored where it has come to, and no more where it was', async () => {
+  test('moves monitoring from the source to the target', async () => {
     const world = await runningCluster(TWO);
     await asked(world, order(world, 'migrate', 'node2'));
     world.services.crash(ID, 2);
@@ -51,7 +51,7 @@ describe('migrate', () => {
     expect(eventsOf(world, 1).some(({ name }) => name === 'resource.failed')).toBe(false);
   });
 
-  test('that fails leaves the guest where it is, says why, and it is monitored there', async () => {
+  test('that fails reports why, and leaves the guest running and monitored on the source', async () => {
     const world = await runningCluster(TWO);
     world.services.behave(ID, 1, { migrate: 'fail' });
     const result = await asked(world, order(world, 'migrate', 'node2'));
@@ -65,16 +65,16 @@ describe('migrate', () => {
   });
 
   test.each([
-    ['what is no guest', 'service:web', 'node2', 'INVAL', 'picket relocate service:web node2'],
+    ['a service that is not a guest', 'service:web', 'node2', 'INVAL', 'picket relocate service:web node2'],
     ['a service that does not exist', 'service:no', 'node2', 'NOSERVICE', 'cluster.xml'],
-    ['to a node that does not exist', ID, 'node9', 'NODE', 'node9'],
-    ['to where it is', ID, 'node1', 'RUN', 'already runs'],
-    ['to nowhere in particular', ID, undefined, 'INVAL', 'picket migrate service:guest NODE'],
-  ])('of %s is refused', async (_, service, node, code, words) => {
+    ['a guest to an unknown node', ID, 'node9', 'NODE', 'node9'],
+    ['a guest to its current node', ID, 'node1', 'RUN', 'already running'],
+    ['a guest without a target', ID, undefined, 'INVAL', 'picket migrate service:guest NODE'],
+  ])('of %s is refused', async (_, service, node, code, message) => {
     const world = await runningCluster(TWO);
     const result = await asked(world, order(world, 'migrate', node, service));
     expect(result.code).toBe(code);
-    expect(result.message).toContain(words);
+    expect(result.message).toContain(message);
     expect(world.where(ID)).toEqual([1]);
   });
 
@@ -84,7 +84,7 @@ describe('migrate', () => {
     expect((await asked(world, order(world, 'migrate', 'node2'))).code).toBe('NODE');
   });
 
-  test('a second one to the same node joins the first, one to another is refused', async () => {
+  test('joins a migration in progress to the same node, and is refused for another node', async () => {
     const world = await runningCluster(THREE);
     world.services.behave(ID, 1, { migrate: 'slow' });
     const first = order(world, 'migrate', 'node2');
@@ -98,7 +98,7 @@ describe('migrate', () => {
     expect(world.where(ID)).toEqual([2]);
   });
 
-  test('is shown on every node while it lasts, with what ends it', async () => {
+  test('is shown on every node while it is in progress, with its end condition', async () => {
     const world = await runningCluster(THREE);
     world.services.behave(ID, 1, { migrate: 'slow' });
     const done = order(world, 'migrate', 'node2');
@@ -108,7 +108,7 @@ describe('migrate', () => {
       const status = statusOf(world, node);
       const shown = serviceOn(world, node, ID);
       expect(shown).toMatchObject({ owner: 'node1', migration: { to: 'node2', by: 'operator', percent: 0 } });
-      const wait = status.waits.find(({ what }) => what.startsWith(`${ID} migrates from node1 to node2`));
+      const wait = status.waits.find(({ what }) => what.startsWith(`${ID} is migrating from node1 to node2`));
       expect(wait?.what).toContain('0 %');
       expect(wait?.until).toBeGreaterThan(shown.since);
       expect(wait?.ends).toContain(`picket stop ${ID}`);
@@ -118,7 +118,7 @@ describe('migrate', () => {
     expect(statusOf(world, 3).waits).toEqual([]);
   });
 
-  test.each(['stop', 'disable'] as const)('is broken off by %s, and the guest is stopped', async (verb) => {
+  test.each(['stop', 'disable'] as const)('is aborted by %s, and the guest is stopped', async (verb) => {
     const world = await runningCluster(TWO);
     world.services.behave(ID, 1, { migrate: 'hang' });
     const first = order(world, 'migrate', 'node2');
@@ -130,7 +130,7 @@ describe('migrate', () => {
     expect(world.services.stops).toEqual([`${ID}@1`, `${ID}@2`]);
   });
 
-  test('of a guest that dies on the way ends with the guest started again', async () => {
+  test('restarts a guest that dies during the migration', async () => {
     const world = await runningCluster(TWO);
     world.services.behave(ID, 1, { migrate: 'slow' });
     const first = order(world, 'migrate', 'node2');

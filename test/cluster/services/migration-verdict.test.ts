@@ -1,9 +1,9 @@
-/** What two looks say about a migration, the source first: every pair of answers, early and late. */
+/** The verdict on a migration for every pair of probe results (source first), early and late. */
 import { describe, expect, it } from 'vitest';
 import { judgeMigration } from '#src/cluster/services/migration-verdict.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
 
-/** At once; when a corpse has vanished; when the source should be able to tell. */
+/** The verdicts immediately, after a leftover copy has disappeared, and when the source should know the outcome. */
 const TABLE = `
   source   target   0        10s           30s
   stopped  running  moved    moved         moved
@@ -34,7 +34,7 @@ function verdict(source: string, target: string, more: { waited?: number; ran?: 
   return found.kind === 'stop' ? `stop-${found.where}` : 'again';
 }
 
-describe('two looks', () => {
+describe('two probes', () => {
   for (const [source = '', target = '', ...cells] of rows) {
     for (const [index, cell] of cells.entries()) {
       const waited = TIMES[index] ?? 0;

@@ -1,4 +1,4 @@
-/** Services of which a part is down on its own: what the cluster knows of it, and that it outlives whoever said it. */
+/** Services with a subtree that is down: the cluster records the partial state, which outlives the reporting daemon. */
 import { describe, expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
@@ -54,7 +54,7 @@ function convalesce(world: World, at: number) {
   return asked(world, world.host(at).daemon?.service({ verb: 'convalesce', service: 'web' }));
 }
 
-test('a resource that is independent is restarted by its node alone, and nothing else of the service is touched', async () => {
+test('an independent resource is restarted locally without affecting the rest of the service', async () => {
   const world = await runningCluster(plan(2, 2, 1));
   const before = serviceOn(world, 1, WEB);
   world.services.crash(WEB, 2, 'app');
@@ -66,8 +66,8 @@ test('a resource that is independent is restarted by its node alone, and nothing
   expect(simulation(world, 2, { service: WEB })).toContain('resource.recovered');
 });
 
-describe('a service without a part that is not critical', () => {
-  test('goes on, and an operator at any node has the part started again', async () => {
+describe('a service with a stopped non-critical resource', () => {
+  test('keeps running, and an operator on any node can restart the resource', async () => {
     const world = await withoutStats(2, 2, 1);
     expect(serviceOn(world, 1, WEB)).toMatchObject({ state: 'started', owner: 'node2', restarts: 0 });
     expect(simulation(world, 1, { service: WEB }).at(-1)).toBe('service.partial');
@@ -77,7 +77,7 @@ describe('a service without a part that is not critical', () => {
     expect(await convalesce(world, 2)).toMatchObject({ code: 'RUN' });
   });
 
-  test('starts, and what could not be started is said when it is asked for', async () => {
+  test('starts, and reports on request which resource could not be started', async () => {
     const { services, ...rest } = plan(2, 1, 2);
     const world = await runningCluster({
       ...rest,
@@ -89,14 +89,14 @@ describe('a service without a part that is not critical', () => {
     await world.until('node 2 knows', () => partsOn(world, 2).includes('sim:stats stopped'));
     expect(await convalesce(world, 2)).toMatchObject({
       code: 'FAIL',
-      message: expect.stringContaining('start of sim:stats failed'),
+      message: expect.stringContaining('sim:stats failed to start'),
     });
     expect(partsOn(world, 2)).toEqual(['sim:stats stopped']);
     world.services.behave(WEB, 1, {}, 'stats');
     expect(await convalesce(world, 2)).toMatchObject({ code: 'SUCCESS' });
   });
 
-  test('is known as such by the next coordinator', async () => {
+  test('is still known as partial by the next coordinator', async () => {
     const world = await withoutStats(3, 3, 2, 1);
     const coordinator = statusOf(world, 3).view?.coordinator;
     expect(coordinator).not.toBe('node3');
@@ -110,7 +110,7 @@ describe('a service without a part that is not critical', () => {
     expect(startsOf(world)).toBe(3);
   });
 
-  test('stays as it is when the daemon there dies and comes back', async () => {
+  test('is unchanged when its daemon dies and restarts', async () => {
     const world = await withoutStats(2, 2, 1);
     const stops = world.services.stops.length;
     world.host(2).killDaemon();
@@ -125,7 +125,7 @@ describe('a service without a part that is not critical', () => {
     expect(await convalesce(world, 1)).toMatchObject({ code: 'SUCCESS' });
   });
 
-  test('is whole again where it is started next', async () => {
+  test('runs completely after its next start', async () => {
     const world = await withoutStats(2, 2, 1);
     const moved = await asked(
       world,
@@ -136,7 +136,7 @@ describe('a service without a part that is not critical', () => {
   });
 });
 
-test('what fails while the daemon is away is recovered when it is back, on its own', async () => {
+test('a resource that fails while the daemon is down is recovered independently when it returns', async () => {
   const world = await runningCluster(plan(2, 2, 1));
   world.host(2).killDaemon();
   world.services.crash(WEB, 2, 'app');
@@ -148,13 +148,13 @@ test('what fails while the daemon is away is recovered when it is back, on its o
   expect(partsOn(world, 1)).toEqual([]);
 });
 
-test('a part that could not be stopped may run: the service starts nowhere else before its node is off', async () => {
+test('a resource that failed to stop prevents a start elsewhere until its node is off', async () => {
   const world = await runningCluster(plan(2, 2, 1));
   world.services.behave(WEB, 2, { stop: 'fail', monitor: 'fail' }, 'stats');
   await world.until('node 1 knows', () => partsOn(world, 1).includes('sim:stats may-run'));
   expect(serviceOn(world, 1, WEB)).toMatchObject({ state: 'started', owner: 'node2' });
   const { answers } = await asked(world, world.host(1).daemon?.why('web'));
-  expect(answers[0]?.because[0]).toMatch(/^sim:stats may still run: stop of sim:stats failed/);
+  expect(answers[0]?.because[0]).toMatch(/^sim:stats may still be running: sim:stats failed to stop/);
   const relocate = world.host(1).daemon?.service({ verb: 'relocate', service: 'web', node: 'node1' });
   expect(await asked(world, relocate)).toMatchObject({ code: 'ABORT' });
   await world.run(30_000);
@@ -165,7 +165,7 @@ test('a part that could not be stopped may run: the service starts nowhere else 
   expect(world.where(WEB)).toEqual([1]);
 });
 
-test('a part whose restart does not work out makes the service recover as a whole', async () => {
+test('a resource whose restart fails causes recovery of the whole service', async () => {
   const resources = [
     part('base'),
     part('app', { independent: 'restart', maxRestarts: 1, restartExpireTime: 600_000 }),

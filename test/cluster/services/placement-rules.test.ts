@@ -1,6 +1,6 @@
 /**
- * Whatever services want of each other and whatever happens to them: the rules between them hold at every order, and in
- * the end all runs that can. Random services, random events, real decisions.
+ * For random services and random events, the placement rules hold at every command, and eventually every service that
+ * can run is running.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -12,7 +12,9 @@ type Named = Partial<ServiceConfig> & { readonly name: string };
 
 const NODES = 3;
 
-/** Groups and dependencies as the reader of cluster.xml lets them through: no circles, nothing apart that is together. */
+/**
+ * Groups and dependencies that the parser accepts: no cycles, and no services that are kept both apart and together.
+ */
 const services: fc.Arbitrary<readonly Named[]> = fc
   .record({
     wishes: fc.array(
@@ -37,7 +39,7 @@ const services: fc.Arbitrary<readonly Named[]> = fc
     });
     const all = wishes.map((wish, at): Named => {
       const depend = [...new Set(wish.depend.filter((to) => to < at).map((to) => `service:s${to}`))];
-      // What is kept apart or together depends on nothing here, so that no wish contradicts another.
+      // Grouped services have no dependencies here, so that the constraints do not conflict.
       const grouped = wish.group !== '';
       return {
         name: `s${at}`,
@@ -73,7 +75,7 @@ const actions = fc.array(
   { maxLength: 25 },
 );
 
-/** Notes what an order may not do at the moment it is carried out. */
+/** Records the rules that a command violates when it is executed. */
 function watch(all: readonly Named[], wrong: string[]): Parameters<typeof bench>[1] {
   const find = (id: string): Named | undefined => all.find(({ name }) => `service:${name}` === id);
   return (operation, id, node, { runs }) => {
@@ -81,15 +83,15 @@ function watch(all: readonly Named[], wrong: string[]): Parameters<typeof bench>
     if (service === undefined || operation === 'probe') return;
     const where = (one: Named): readonly number[] => runs(`service:${one.name}`);
     const isHere = (one: Named): boolean => where(one).includes(node);
-    const forbid = (words: string, others: readonly Named[]): void => {
+    const forbid = (violation: string, others: readonly Named[]): void => {
       if (others.length > 0)
-        wrong.push(`${id} ${words} ${others.map(({ name }) => name).join(', ')} on ${node}`);
+        wrong.push(`${id} ${violation} ${others.map(({ name }) => name).join(', ')} on ${node}`);
     };
     if (operation === 'stop') {
       const above = all.filter(({ depend = [], dependMode }) => {
         return dependMode === 'hard' && depend.some((one) => one === id || one === service.instanceOf);
       });
-      forbid('is stopped beneath', above.filter(isHere));
+      forbid('is stopped before its dependent', above.filter(isHere));
       return;
     }
     if (runs(id).length > 0) wrong.push(`${id} is started while it runs`);
@@ -97,14 +99,14 @@ function watch(all: readonly Named[], wrong: string[]): Parameters<typeof bench>
       const options = all.filter((one) => `service:${one.name}` === needed || one.instanceOf === needed);
       const near = service.dependMode === 'hard' || options.length > 1 ? options.filter(isHere) : options;
       const isUp = near.some((one) => where(one).length > 0);
-      // A soft one that is restarted in its place does not look again.
+      // A service with a soft dependency does not check it again when it is restarted in place.
       if (!isUp && service.dependMode === 'hard') wrong.push(`${id} is started on ${node} without ${needed}`);
     }
     const others = all.filter((one) => one !== service);
     const apart = others.filter(
       (one) => service.keepApart !== undefined && one.keepApart === service.keepApart,
     );
-    forbid('is started beside', apart.filter(isHere));
+    forbid('is started on the same node as', apart.filter(isHere));
     const group = others.filter(
       (one) => one.keepTogether !== undefined && one.keepTogether === service.keepTogether,
     );
@@ -115,7 +117,7 @@ function watch(all: readonly Named[], wrong: string[]): Parameters<typeof bench>
   };
 }
 
-/** Alone but for what has to be there. */
+/** An exclusive service shares its node only with the services that it requires. */
 function checkExclusive({ controller }: Bench): void {
   for (let node = 1; node <= NODES; node += 1) {
     for (const alone of controller.index.exclusive(node)) {
@@ -155,7 +157,7 @@ function apply(
 }
 
 describe('the rules between services', () => {
-  test('hold at every order, and what can run does in the end', async () => {
+  test('hold at every command, and every service that can run eventually does', async () => {
     await fc.assert(
       fc.asyncProperty(
         services,
@@ -194,7 +196,7 @@ describe('the rules between services', () => {
             const waits = entry !== undefined && wantsStart(entry);
             const shown = `${name} is ${entry?.state}: ${entry?.why}; ${made.controller.unplaced(`service:${name}`)}`;
             expect(['started', 'stopped', 'recovering'], shown).toContain(entry?.state);
-            // What waits has been told a reason, and one that is not merely on its way.
+            // A waiting service has a reason that is not merely transient.
             if (waits) expect(made.controller.unplaced(`service:${name}`), shown).toBeDefined();
             if (waits) expect(made.controller.isPassing(`service:${name}`), shown).toBe(false);
           }

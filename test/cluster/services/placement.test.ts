@@ -1,4 +1,4 @@
-/** Where the coordinator puts services that want to be alone, apart, together, on top of others, or on a node that is well. */
+/** Placement of services that are exclusive, kept apart, kept together, dependent, or need a healthy node. */
 import { describe, expect, test } from 'vitest';
 import { explainService } from '#src/cluster/status/explain.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -13,25 +13,27 @@ async function settled(plan: ServicesPlan): Promise<Bench> {
   return made;
 }
 
-/** Why a service is where it is not, one line a node. */
+/** The explanation of a service's placement, one line per node. */
 function why({ controller }: Bench, id: string): readonly string[] {
   return explain(controller.ranks(id));
 }
 
 describe('an exclusive service', () => {
-  test('gets a node of its own, and nobody else goes there', async () => {
+  test('gets a node that no other service may use', async () => {
     const made = await settled({
       nodes: 2,
       services: [{ name: 'a' }, { name: 'b' }, { name: 'alone', exclusive: 1 }],
     });
     expect(made.where()).toBe('a@2 b@2 alone@1');
-    expect(why(made, 'service:a')[1]).toBe('node1: not eligible: service:alone is there, and exclusive');
+    expect(why(made, 'service:a')[1]).toBe(
+      'node1: not eligible: reserved for exclusive service service:alone',
+    );
     expect(why(made, 'service:alone')[1]).toBe(
-      'node2: not eligible: exclusive, and service:a, service:b is there',
+      'node2: not eligible: the service is exclusive, and this node runs service:a, service:b',
     );
   });
 
-  test('waits when every node has something on it, and says so', async () => {
+  test('waits and reports why if every node runs a service', async () => {
     const made = await settled({
       nodes: 2,
       services: [
@@ -41,14 +43,14 @@ describe('an exclusive service', () => {
       ],
     });
     expect(made.where()).toBe('a@1 b@2');
-    expect(made.controller.unplaced('service:alone')).toContain('exclusive, and service:a is there');
+    expect(made.controller.unplaced('service:alone')).toContain('exclusive, and this node runs service:a');
     made.controller.apply('service:a', { type: 'disable' });
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('b@2 alone@1');
   });
 
-  test('shares its node with what it depends on and with instances of every node', async () => {
+  test('shares its node with its dependencies and with per-node instances', async () => {
     const base = (node: number) =>
       ({ name: `base@${node}`, id: `service:base@${node}`, only: node, instanceOf: 'service:base' }) as const;
     const made = await settled({
@@ -65,7 +67,7 @@ describe('an exclusive service', () => {
     expect(made.where()).toBe('base@1@1 base@2@2 disk@2 alone@2 other@1');
   });
 
-  test('with 2 only prefers an empty node to a laden one', async () => {
+  test('with the value 2 only prefers an empty node', async () => {
     const services = [
       { name: 'a', weight: 1 },
       { name: 'b', weight: 1 },
@@ -83,7 +85,7 @@ describe('an exclusive service', () => {
 });
 
 describe('services that are kept apart', () => {
-  test('never share a node, and wait for one rather than that', async () => {
+  test('wait for a node instead of sharing one', async () => {
     const db = { keepApart: 'db' };
     const made = await settled({
       nodes: 2,
@@ -99,7 +101,7 @@ describe('services that are kept apart', () => {
     );
   });
 
-  test('are put apart when they are found together, the later one moving', async () => {
+  test('are separated by moving the later one when they are found together', async () => {
     const db = { keepApart: 'db' };
     const made = bench({
       nodes: 2,
@@ -120,7 +122,7 @@ describe('services that are kept apart', () => {
 describe('services that are kept together', () => {
   const web = { keepTogether: 'web' };
 
-  test('are on one node, one that all of them can be on', async () => {
+  test('run on one node that is eligible for all of them', async () => {
     const made = await settled({
       nodes: 3,
       services: [
@@ -132,7 +134,7 @@ describe('services that are kept together', () => {
     expect(made.where()).toBe('a@2 b@2');
   });
 
-  test('move together, whoever is asked to', async () => {
+  test('move together when any of them is moved', async () => {
     const made = await settled({
       nodes: 2,
       services: [
@@ -149,7 +151,7 @@ describe('services that are kept together', () => {
     ]);
   });
 
-  test('go where the one can be that failed too often where they are', async () => {
+  test('move to a node that can run the service that failed too often', async () => {
     const made = await settled({
       nodes: 2,
       services: [
@@ -163,7 +165,7 @@ describe('services that are kept together', () => {
     expect(made.where()).toBe('a@2 b@2');
   });
 
-  test('stay where they are when the one that failed can be nowhere', async () => {
+  test('stay in place if no node can run the failed service', async () => {
     const made = await settled({
       nodes: 2,
       services: [
@@ -176,7 +178,7 @@ describe('services that are kept together', () => {
     made.controller.apply('service:a', { type: 'enable', target: 0 });
     made.controller.evaluate();
     await made.pass(60_000);
-    // Once to the other node and no further: where it failed lately nobody follows it again.
+    // The group moves once, and does not follow the service back to a node where it failed recently.
     expect(made.orders.filter((order) => order.startsWith('start service:b')).length).toBeLessThanOrEqual(2);
     expect(made.where()).toMatch(/^b@\d$/);
   });
@@ -185,7 +187,7 @@ describe('services that are kept together', () => {
 describe('a node that fails a health check', () => {
   const plan: ServicesPlan = { nodes: 2, services: [{ name: 'a', needs: ['br0'] }, { name: 'b' }] };
 
-  test('loses what needs it, and nothing else', async () => {
+  test('loses only the services that need the check', async () => {
     const made = await settled(plan);
     expect(made.where()).toBe('a@1 b@2');
     made.unwell.add(1);
@@ -199,7 +201,7 @@ describe('a node that fails a health check', () => {
     expect(made.where()).toBe('a@2 b@2');
   });
 
-  test('keeps what no better node can take', async () => {
+  test('keeps services that no healthier node can run', async () => {
     const made = await settled(plan);
     made.unwell.add(1).add(2);
     made.controller.evaluate();
@@ -208,7 +210,7 @@ describe('a node that fails a health check', () => {
     expect(made.orders.filter((order) => order.startsWith('stop'))).toEqual([]);
   });
 
-  test('stops no guest that no better node can take, also one that may be stopped for a move', async () => {
+  test('stops no guest that no healthier node can run, even if the guest may be stopped for a move', async () => {
     const guest = { ...RESOURCE_DEFAULTS, type: 'simguest', name: 'a', id: 'simguest:a' };
     const resources = [{ ...guest, attributes: { migrate: 'fallback' } }];
     const made = await settled({ nodes: 2, services: [{ name: 'a', needs: ['br0'], resources }] });
@@ -219,7 +221,7 @@ describe('a node that fails a health check', () => {
     expect(made.orders.filter((order) => order.startsWith('stop'))).toEqual([]);
   });
 
-  test('takes what needs it away from there with all that is kept together with it', async () => {
+  test('also loses the services that are kept together with an affected service', async () => {
     const web = { keepTogether: 'web' };
     const made = await settled({
       nodes: 2,
@@ -243,12 +245,12 @@ describe('load', () => {
     });
     expect(made.where()).toBe('big@1 a@2 b@2 c@2');
     expect(why(made, 'service:a')).toEqual([
-      'node2: eligible, owns it, 3 services',
+      'node2: eligible, current owner, 3 services',
       'node1: eligible, 1 service, load 10',
     ]);
   });
 
-  test('counts no instances, which every node has', async () => {
+  test('excludes per-node instances', async () => {
     const services = [1, 2].map((node) => {
       return { name: `base@${node}`, id: `service:base@${node}`, only: node, instanceOf: 'service:base' };
     });
@@ -258,7 +260,7 @@ describe('load', () => {
 });
 
 describe('a node that leaves', () => {
-  test('stops what starts first last, and its instances when nothing else is left', async () => {
+  test('stops its services in reverse start order, and its instances last', async () => {
     const only1 = [{ ...prefers('one', 1), restricted: true }];
     const made = await settled({
       nodes: 2,
@@ -281,7 +283,7 @@ describe('a node that leaves', () => {
   });
 });
 
-test('an explanation names the rules, the nodes in their order, and what is waited for', async () => {
+test('an explanation lists the rules, the ranked nodes, and what the service waits for', async () => {
   const made = await settled({
     nodes: 2,
     services: [
@@ -315,7 +317,7 @@ test('an explanation names the rules, the nodes in their order, and what is wait
       rules: [
         'failover domain first: node2 (1), node1 (2)',
         'depends on service:disk, on the same node',
-        'exclusive: alone on its node',
+        'exclusive: runs alone on its node',
         'needs br0',
         'priority 3',
         'weight 2',

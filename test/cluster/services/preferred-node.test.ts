@@ -1,12 +1,12 @@
-/** `clusvcadm -e`: on the node where it is typed, if that can take the service; else where it can run. */
+/** `clusvcadm -e` starts a service on the local node if that node is eligible, and otherwise on another node. */
 import { expect, test } from 'vitest';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 
 const OFF = { name: 'a', domain: 'first', autostart: false };
 
 test.each([
-  ['the order in the domain does not count', false, 2],
-  ['a node that may not take it is no obstacle', true, 1],
+  ['the local node overrides the order of the domain', false, 2],
+  ['an ineligible local node does not prevent the start', true, 1],
 ])('%s', async (_, restricted, expected) => {
   const first = { ...prefers('first', 1, ...(restricted ? [] : [2])), restricted };
   const world = await runningCluster({ nodes: 2, services: [OFF], domains: [first] });
@@ -18,7 +18,7 @@ test.each([
   expect(world.where('service:a')).toEqual([expected]);
 });
 
-test('a preferred node in standby is left out', async () => {
+test('a preferred node in standby is skipped', async () => {
   const services = [{ ...OFF }];
   const world = await runningCluster({ nodes: 2, services, domains: [prefers('first', 2, 1)] });
   await asked(world, world.host(1).daemon?.restrict({ verb: 'standby', node: 'node2' }));

@@ -1,4 +1,4 @@
-/** What the node that is to reboot looks at itself, before it leaves: the last chance not to take down what runs. */
+/** The final checks that a node makes before it leaves to reboot, so that it does not take down running services. */
 import { describe, expect, test } from 'vitest';
 import type { DirectiveRecord, Reboot } from '#src/cluster/ledger/directive-records.ts';
 import { createRebootExecutor, type RebootExecutorDeps } from '#src/cluster/services/reboot-executor.ts';
@@ -14,9 +14,9 @@ const CONFIG = clusterConfig({
   services: [{ name: 'web' }, { name: 'base', only: 2, instanceOf: 'service:all' }],
 });
 
-function word(reboot: Partial<Reboot> = {}, more: Partial<DirectiveRecord> = {}): DirectiveRecord {
-  const told = { target: SELF.incarnation, patience: 60_000, told: HERE.epoch };
-  return { on: true, who: 'erika', since: 0, reboot: { ...told, ...reboot }, ...more };
+function directive(reboot: Partial<Reboot> = {}, more: Partial<DirectiveRecord> = {}): DirectiveRecord {
+  const instruction = { target: SELF.incarnation, patience: 60_000, told: HERE.epoch };
+  return { on: true, who: 'erika', since: 0, reboot: { ...instruction, ...reboot }, ...more };
 }
 
 interface Said {
@@ -24,7 +24,7 @@ interface Said {
   readonly refusals: readonly string[];
 }
 
-/** Follows that ledger. `doubting`: what the node finds after it stood still. */
+/** Follows the given ledger. `doubting` is what the node finds after a stall. */
 async function follow(
   ledger: Ledger,
   more: Partial<RebootExecutorDeps> = {},
@@ -56,33 +56,33 @@ async function follow(
 
 const NOTHING: Said = { reboots: 0, refusals: [] };
 
-describe('a node that is told to reboot', () => {
-  test('does so once, also with an instance of its own', async () => {
+describe('a node that is instructed to reboot', () => {
+  test('reboots once, even with a per-node instance', async () => {
     const base = record('service:base', entry('started', { owner: 2 }));
     const web = record('service:web', entry('started', { owner: 1 }));
-    expect(await follow(ledgerOf(record('reboot:2', word()), base, web))).toEqual({
+    expect(await follow(ledgerOf(record('reboot:2', directive()), base, web))).toEqual({
       reboots: 1,
       refusals: [],
     });
   });
 
   test.each([
-    ['it is still to be emptied', word({ told: undefined as never })],
-    ['that was in another view', word({ told: view(4, 1, 1, 2).epoch })],
-    ['another start of its daemon is meant', word({ target: { ...SELF.incarnation, count: 99 } })],
-    ['nothing comes of it', word({ failed: 'so' })],
-    ['it was called off', word({}, { on: false })],
+    ['it has not been drained yet', directive({ told: undefined as never })],
+    ['the instruction is from another view', directive({ told: view(4, 1, 1, 2).epoch })],
+    ['the instruction is for another incarnation', directive({ target: { ...SELF.incarnation, count: 99 } })],
+    ['the reboot has failed', directive({ failed: 'so' })],
+    ['the reboot was canceled', directive({}, { on: false })],
   ])('does nothing when %s', async (_, value) => {
     expect(await follow(ledgerOf(record('reboot:2', value)))).toEqual(NOTHING);
   });
 
-  test('does nothing when it stood still, and finds itself in another view', async () => {
-    const ledger = ledgerOf(record('reboot:2', word()));
+  test('does nothing if it finds itself in another view after a stall', async () => {
+    const ledger = ledgerOf(record('reboot:2', directive()));
     expect(await follow(ledger, {}, { view: view(6, 1, 1, 2) })).toEqual(NOTHING);
   });
 
-  test('does nothing between two views when it is still to be emptied', async () => {
-    const ledger = ledgerOf(record('reboot:2', word({ told: undefined as never })));
+  test('does nothing between two views if it has not been drained yet', async () => {
+    const ledger = ledgerOf(record('reboot:2', directive({ told: undefined as never })));
     const membership = {
       agreement: { ledger, ledgerBeforeDoubt: undefined, activeView: undefined },
       stallCheck: { confirmed: async () => {} },
@@ -94,18 +94,21 @@ describe('a node that is told to reboot', () => {
     ['started', { owner: 2 }],
     ['failed', { owner: 2 }],
     ['migrating', { owner: 1, migration: { to: 2, by: 'picket', since: 0, why: '' } }],
-  ] as const)('refuses while a service that is %s may run there', async (state, more) => {
+  ] as const)('refuses while a service that is %s may be running on it', async (state, more) => {
     const web = record('service:web', entry(state, more));
-    expect(await follow(ledgerOf(record('reboot:2', word()), web))).toEqual({
+    expect(await follow(ledgerOf(record('reboot:2', directive()), web))).toEqual({
       reboots: 0,
-      refusals: ['service:web may still run there'],
+      refusals: ['service:web may still be running on it'],
     });
   });
 
   test.each([
-    ['it leaves already', { leaving: () => true }, 'it is leaving the cluster already'],
-    ['it can not', { reboot: undefined }, 'picketd cannot reboot its host there'],
+    ['it is already leaving', { leaving: () => true }, 'it is already leaving the cluster'],
+    ['it cannot reboot its host', { reboot: undefined }, 'picketd cannot reboot that host'],
   ])('refuses when %s', async (_, more, why) => {
-    expect(await follow(ledgerOf(record('reboot:2', word())), more)).toEqual({ reboots: 0, refusals: [why] });
+    expect(await follow(ledgerOf(record('reboot:2', directive())), more)).toEqual({
+      reboots: 0,
+      refusals: [why],
+    });
   });
 });

@@ -1,4 +1,4 @@
-/** When the coordinator has a host fenced that only a reset mends: never while a person has something to settle first. */
+/** The coordinator fences a host that needs a reset, unless an operator must resolve something first. */
 import { describe, expect, test } from 'vitest';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
@@ -12,25 +12,25 @@ import { entry, NOW } from '#test/resources/service-samples.ts';
 
 const HERE = view(5, 1, 1, 2, 3);
 
-/** Whether node 2, which needs a reset, is given up for it while service:web is like that. */
+/** Whether node 2, which needs a reset, is fenced while service:web has this entry. */
 function isReset(web: ServiceEntry): boolean {
   const clock = createClock(createTimeline(), NOW, { over: false });
   const config = clusterConfig({ nodes: 3, services: [{ name: 'web' }] });
   const target = incarnation(2);
-  let word: DirectiveRecord = {
+  let directive: DirectiveRecord = {
     on: true,
     who: '',
     since: 0,
     reboot: { target, patience: 60_000, reset: 'GFS2 has withdrawn' },
   };
-  const about = (node: number): DirectiveRecord | undefined => (node === 2 ? word : undefined);
+  const about = (node: number): DirectiveRecord | undefined => (node === 2 ? directive : undefined);
   const directives = {
     standby: about,
     reboot: about,
     maintenance: () => undefined,
     startsBlocked: () => undefined,
     update(_: string, next: DirectiveRecord) {
-      word = next;
+      directive = next;
     },
   } as unknown as Directives;
   const services = { entry: () => web } as unknown as DrainDeps['services'];
@@ -57,11 +57,11 @@ function isReset(web: ServiceEntry): boolean {
     leaving: () => new Set(),
     nodeName: String,
   }).check();
-  return word.reboot?.told !== undefined;
+  return directive.reboot?.told !== undefined;
 }
 
 describe('a host that needs a reset', () => {
-  test('gets it in spite of a service whose stop has failed there', () => {
+  test('is reset although a service failed to stop there', () => {
     expect(isReset(entry('failed', { owner: 2 }))).toBe(true);
   });
 

@@ -1,4 +1,4 @@
-/** What has come of many starts is taken up together; nothing else waits. */
+/** The results of many starts are processed in batches. Nothing else is delayed. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { createStartBatches, headStartOf } from '#src/cluster/services/start-batches.ts';
@@ -28,11 +28,11 @@ function begin(count: number) {
   };
 }
 
-it('each of a few starts is taken up at once', async () => {
+it('a few starts are each processed immediately', async () => {
   expect(await begin(10).end([3])).toEqual([3]);
 });
 
-it('of many, those that are done wait for the next batch, however long the others take', async () => {
+it('of many starts, the finished ones wait only for the next batch', async () => {
   const { end, timers } = begin(30);
   expect(await end([0, 1])).toEqual([]);
   for (const wake of timers) wake();

@@ -1,4 +1,4 @@
-/** Everything the cluster waits for is in its status: what, until when, and what ends the wait. */
+/** The status lists every wait, with its deadline and its end condition. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { palette } from '#src/apps/cli/terminal.ts';
@@ -43,7 +43,7 @@ const CALM: StatusInput = {
 const status = (input: Partial<StatusInput>) => buildStatus({ ...CALM, ...input });
 const waits = (input: Partial<StatusInput>) => status(input).waits;
 
-test('a cluster in which all is well waits for nothing', () => {
+test('a healthy cluster has no waits', () => {
   expect(waits({})).toEqual([]);
 });
 
@@ -57,20 +57,20 @@ describe('a node without a view', () => {
     const decision = { kind: 'wait-initdead', missing: [2], patience: 20_000, alone: true } as const;
     expect(waits(starting({ kind: 'start-up', decision }))).toEqual([
       {
-        what: 'waiting for node2 before anything is started',
+        what: 'waiting for node2 to join; no services are started',
         since: NOW - 5_000,
         until: NOW + 15_000,
-        ends: 'node2 appears; or that time is over: this node then goes on alone',
+        ends: 'node2 joins; or the wait expires and this node continues alone',
       },
     ]);
   });
 
-  test('then without end, and says which command ends it', () => {
+  test('then waits indefinitely, and shows the command that ends the wait', () => {
     const decision = { kind: 'wait-for-all', missing: [2] } as const;
     const [wait] = waits(starting({ kind: 'start-up', decision }));
     expect(wait).toMatchObject({
       until: null,
-      ends: expect.stringContaining('picket confirm-down node2'),
+      ends: 'node1 has fenced node2',
       steps: [
         {
           command: ['picket', 'confirm-down', 'node2'],
@@ -80,15 +80,13 @@ describe('a node without a view', () => {
     });
   });
 
-  test('of a host that answers no ping, names the power and the cables first', () => {
+  test('suggests checking power and cables first if a host does not respond to ping', () => {
     const decision = { kind: 'wait-for-all', missing: [2] } as const;
     const [wait] = waits({ ...starting({ kind: 'start-up', decision }), silent: new Set([2]) });
-    expect(wait?.ends).toMatch(
-      /^node2 appears: switch it on, or see to its cables .*picket confirm-down node2/,
-    );
+    expect(wait?.ends).toMatch(/^node2 joins \(power it on, or check its cables .*picket confirm-down node2/);
   });
 
-  test('does not propose to call down whom it has just switched on', () => {
+  test('does not suggest confirm-down for a node that it has just powered on', () => {
     const decision = { kind: 'wait-for-all', missing: [2] } as const;
     const [wait] = waits({ ...starting({ kind: 'start-up', decision }), booting: new Set([2]) });
     expect(wait).toEqual({
@@ -99,17 +97,17 @@ describe('a node without a view', () => {
     });
   });
 
-  test('calls nobody a member', () => {
+  test('shows no node as a member', () => {
     const text = statusText(status({ view: undefined }), { width: 200, palette: palette() });
     expect(text).toMatch(/node1 \(this node\) +joining$/m);
     expect(text).toMatch(/node2 +last known: member$/m);
   });
 
-  test('waits to be taken in', () => {
-    expect(waits(starting({ kind: 'join', holders: [2] }))[0]?.what).toBe('joining the view of node2');
+  test('waits to be admitted', () => {
+    expect(waits(starting({ kind: 'join', holders: [2] }))[0]?.what).toBe('joining the cluster with node2');
   });
 
-  test('knows services of long ago, and calls none of them started', () => {
+  test('shows the last known state of services, and none as started', () => {
     const web = entry('started', { since: NOW - 60_000 });
     const ledger = ledgerOf(
       record('node:1', { ...nodeEntry('member'), since: 0 }),
@@ -123,7 +121,7 @@ describe('a node without a view', () => {
       lastKnown: { state: 'started', owner: 'node1', at: NOW - 60_000 },
     });
     const text = statusText(status({ view: undefined, ledger }), { width: 200, palette: palette() });
-    expect(text).toMatch(/Services, as last known at \S+ \(nothing is started while this node waits\)/);
+    expect(text).toMatch(/Services, last known state at \S+ \(none are started while this node waits\)/);
     expect(text).toMatch(/service:web +unknown +\(node1\) .* last known: started on node1/);
   });
 
@@ -133,7 +131,7 @@ describe('a node without a view', () => {
   });
 });
 
-test('a service in error carries the way out as steps, and is in error on any node', () => {
+test('a service in the error state includes its remedy as steps, on every node', () => {
   const web = entry('error', { owner: 1 });
   const ledger = ledgerOf(record('node:1', nodeEntry('member')), record('service:web', web));
   const nodes = ['node1', 'node2'];
@@ -154,26 +152,42 @@ describe('a lost node', () => {
       ...(fence === undefined ? [] : [record('fence:3-2', { ...FENCE, ...fence })]),
     );
 
-  test('holds every start back, and the reason is told', () => {
+  test('blocks all starts, and the reason is shown', () => {
     expect(status({ ledger: lost({}) }).view).toMatchObject({
       quorate: true,
       mayStart: false,
-      reason: 'node2 lost and not fenced yet',
+      reason: 'waiting for node2 to be fenced',
     });
   });
 
-  test('is waited for while it is fenced', () => {
+  test('is waited for while it is fenced, without a suggestion to confirm it down', () => {
     const [wait, ...others] = waits({ ledger: lost({}), unplaced: () => 'node2 is lost' });
     expect(wait).toMatchObject({
       since: NOW,
       until: null,
-      ends: expect.stringContaining('picket confirm-down node2'),
+      ends: 'node1 has fenced node2',
     });
-    // One wait, not one more for each service that it holds up.
+    // There is one wait, not one for each blocked service.
     expect(others).toEqual([]);
   });
 
-  test('whose device fails is told with the reason, the count and the next try', () => {
+  test.each([
+    ['while the fence is running', {}, true, false],
+    ['during a fence delay', { state: 'waiting', retryAt: NOW + 4_000 }, true, false],
+    ['while the fence is held back indefinitely', { state: 'waiting' }, true, true],
+    ['without quorum', {}, false, true],
+    ['after a failed attempt', { state: 'retrying', attempts: 1, retryAt: NOW + 4_000 }, true, true],
+  ] as const)(
+    'gets confirm-down as a remedy only if fencing is stuck: %s',
+    (_, fence, quorate, isOffered) => {
+      const shown = status({ ledger: lost(fence), quorum: { quorate, reason: '' } });
+      const commands = proposedSteps(shown).map(({ command }) => command.join(' '));
+      expect(commands.includes('picket confirm-down node2')).toBe(isOffered);
+      expect(statusText(shown, { width: 200, palette: palette() }).includes('confirm-down')).toBe(isOffered);
+    },
+  );
+
+  test('whose device fails is shown with the reason, the attempts and the next retry', () => {
     const fence = {
       state: 'retrying',
       attempts: 3,
@@ -181,9 +195,8 @@ describe('a lost node', () => {
       retryAt: NOW + 4_000,
     } as const;
     const [wait] = waits({ ledger: lost(fence) });
-    expect(wait?.what).toContain(
-      'fencing by node1 failed 3 times, the last time with power/bmc2: login refused',
-    );
+    expect(wait?.what).toContain('node2 is lost, and fencing failed: power/bmc2: login refused');
+    expect(wait?.ends).toContain('node1 has fenced node2 (failed 3 times so far)');
     expect(wait?.until).toBe(NOW + 4_000);
   });
 
@@ -195,7 +208,7 @@ describe('a lost node', () => {
   });
 });
 
-test('a service that no node can take is told with the reasons', () => {
+test('a service that no node can run is shown with the reasons', () => {
   const ledger = ledgerOf(...CALM.ledger.values(), record('service:web', entry('stopped')));
   expect(waits({ ledger, unplaced: () => 'node1: not eligible' })).toMatchObject([
     { what: 'service:web waits for a node: node1: not eligible', since: NOW },

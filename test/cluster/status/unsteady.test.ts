@@ -1,4 +1,4 @@
-/** Services that start and do not stay up, and failures of long ago: when and where the cluster tries again, and what it says. */
+/** Flapping services and old failures: when and where the cluster retries, and what it reports. */
 import { expect, test } from 'vitest';
 import type { World } from '#src/sim/world-type.ts';
 import {
@@ -13,7 +13,7 @@ import {
 const WEB = 'service:web';
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'order' }], domains: [prefers('order', 1, 2)] };
 
-/** It dies 0.3 s after each start on these nodes, for so long. */
+/** For the given time, the service dies 0.3 s after each start on these nodes. */
 async function dies(world: World, nodes: readonly number[], ms: number): Promise<void> {
   const end = world.now + ms;
   while (world.now < end) {
@@ -29,20 +29,20 @@ test('a crash loop is tried on the other node, and stays where it works', async 
   expect(world.services.starts.filter((start) => start === `${WEB}@1`)).toHaveLength(5);
 });
 
-test('what kept it from staying up on a node that it has left is no advice any more', async () => {
+test('failures on a previous node are no longer reported after the service has moved', async () => {
   const world = await runningCluster(PLAN);
-  let said = false;
+  let wasReported = false;
   while (!world.where(WEB).includes(2)) {
     await dies(world, [1], 300);
-    said ||= statusOf(world, 2).waits.some(({ what }) => what.includes('does not stay up on node1'));
+    wasReported ||= statusOf(world, 2).waits.some(({ what }) => what.includes('keeps failing: on node1'));
   }
-  expect(said).toBe(true);
+  expect(wasReported).toBe(true);
   await world.until('node 1 has heard', () => serviceOn(world, 1, WEB).owner === 'node2');
   expect([1, 2].map((node) => statusOf(world, node).waits)).toEqual([[], []]);
   expect(serviceOn(world, 1, WEB).unsteady).toBeUndefined();
 });
 
-test('relocate without a node moves it, also to where it has failed lately', async () => {
+test('relocate without a target moves the service, even to a node where it failed recently', async () => {
   const world = await runningCluster(PLAN);
   await dies(world, [1], 60_000);
   expect(
@@ -51,7 +51,7 @@ test('relocate without a node moves it, also to where it has failed lately', asy
   expect(world.where(WEB)).toEqual([1]);
 });
 
-test('a service that runs nowhere for long is restarted once a minute, and status says so on every node', async () => {
+test('a service that keeps failing everywhere is restarted once a minute, and every node reports it', async () => {
   const world = await runningCluster(PLAN);
   await dies(world, [1, 2], 600_000);
   const starts = world.services.starts.length;
@@ -61,7 +61,7 @@ test('a service that runs nowhere for long is restarted once a minute, and statu
     expect(serviceOn(world, node, WEB)).toMatchObject({ unsteady: { count: expect.any(Number) } });
     const [wait] = statusOf(world, node).waits;
     expect(wait?.what).toMatch(
-      /service:web does not stay up on any node: it has failed \d+ times, the last time/,
+      /service:web keeps failing: on every node, it has failed \d+ times, most recently/,
     );
     expect(wait?.steps).toMatchObject([{ command: ['picket', 'disable', WEB] }]);
   }
@@ -71,7 +71,7 @@ test('a service that runs nowhere for long is restarted once a minute, and statu
   expect(serviceOn(world, 1, WEB).unsteady).toBeUndefined();
 });
 
-test('a locked cluster restarts it where it was, after the pauses as well', async () => {
+test('a locked cluster restarts the service in place, also after the backoff', async () => {
   const world = await runningCluster(PLAN);
   await asked(world, world.host(1).daemon?.restrict({ verb: 'lock' }));
   await dies(world, [1], 90_000);
@@ -80,7 +80,7 @@ test('a locked cluster restarts it where it was, after the pauses as well', asyn
   expect(world.services.starts.length).toBeGreaterThan(5);
 });
 
-test('what failed on the last node left some time before is tried there at once when the owner is lost', async () => {
+test('a service that failed earlier on the last remaining node is tried there immediately when its owner is lost', async () => {
   const world = await runningCluster(PLAN);
   world.services.behave(WEB, 2, { start: 'fail' });
   await asked(world, world.host(1).daemon?.service({ verb: 'relocate', service: 'web', node: 'node2' }));
@@ -92,23 +92,24 @@ test('what failed on the last node left some time before is tried there at once 
   expect(world.where(WEB)).toEqual([2]);
 });
 
-test('a service that failed wherever it could run says when it is tried again', async () => {
+test('a service that failed on all eligible nodes shows when it is retried', async () => {
   const world = await runningCluster(PLAN);
   for (const node of [1, 2]) world.services.behave(WEB, node, { start: 'fail' });
   world.services.crash(WEB, 1);
   await world.run(20_000);
   const waits = [1, 2].flatMap((node) => statusOf(world, node).waits);
-  const what = 'service:web does not start on node1 and node2: start of sim:web failed: it does not start';
+  const what =
+    'service:web failed to start: on node1 and node2, sim:web failed to start: simulated start failure';
   const correct =
-    'where /etc/picket/cluster.xml is wrong about the service, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml';
-  const wayOut = `at once: picket enable service:web; or, ${correct}; or, to stop trying, run: picket disable service:web`;
+    'if the settings for the service in /etc/picket/cluster.xml are wrong, correct them, increase config_version, and run: picket config push /etc/picket/cluster.xml';
+  const remedies = `correct the cause, then retry immediately with: picket enable service:web; or ${correct}; or to stop retrying, run: picket disable service:web`;
   expect(waits).toMatchObject([
     {
       what,
       until: expect.any(Number),
       retries: true,
-      ends: `the next try, on node1, succeeds; once the cause is mended, ${wayOut}`,
+      ends: `the next attempt on node1 succeeds; or ${remedies}`,
     },
-    { what, ends: `the next try succeeds; once the cause is mended, ${wayOut}` },
+    { what, ends: `the next attempt succeeds; or ${remedies}` },
   ]);
 });

@@ -1,4 +1,4 @@
-/** `picket why`: cause, rule and next command come from records, and what it proposes works when it is typed. */
+/** `picket why` derives the cause, rule and next command from records, and the suggested commands work verbatim. */
 import { describe, expect, test } from 'vitest';
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Why } from '#src/api/types/status.ts';
@@ -33,7 +33,7 @@ const proposed = ({ next }: Why) =>
 const causes = ({ because }: Why) => because.join('; ');
 const history = ({ known }: Why) => known.map(({ text }) => text).join('\n');
 
-/** Types a command about a service or a restriction at node 1, word for word. */
+/** Runs a suggested service or restriction command verbatim on node 1. */
 async function type(world: World, line: string | undefined): Promise<string> {
   const [, verb = '', first = '', second] = (line ?? '').split(' ');
   const daemon = world.host(1).daemon;
@@ -48,11 +48,11 @@ async function type(world: World, line: string | undefined): Promise<string> {
   return code;
 }
 
-function tell(world: World, verb: ServiceVerb, service: string) {
+function runCommand(world: World, verb: ServiceVerb, service: string) {
   return asked(world, world.host(2).daemon?.service({ verb, service, who: 'anna' }));
 }
 
-describe('a node that is lost, and can not be fenced', () => {
+describe('a lost node that cannot be fenced', () => {
   async function lost(): Promise<World> {
     const world = await runningCluster(PLAN);
     world.power.setMode(2, 'fails');
@@ -63,33 +63,47 @@ describe('a node that is lost, and can not be fenced', () => {
     return world;
   }
 
-  test('the service that waits for it tells that, who takes it over, and what is wrong with the fence', async () => {
+  test('its service is in an unknown state, not down, and shows the successor and the fence error', async () => {
     const world = await lost();
     const answer = await why(world, 1, 'web');
     expect([answer.is, answer.because.slice(0, 2)]).toEqual([
-      'is down or out of reach',
-      ['node2, where it ran, is lost', 'node1 takes it as soon as node2 is fenced'],
+      'is in an unknown state',
+      [
+        'it may still be running on node2, which is lost and not fenced yet',
+        'it will start on node1 as soon as node2 is fenced',
+      ],
     ]);
     expect(answer.since).toBe(statusOf(world, 1).nodes[1]?.since);
-    expect(causes(answer)).toMatch(/fencing fails: power\/bmc2: /);
+    expect(causes(answer)).toMatch(/fencing failed: power\/bmc2: /);
     expect(history(answer)).toMatch(
-      /node2 was lost: vanished without leaving; link0: silent for [5-7]\.\d s/,
+      /node2 was lost: stopped responding; no heartbeat on link0 for [5-7]\.\d s/,
     );
   });
 
-  test('the command that is proposed brings the service up', async () => {
+  test('the suggested command brings the service up', async () => {
     const world = await lost();
     const answer = await why(world, 1, 'node2');
     expect([answer.is, proposed(answer)]).toEqual([
       'is lost',
       ['picket config push /etc/picket/cluster.xml', 'picket confirm-down node2'],
     ]);
-    expect(causes(answer)).toContain(`${WEB} waits until it is fenced`);
+    expect(causes(answer)).toContain(`${WEB} cannot fail over until node2 is fenced`);
     world.confirmOff(2);
     expect(await confirmDown(world, 1, 'node2')).toMatchObject({ code: 'SUCCESS' });
     await world.until('it runs', () => serviceOn(world, 1, WEB).state === 'started');
-    expect(causes(await why(world, 1, 'web'))).toMatch(/node2, where it ran: confirmed down by root/);
+    expect(causes(await why(world, 1, 'web'))).toMatch(/it previously ran on node2 \(confirmed down by root/);
   });
+});
+
+test('while a lost node is being fenced, its service is not reported as down and no command is suggested', async () => {
+  const world = await runningCluster(PLAN);
+  world.power.setMode(2, 'hangs');
+  world.apply({ kind: 'power-off', node: 2 });
+  await world.until('node 2 is lost', () => statusOf(world, 1).nodes[1]?.standing === 'lost');
+  const answer = await why(world, 1, 'web');
+  expect(answer.is).toBe('is in an unknown state');
+  expect(causes(answer)).toContain('it may still be running on node2, which is lost and not fenced yet');
+  expect([...proposed(answer), ...proposed(await why(world, 1, 'node2'))]).toEqual([]);
 });
 
 describe('after a failover', () => {
@@ -102,20 +116,42 @@ describe('after a failover', () => {
     return world;
   }
 
-  test('a service tells why it came, why it stays, and the way home, which works', async () => {
+  test('a service shows why it moved, why it stays, and a working command to move it back', async () => {
     const world = await failedOver();
     const answer = await why(world, 2, 'web');
-    expect(answer.is).toBe('runs on node1');
-    expect(causes(answer)).toMatch(/node2, where it ran: fenced by node1 with power.*auto_failback is off/);
+    expect(answer.is).toBe('is running on node1');
+    expect(causes(answer)).toMatch(
+      /it previously ran on node2 \(fenced by node1 with power.*auto_failback is off/,
+    );
     expect(history(answer)).toContain(
-      'node1 was chosen: no other node could take it\nnot node2: not a member',
+      'node1 was chosen: only eligible node\nnode2 was not eligible: not a member',
     );
     expect(proposed(answer)).toEqual([`picket relocate ${WEB} node2`]);
     expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
-    expect((await why(world, 2, 'web')).is).toBe('runs on node2');
+    expect((await why(world, 2, 'web')).is).toBe('is running on node2');
   });
 
-  test('every node says the same, also after a restart of its daemon', async () => {
+  test('an automatic failback is explained once, by its cause', async () => {
+    const web = { name: 'web', domain: 'home', autoFailback: 'on', failbackDelay: 1_000 } as const;
+    const world = await runningCluster({ ...PLAN, services: [web] });
+    world.apply({ kind: 'power-off', node: 2 });
+    await world.until('the service has failed over', () => world.where(WEB).includes(1));
+    await world.run(1_000);
+    expect(causes(await why(world, 1, 'web'))).toContain('node1 was chosen: only eligible node');
+    world.apply({ kind: 'power-on', node: 2 });
+    await world.until('the service has failed back', () => world.where(WEB).includes(2) && isWhole(world));
+    expect(await why(world, 1, 'web')).toMatchObject({
+      is: 'is running on node2',
+      because: [
+        expect.stringMatching(
+          /^it previously ran on node1 \(failback to node2 \(.* in failover domain home\)\)$/,
+        ),
+      ],
+      next: [],
+    });
+  });
+
+  test('every node gives the same answer, even after a daemon restart', async () => {
     const world = await failedOver();
     const before = [await why(world, 1, 'web'), await why(world, 1, 'node2')];
     expect([await why(world, 2, 'web'), await why(world, 2, 'node2')]).toEqual(before);
@@ -148,27 +184,27 @@ describe('a guest that is not on its preferred node', () => {
     return world;
   }
 
-  test('the way home is one without a stop', async () => {
+  test('the suggested command moves it back without downtime', async () => {
     const world = await movedAway('off');
     const answer = await why(world, 1, 'web');
     expect(proposed(answer)).toEqual([`picket migrate ${WEB} node2`]);
     expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
-    expect((await why(world, 1, 'web')).is).toBe('runs on node2');
+    expect((await why(world, 1, 'web')).is).toBe('is running on node2');
   });
 
-  test('nothing is proposed where it goes home by itself', async () => {
+  test('nothing is suggested if it fails back automatically', async () => {
     const answer = await why(await movedAway('live'), 1, 'web');
-    expect(causes(answer)).toContain('its failover domain prefers node2: it moves back there by itself');
+    expect(causes(answer)).toContain('its failover domain prefers node2, so it will fail back automatically');
     expect(proposed(answer)).toEqual([]);
   });
 });
 
-test('a member behind a broken link says what the warnings of status say, with the command', async () => {
+test('a member with a broken link shows the same warning and command as the status', async () => {
   const world = await runningCluster(PLAN);
   world.apply({ kind: 'interface', node: 2, link: 0, mode: 'down' });
-  const isTold = (node: number): boolean =>
+  const hasWarning = (node: number): boolean =>
     statusOf(world, node).warnings.some((text) => text.startsWith('link link0: down '));
-  await world.until('both tell of the link', () => isTold(1) && isTold(2));
+  await world.until('both report the link', () => hasWarning(1) && hasWarning(2));
   for (const node of [1, 2]) {
     const answer = await why(world, node, 'node2');
     expect(answer.next.map(({ text }) => text).join()).toMatch(
@@ -180,21 +216,21 @@ test('a member behind a broken link says what the warnings of status say, with t
   expect(own).toMatchObject({ up: false, reason: 'no carrier' });
 });
 
-describe('what an operator said', () => {
-  test('freeze: by whom and when is told, and the command that ends it works', async () => {
+describe('operator directives', () => {
+  test('freeze: the operator and the time are shown, and the suggested thaw works', async () => {
     const world = await runningCluster(PLAN);
-    await tell(world, 'freeze', 'web');
+    await runCommand(world, 'freeze', 'web');
     const answer = await why(world, 1, 'web');
     expect(causes(answer)).toContain('anna froze it');
-    expect(history(answer)).toContain('anna: freeze');
+    expect(history(answer)).toContain('freeze requested by anna');
     expect(proposed(answer)).toEqual([`picket thaw ${WEB}`]);
     expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
     expect(causes(await why(world, 1, 'web'))).not.toContain('froze');
   });
 
-  test('disable in a locked cluster: the proposed commands work in their order', async () => {
+  test('disable in a locked cluster: the suggested commands work in the given order', async () => {
     const world = await runningCluster(PLAN);
-    await tell(world, 'disable', 'db');
+    await runCommand(world, 'disable', 'db');
     await asked(world, world.host(1).daemon?.restrict({ verb: 'lock', who: 'bert' }));
     expect(serviceOn(world, 2, 'service:db')).toMatchObject({
       why: 'disabled by anna; to start it: picket enable service:db',
@@ -205,10 +241,10 @@ describe('what an operator said', () => {
     expect(causes(answer)).toContain('the cluster is locked by bert');
     expect(proposed(answer)).toEqual(['picket unlock', 'picket enable service:db']);
     for (const line of proposed(answer)) expect(await type(world, line)).toBe('SUCCESS');
-    expect((await why(world, 2, 'db')).is).toMatch(/^runs on/);
+    expect((await why(world, 2, 'db')).is).toMatch(/^is running on/);
   });
 
-  test('standby: the node and what has left it name the command that ends it', async () => {
+  test('standby: the node and its former services show the command that ends the standby', async () => {
     const world = await runningCluster(PLAN);
     await asked(
       world,
@@ -217,7 +253,7 @@ describe('what an operator said', () => {
     const node = await why(world, 1, 'node2');
     expect([node.is, node.because[0]]).toEqual([
       'is a member in standby',
-      'put there by anna: it takes no services',
+      'it was put in standby by anna and accepts no services',
     ]);
     const web = await why(world, 1, 'web');
     expect(causes(web)).toContain('node2 is in standby');
@@ -225,40 +261,40 @@ describe('what an operator said', () => {
     expect(await type(world, 'picket online node2')).toBe('SUCCESS');
   });
 
-  test('reboot: whoever reads of `online` learns that it calls the reboot off', async () => {
+  test('reboot: every mention of `picket online` explains that it cancels the reboot', async () => {
     const world = await runningCluster(PLAN);
     world.services.behave(WEB, 2, { stop: 'hang' });
     void world.host(1).daemon?.restrict({ verb: 'reboot', node: 'node2', who: 'anna' });
     await world.until('it is to reboot', () => statusOf(world, 1).nodes[1]?.reboot !== undefined);
     const node = await why(world, 1, 'node2');
-    expect(causes(node)).toContain('node2 is to reboot, as anna asked');
+    expect(causes(node)).toContain('reboot of node2 is pending (requested by anna)');
     const online = node.next.filter(({ text }) => text.includes('picket online node2'));
-    expect(online.map(({ text }) => /call it off|ends it at once/.test(text))).not.toContain(false);
+    expect(online.map(({ text }) => /To cancel|To end the standby manually/.test(text))).not.toContain(false);
   });
 
-  test('reboot: while the node is away nobody has to start anything there', async () => {
+  test('reboot: no manual start is suggested while the node is offline', async () => {
     const world = await runningCluster(PLAN);
     void world.host(1).daemon?.restrict({ verb: 'reboot', node: 'node2', who: 'anna' });
     await world.until('it reboots', () => statusOf(world, 1).nodes[1]?.standing === 'left');
     const [back] = (await why(world, 1, 'node2')).next;
-    expect(back?.text).toMatch(/^it joins by itself once it has booted/);
+    expect(back?.text).toMatch(/^it rejoins automatically after it boots/);
     const inStatus = () => statusOf(world, 1).nodes[1]?.why ?? '';
     await world.until('it is silent', () => inStatus().includes('; '));
-    expect(inStatus()).toContain('it joins by itself once it has booted');
+    expect(inStatus()).toContain('it rejoins automatically after it boots');
   });
 });
 
-test('a stop that failed: the way out is the one of picket status', async () => {
+test('a failed stop shows the same remedy as picket status', async () => {
   const world = await runningCluster(PLAN);
   world.services.behave(WEB, 2, { stop: 'fail' });
-  await tell(world, 'stop', 'web');
+  await runCommand(world, 'stop', 'web');
   const answer = await why(world, 1, 'web');
   expect(answer.is).toBe('has failed on node2');
   expect(answer.next[0]?.steps).toEqual(serviceOn(world, 1, WEB).steps);
   expect(proposed(answer)).toContain('picket fence node2');
 });
 
-test('a service that does not stay up: how often it failed, and the last reason', async () => {
+test('a flapping service shows the number of failures and the last reason', async () => {
   const world = await runningCluster(PLAN);
   for (let crash = 0; crash < 3; crash += 1) {
     await world.until('it runs', () => serviceOn(world, 1, WEB).state === 'started');
@@ -267,36 +303,39 @@ test('a service that does not stay up: how often it failed, and the last reason'
   }
   await world.until('it runs', () => serviceOn(world, 1, WEB).state === 'started');
   const answer = await why(world, 1, 'web');
-  expect(answer.is).toBe('does not stay up on node2');
+  expect(answer.is).toBe('keeps failing on node2');
   expect(causes(answer)).toMatch(/^it has failed 3 times, the last time: sim:web/);
   expect(proposed(answer)).toEqual([`picket relocate ${WEB} node1`, `picket disable ${WEB}`]);
   expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
 });
 
-test('a node without a view calls nothing started, and tells what it waits for', async () => {
+test('a node without a view shows no service as started, and reports what it waits for', async () => {
   const world = await runningCluster(PLAN);
   for (const node of [1, 2]) world.apply({ kind: 'power-off', node });
   await world.run(1_000);
   world.apply({ kind: 'power-on', node: 1 });
   await world.until('it waits', () => (world.host(1).daemon?.status().waits.length ?? 0) > 0);
   const answer = await why(world, 1, 'web');
-  expect(answer.is).toBe('is unknown');
+  expect(answer.is).toBe('is in an unknown state');
   expect(causes(answer)).toMatch(
-    /node1 is in no view of the cluster; waiting for node2.*; last known: started on node2/,
+    /node1 has no view of the cluster; waiting for node2.*; last known state: started on node2/,
   );
-  expect(await why(world, 1, 'node1')).toMatchObject({ is: 'waits' });
+  expect(await why(world, 1, 'node1')).toMatchObject({ is: 'is waiting' });
 });
 
-test('a node without quorum does not take the past for the present', async () => {
+test('a node without quorum does not present its last known state as current', async () => {
   const world = await runningCluster({ ...PLAN, nodes: 3 });
   for (const node of [1, 2]) world.network.cut(3, node);
   await world.until('it has no quorum', () => statusOf(world, 3).view?.quorate === false);
   const answer = await why(world, 3, 'web');
-  expect([answer.is, answer.because[0]]).toEqual(['is unknown', 'node3 has no quorum (1 of 3 votes)']);
-  expect(await why(world, 3, 'node2')).toMatchObject({ is: 'is unknown here' });
+  expect([answer.is, answer.because[0]]).toEqual([
+    'is in an unknown state',
+    'node3 has no quorum (1 of 3 votes)',
+  ]);
+  expect(await why(world, 3, 'node2')).toMatchObject({ is: 'is in an unknown state' });
 });
 
-test('a coordinator that is gone does not keep the others from answering', async () => {
+test('the other nodes still respond when the coordinator is gone', async () => {
   const world = await runningCluster(PLAN);
   const { coordinator = '' } = statusOf(world, 1).view ?? {};
   const other = coordinator === 'node1' ? 2 : 1;
@@ -305,10 +344,10 @@ test('a coordinator that is gone does not keep the others from answering', async
   expect((await answer).answers).toHaveLength(1);
 });
 
-test('an unknown name: the nearest ones, or all there are', async () => {
+test('an unknown name lists the closest matches, or all valid names', async () => {
   const world = await runningCluster(PLAN);
-  const said = async (name: string) => (await asked(world, world.host(1).daemon?.why(name))).message;
-  expect(await said('wbe')).toMatch(/did you mean service:web\?$/);
-  expect(await said('nod2')).toMatch(/did you mean node2\?$/);
-  expect(await said('printer')).toMatch(/there are node1, node2, service:web, service:db$/);
+  const messageFor = async (name: string) => (await asked(world, world.host(1).daemon?.why(name))).message;
+  expect(await messageFor('wbe')).toMatch(/Did you mean service:web\?$/);
+  expect(await messageFor('nod2')).toMatch(/Did you mean node2\?$/);
+  expect(await messageFor('printer')).toMatch(/Valid names: node1, node2, service:web, service:db$/);
 });

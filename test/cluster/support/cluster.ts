@@ -1,4 +1,4 @@
-/** Simulated clusters at a point where a scenario can begin, and what the scenarios ask about them. */
+/** Simulated clusters in their initial state, and queries for scenarios. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
@@ -13,7 +13,7 @@ export async function runningCluster(plan: ClusterPlan, seed = 1): Promise<World
   return world;
 }
 
-/** Every node is a member of one view, and every service that is to run is told as started. */
+/** Whether every node is a member of one view and every enabled service is reported as started. */
 export function isWhole(world: World): boolean {
   return world.hosts.every(({ daemon }) => {
     const status = daemon?.status();
@@ -31,7 +31,7 @@ export function statusOf(world: World, node: number): StatusDocument {
   return status;
 }
 
-/** What that node tells of a service. */
+/** The status of a service on that node. */
 export function serviceOn(world: World, node: number, service: string): StatusDocument['services'][number] {
   const found = statusOf(world, node).services.find(({ id }) => id === service);
   if (found === undefined) throw new Error(`there is no ${service}`);
@@ -40,11 +40,11 @@ export function serviceOn(world: World, node: number, service: string): StatusDo
 
 export function eventsOf(world: World, node: number): readonly ClusterEvent[] {
   const events = world.host(node).daemon?.events(0) ?? [];
-  if (events instanceof Promise) throw new Error(`node ${node} still reads its events of before`);
+  if (events instanceof Promise) throw new Error(`node ${node} is still reading its earlier events`);
   return events;
 }
 
-/** Names of the events that are about one of these, in the order in which the node told them. */
+/** The names of the events about any of these subjects, in the order in which the node emitted them. */
 export function simulation(
   world: World,
   node: number,
@@ -58,7 +58,7 @@ export function simulation(
     .map(({ name }) => name);
 }
 
-/** Gives a command and lets time pass until its result is there. */
+/** Advances time until the command returns. */
 export async function asked<T>(world: World, command: Promise<T> | undefined, within = 120_000): Promise<T> {
   if (command === undefined) throw new Error('there is no daemon to ask');
   let result: { readonly value: T } | undefined;
@@ -69,7 +69,7 @@ export async function asked<T>(world: World, command: Promise<T> | undefined, wi
   return (result as unknown as { readonly value: T }).value;
 }
 
-/** An operator tells the daemon of node `at` that `node` is down. */
+/** An operator confirms on node `at` that `node` is down. */
 export function confirmDown(world: World, at: number, node: string): Promise<CommandResult> {
   return asked(world, world.host(at).daemon?.confirmDown({ node, who: 'root' }));
 }

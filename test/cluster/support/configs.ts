@@ -7,7 +7,7 @@ import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from './cluster.ts';
 
-/** A resource of the world; `attributes` are what a change of the file may be about. */
+/** A simulated resource. A change of the file may modify its `attributes`. */
 export function res(name: string, value = '1', ...children: readonly ResourceConfig[]): ResourceConfig {
   return { ...RESOURCE_DEFAULTS, type: 'sim', name, id: `sim:${name}`, attributes: { value }, children };
 }
@@ -31,7 +31,7 @@ export function push(world: World, node: number, config: ClusterConfig): Promise
   return asked(world, world.host(node).daemon?.config.push(command));
 }
 
-/** Every node that is up uses that version, and every service of it is settled. */
+/** Whether every running node uses that version and all its services have settled. */
 export function follows(world: World, version: number): boolean {
   const up = world.hosts.filter(({ daemon }) => daemon !== undefined);
   return up.every(({ id }) => {

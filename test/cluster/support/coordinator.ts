@@ -1,4 +1,4 @@
-/** A coordinator of two nodes with nobody behind it: nothing it submits comes in force before the test says so. */
+/** An isolated coordinator of two nodes. The test decides when its submissions are committed. */
 import {
   type Coordinator,
   type CoordinatorDeps,
@@ -16,11 +16,11 @@ export interface CoordinatorBed {
   readonly coordinator: Coordinator;
   /** The last value submitted for each key. */
   readonly submitted: ReadonlyMap<string, unknown>;
-  /** Orders, in words: `stop service:web on 1`. */
+  /** Commands as text: `stop service:web on 1`. */
   readonly orders: readonly string[];
 }
 
-/** One service, web. `inForce`: everything submitted is in force at once. */
+/** One service, web. With `inForce`, every submission is committed immediately. */
 export function coordinatorOn(
   ledger: Ledger,
   options: { readonly inForce?: boolean } & Partial<Pick<CoordinatorDeps, 'leaving'>> = {},
@@ -51,7 +51,7 @@ export function coordinatorOn(
     },
     membership: { peer: () => undefined, couldJoin: () => false, membersSince: 0 },
     rpc: {
-      fence: () => Promise.resolve(new Error('nobody is lost')),
+      fence: () => Promise.resolve(new Error('no node is lost')),
       echoAge: async () => undefined,
     },
     agents: { types: [], find: () => undefined },
@@ -64,7 +64,7 @@ export function coordinatorOn(
       return new Promise(() => {});
     },
     startFence: () => {
-      throw new Error('nobody is lost');
+      throw new Error('no node is lost');
     },
     readBmcTimer: async () => 'it has none',
     agentsGone: Promise.resolve(),

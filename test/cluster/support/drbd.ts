@@ -1,7 +1,7 @@
 /**
- * DRBD in a simulated cluster, as the kernel behaves: a Primary that loses its peer freezes and calls the handler once a
- * loss; the handler's answer counts only while the connection has not been there again. The daemons see it through
- * `drbdsetup` and `drbdadm` in the form of DRBD 8.4.
+ * Simulates DRBD's kernel behavior. A Primary that loses its peer suspends I/O and calls the handler once per loss. The
+ * handler's result applies only if the connection has not been restored since. The daemons see the output of
+ * `drbdsetup` and `drbdadm` in the format of DRBD 8.4.
  */
 import type { DrbdFencePeerResult } from '#src/api/types/commands.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
@@ -19,14 +19,14 @@ export interface SimDrbd {
   /** Makes that node Primary; Secondary otherwise. */
   primary(resource: string, ...nodes: readonly number[]): void;
   disk(resource: string, node: number, state: string): void;
-  /** The replication link is gone: each Primary that is up freezes and has its handler called. */
+  /** Cuts the replication link. Each running Primary suspends I/O and calls its handler. */
   cut(resource: string): void;
-  /** It is back. */
+  /** Restores the replication link. */
   heal(resource: string): void;
   frozen(resource: string, node: number): boolean;
-  /** From now on `drbdadm resume-io` fails there so often. */
+  /** Makes the next calls of `drbdadm resume-io` fail. */
   failResume(times: number): void;
-  /** `drbdadm primary` without a peer asks first. */
+  /** `drbdadm primary` calls the handler first if there is no peer. */
   promote(resource: string, node: number): Promise<DrbdFencePeerResult>;
 }
 
@@ -39,7 +39,7 @@ interface Side {
 interface Resource {
   readonly sides: Map<number, Side>;
   connected: boolean;
-  /** Counts connections. */
+  /** The number of connections so far. */
   era: number;
 }
 
@@ -111,10 +111,10 @@ export async function clusterWithDrbd(
     answers.push(`${name}@${node} ${result.outcome}`);
     const other = world.host(peer);
     if (result.outcome === 'fenced' && other.powered && other.losses === before)
-      throw new Error(`${name}@${node} was told that node${peer} is fenced, but it has been on all the time`);
+      throw new Error(`${name}@${node} was notified that node${peer} is fenced, but that node was never off`);
     const { disk } = side(name, node);
     if (result.outcome === 'fenced' && disk !== 'UpToDate')
-      throw new Error(`${name}@${node} was told to go on with a disk that is ${disk}`);
+      throw new Error(`${name}@${node} was allowed to continue with a disk that is ${disk}`);
     if (result.outcome === 'fenced' && !of(name).connected && of(name).era === era)
       side(name, node).frozen = false;
     return result;

@@ -1,4 +1,4 @@
-/** Where a merge happens: three nodes, nothing heard from outside the view, nobody asked for anything. */
+/** The default context of a merge: three nodes, no heartbeats from outside the view, and no requests. */
 import type { MergeContext } from '#src/cluster/ledger/merge-view.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { NOW } from '#test/resources/service-samples.ts';

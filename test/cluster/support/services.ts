@@ -1,4 +1,4 @@
-/** The coordinator's controller over nodes that do as they are told: what runs where is what the orders made of it. */
+/** The service controller with simulated nodes that execute every command. */
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
@@ -16,7 +16,7 @@ export interface ServicesPlan {
   readonly nodes: number;
   readonly services: readonly (Partial<ServiceConfig> & { readonly name: string })[];
   readonly domains?: ClusterConfig['domains'];
-  /** Nodes that are no members. */
+  /** Nodes that are not members. */
   readonly missing?: readonly number[];
   /** Whether an operation succeeds. */
   readonly succeeds?: (operation: string, service: string, node: number) => boolean;
@@ -26,7 +26,7 @@ export interface ServicesPlan {
   readonly answer?: (operation: string, node: number) => Performed | undefined;
   /** The ledger that an earlier coordinator has left. */
   readonly ledger?: Ledger;
-  /** How long it takes, ms. */
+  /** The duration of an operation, in ms. */
   readonly takes?: () => number;
 }
 
@@ -35,18 +35,18 @@ export interface Bench {
   readonly timeline: Timeline;
   /** `start service:web@2`, in the order in which they reached the nodes. */
   readonly orders: readonly string[];
-  /** Nodes that fail the check `br0`, and those that are on their way out. */
+  /** Nodes that fail the check `br0`, and nodes that are leaving. */
   readonly unwell: Set<number>;
   readonly leaving: Set<number>;
-  /** By node: what really runs there. */
+  /** The nodes on which the service is actually running. */
   runs(service: string): readonly number[];
-  /** Lets that much time pass, or until nothing happens any more. */
+  /** Advances time by `ms`, or until the cluster is idle. */
   pass(ms?: number): Promise<void>;
-  /** `web@1 db@2`: what is started where, in the order of the file; what is not is left out. */
+  /** The started services and their nodes, in file order: `web@1 db@2`. */
   where(): string;
 }
 
-/** `observe` is told each operation when it begins to change something. */
+/** `observe` is called when an operation begins to take effect. */
 export function bench(
   plan: ServicesPlan,
   observe: (operation: string, service: string, node: number, bench: Bench) => void = () => {},
@@ -66,7 +66,7 @@ export function bench(
   const succeeds = plan.succeeds ?? (() => true);
   const isIn = (id: number): boolean => plan.missing?.includes(id) !== true;
 
-  /** Last operation of each service on each node: one after the other, as on a real node; a stop ends a start. */
+  /** The last operation of each service on each node. Operations are serialized, and a stop cancels a start. */
   const last = new Map<string, { readonly kind: string; readonly done: Promise<void>; cancelled: boolean }>();
 
   async function perform(node: number, service: string, operation: Operation): Promise<Performed> {

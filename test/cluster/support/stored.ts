@@ -1,8 +1,8 @@
-/** What lies on the disk of a simulated host, as its daemon would read it at its next start. */
+/** The state on the disk of a simulated host, as its daemon would read it at the next start. */
 import { type DurableState, decode } from '#src/membership/ledger-store.ts';
 import type { World } from '#src/sim/world-type.ts';
 
-/** Throws when nothing that can be read lies there. */
+/** Throws if the disk has no readable state. */
 export function storedOn(world: World, node: number): DurableState {
   const bytes = world.host(node).disk.files.get('/var/lib/picket/ledger')?.safe;
   const state = bytes === undefined ? undefined : decode(bytes);

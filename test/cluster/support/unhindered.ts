@@ -1,4 +1,4 @@
-/** Nodes and a configuration that keep nothing from starting or moving: a test says only what it is about. */
+/** Nodes and a configuration that never prevent a start or a move, so that a test specifies only what it needs. */
 import type { ServiceControllerDeps } from '#src/cluster/services/controller.ts';
 
 export const UNHINDERED = {

@@ -1,4 +1,4 @@
-/** Node 2's part of the agreement, with a disk whose writes can be held and others that answer as the test says. */
+/** The agreement on node 2, with a disk whose writes can be held and peers whose replies the test controls. */
 
 import type { Log } from '#src/host/ports.ts';
 import { Agreement } from '#src/membership/agreement.ts';
@@ -20,9 +20,9 @@ export interface Probe {
 }
 
 export interface ProbeOptions {
-  /** Why it follows nobody now. */
+  /** Why the node currently follows no proposer. */
   readonly objection?: string;
-  /** What the others say; `done` to everything without it. */
+  /** The replies of the peers. The default is `done`. */
   readonly answer?: (body: Request) => Reply;
   readonly viewEnded?: (agreement: Agreement) => void;
   readonly leaving?: boolean;

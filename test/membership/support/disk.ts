@@ -1,4 +1,4 @@
-/** A disk with the files of one daemon, over which time passes as needed. */
+/** A simulated disk with the files of one daemon. */
 import type { Files } from '#src/host/ports.ts';
 import { createTimeline, type Timeline } from '#src/sim/clock.ts';
 import { createDisk, type Disk } from '#src/sim/disk.ts';
@@ -12,7 +12,7 @@ export interface TestDisk {
   readonly timeline: Timeline;
   readonly life: Life;
   readonly files: Files;
-  /** Lets time pass until it has settled. */
+  /** Advances time until the promise settles. */
   done<T>(work: Promise<T>): Promise<T>;
 }
 

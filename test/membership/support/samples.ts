@@ -1,4 +1,4 @@
-/** Incarnations, members, epochs, heartbeats, records and moments to try membership on, with defaults for what a test does not care about. */
+/** Sample incarnations, members, epochs, heartbeats and records with defaults, for membership tests. */
 import type { ProposalInput } from '#src/membership/proposal-policy.ts';
 import type {
   Epoch,
@@ -21,7 +21,7 @@ export function incarnation(bootNumber = 1, count = 1): Incarnation {
   return { boot: boot(bootNumber), count };
 }
 
-/** Node `id` in boot `id`, unless told otherwise. */
+/** Node `id`, by default in boot `id`. */
 export function member(id: number, own: Incarnation = incarnation(id)): Member {
   return { id, incarnation: own };
 }
@@ -50,7 +50,7 @@ export function nodeEntry(standing: NodeStanding, own: Incarnation | undefined =
   return { standing, incarnation: own, since: 0, why: 'as the test has it' };
 }
 
-/** A heartbeat of node 2 to node 1, which it hears. */
+/** A heartbeat from node 2 to node 1, with a current echo. */
 export function heartbeat(fields: Partial<Heartbeat> = {}): Heartbeat {
   return {
     sender: 2,
@@ -68,7 +68,7 @@ export function heartbeat(fields: Partial<Heartbeat> = {}): Heartbeat {
   };
 }
 
-/** Node 2 in an active view of 1, 2 and 3 that node 1 coordinates; nothing has changed for long. */
+/** Node 2 in a long-stable view of nodes 1, 2 and 3 that node 1 coordinates. */
 export const CALM: ProposalInput = {
   now: 100_000,
   self: member(2),
