@@ -41,7 +41,7 @@ test('cluster.xml: size and nesting depth', () => {
   ]);
   const deep = (depth: number): string => `${'<a>'.repeat(depth)}${'</a>'.repeat(depth)}`;
   expect(messages(deep(64))).toEqual([]);
-  expect(messages(deep(65))).toEqual(['elements are nested more than 64 deep']);
+  expect(messages(deep(65))).toEqual(['elements are nested more than 64 levels deep']);
 });
 
 test('messages of a check: errors first', () => {
@@ -61,7 +61,7 @@ test('names', () => {
   const cluster = (length: number): readonly string[] =>
     broken('name="pair"', `name="${'x'.repeat(length)}"`);
   expect(cluster(64)).toEqual([]);
-  expect(cluster(65)).toEqual([expect.stringContaining('at most 64 characters')]);
+  expect(cluster(65)).toEqual([expect.stringContaining('at most 64 letters')]);
   const domain = (length: number): readonly string[] =>
     complain(SAMPLE.replaceAll('"any"', () => `"${'x'.repeat(length)}"`));
   expect(domain(128)).toEqual([]);

@@ -39,7 +39,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   'cluster/': [
     ...CORE,
-    'agents/carrier-look.ts',
+    'agents/carrier.ts',
     'api/types/',
     'api/operation.ts',
     'api/operations.ts',
@@ -305,6 +305,7 @@ describe('every file of src', () => {
       // The output of IPaddr2 and libvirt.
       'src/agents/mapped/address-agent.ts: reason.includes(',
       'src/agents/vm/end-migration.ts: reason.startsWith(',
+      'src/agents/vm/monitor.ts: reason.startsWith(',
       // `mentions` searches for a name, not for a phrase.
       'src/conditions/words.ts: message.split(',
       // The output of a fence agent.

@@ -61,8 +61,8 @@ const REFUSALS: readonly (readonly [
   ['an unknown path', 'GET', '/v1/nothing', '', 404, /no route matches \/v1\/nothing/],
   ['an unknown operation', 'POST', '/v1/services/web/explode', '', 404, /enable, disable, stop/],
   ['an empty name', 'POST', '/v1/nodes//fence', '', 404, /no route matches/],
-  ['the wrong method', 'POST', '/v1/status', '', 405, /takes GET, not POST/],
-  ['reading a command', 'GET', '/v1/reload', '', 405, /takes POST, not GET/],
+  ['the wrong method', 'POST', '/v1/status', '', 405, /accepts GET, not POST/],
+  ['reading a command', 'GET', '/v1/reload', '', 405, /accepts POST, not GET/],
   ['broken JSON', 'POST', '/v1/services/web/enable', '{"node":', 400, /not valid JSON/],
   ['JSON that is not an object', 'POST', '/v1/services/web/enable', '[1]', 400, /must be a JSON object/],
   [
@@ -71,7 +71,7 @@ const REFUSALS: readonly (readonly [
     '/v1/services/web/enable',
     '{"nod":"node1"}',
     400,
-    /unknown field "nod" \(known: node, prefer, who, althoughUnclear\)/,
+    /unknown field "nod" \(allowed: node, prefer, who, althoughUnclear\)/,
   ],
   [
     'a field of the wrong type',
@@ -129,7 +129,7 @@ const REFUSALS: readonly (readonly [
     '/v1/nodes/node2/fence',
     '{"node":"node1"}',
     400,
-    /^unknown field "node" \(known: action\)$/,
+    /^unknown field "node" \(allowed: action\)$/,
   ],
   [
     'a query flag that is not a boolean',

@@ -46,7 +46,7 @@ test('a password keeps its spaces and is not echoed', async () => {
 
 test.each(['\x03', '\x04'])('%j aborts the command and reports that nothing was changed', async (key) => {
   const { code, stdout } = await atTerminal(`await asker.ask('One'); console.log('went on')`, key);
-  expect(stdout).toContain('picket: nothing was changed');
+  expect(stdout).toContain('picket: canceled; nothing was changed');
   expect(stdout).not.toContain('went on');
   expect(code).toBe(130);
 });

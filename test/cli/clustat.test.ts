@@ -127,7 +127,7 @@ test.each(EXITS)('clustat %s is exit code %i', async (args, code, last) => {
 test('clustat -s suggests a name for an unknown service', async () => {
   expect(await clustat(['-s', 'guest1'])).toMatchObject({
     code: 255,
-    stderr: 'clustat: there is no service:guest1 in cluster.xml: did you mean vm:guest1?\n',
+    stderr: 'clustat: service:guest1 is not defined in cluster.xml; did you mean vm:guest1?\n',
   });
 });
 

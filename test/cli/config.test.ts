@@ -18,7 +18,7 @@ test('show prints the file on standard output and its metadata on standard error
   const { code, stdout, stderr } = await runCli('picket', ['config', 'show'], { socket: socketPath });
   expect(code).toBe(0);
   expect(stdout).toBe('<cluster name="an-cluster" config_version="9">\n</cluster>\n');
-  expect(stderr).toMatch(/^version 9 \(999999999999\) is active since .*, by root on node1: more memory\n/);
+  expect(stderr).toMatch(/^version 9 \(999999999999\) is active, since .*, by root on node1: more memory\n/);
   expect(stderr).toContain('not yet applied to: service:web\n');
   expect(stderr).toContain('/etc/picket/cluster.xml differs: it contains version 10 (aaaaaaaaaaaa)');
 });
@@ -130,6 +130,6 @@ test('history lists each version with its user and reason', async () => {
   const { code, stdout } = await runCli('picket', ['config', 'history'], { socket: socketPath });
   expect(code).toBe(0);
   expect(stdout).toMatch(
-    /^Version +Digest +Since +By +Why\n9 \* +999999999999 +2027-01-15 08:00:00 +root on node1 +more memory\n$/,
+    /^Version +Digest +Since +By +Reason\n9 \* +999999999999 +2027-01-15 08:00:00 +root on node1 +more memory\n$/,
   );
 });

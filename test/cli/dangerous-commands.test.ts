@@ -25,7 +25,7 @@ test.each(['yes\n', 'node1\n', '\n', '\x04'])('confirm-down does nothing on the 
   const { socketPath, cluster } = await serve({ cluster: memoryCluster(wounded()) });
   const { code, stdout } = await atTerminal(socketPath, 'confirm-down node2', typed);
   expect(code).toBe(1);
-  expect(stdout).toContain('nothing was done');
+  expect(stdout).toContain('nothing was changed');
   expect(cluster.told).toEqual([]);
 });
 

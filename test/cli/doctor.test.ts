@@ -119,7 +119,7 @@ describe('a node', () => {
 
   test('whose clock is an hour ahead is reported, but a slow response is not', () => {
     expect(judged(FIRST, second({}, 3_600_000))).toEqual([
-      'error node2: the clock of node2 is 60 min ahead of that of node1 | on node2: chronyc makestep',
+      'error node2: the clock of node2 is 60 min ahead of node1 | on node2: chronyc makestep',
     ]);
     const slow = { ...second(), clock: { ahead: 2_500, unsure: 2_400 } };
     expect(judged(FIRST, slow)).toEqual([]);
@@ -129,7 +129,7 @@ describe('a node', () => {
     const clock = { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] };
     const loose = { ...FIRST, look: look({ host: { ...HOST, clock } }) };
     expect(judged(loose, second({}, 5_000))[0]).toBe(
-      'error node1: the clock of node2 is 5.0 s ahead of that of node1 | on node1: timedatectl set-ntp true',
+      'error node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
     );
   });
 
@@ -301,7 +301,7 @@ describe('the cluster', () => {
   test('reports a forgotten standby and a loss of quorum', () => {
     const resting = node(2, { standby: { who: 'root', since: NOW - 9e8 } });
     expect(judged(healthy({ ...CALM, nodes: [node(1), resting] }))).toEqual([
-      'error node2: node2 is in standby by root: it takes no services, also when another node fails | picket online node2',
+      'error node2: node2 was put in standby by root and accepts no services, even if another node fails | picket online node2',
     ]);
     const view = { ...healthy().view, members: ['node1'], quorate: false, reason: '1 of 3 votes' };
     const nodes = [node(1), node(2, { standing: 'lost', peer: 'dead' })];
@@ -350,8 +350,8 @@ describe('the cluster', () => {
       advice,
     });
     expect(judged(status, status)).toEqual([
-      `warning node2: ${resting} | picket online node2`,
-      `warning node1: ${frozen} | picket thaw service:db`,
+      'warning node2: node2 was put in standby by root and accepts no services, even if another node fails | picket online node2',
+      'warning node1: service:db is frozen by root; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
     ]);
   });
 
@@ -410,7 +410,7 @@ describe('the cluster', () => {
     expect(judged(healthy({ services }))).toEqual([
       'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket relocate service:flaky',
       'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
-      'warning node1: service:db is frozen: not monitored, so it may be down; not restarted, not moved | picket thaw service:db',
+      'warning node1: service:db is frozen; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
       'warning : service:past is disabled: disabled by root | picket enable service:past',
     ]);
   });

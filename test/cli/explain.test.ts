@@ -10,13 +10,13 @@ test('picket explain shows the rules, and each node with its reasons', async () 
     code: 0,
     stderr: '',
     stdout: [
-      'service:web is started on node1: started on node1',
+      'service:web is started on node1',
       '  failover domain prefer_n01: node1 (1), node2 (2)',
       '  depends on service:storage, on the same node',
       '',
-      '  Node           Can take it  Why',
-      '  node1 (owner)  yes          priority 1 in failover domain prefer_n01, owns it',
-      '  node2          no           depends on service:storage, which is on node1',
+      '  Node           Eligible  Reason',
+      '  node1 (owner)  yes       priority 1 in failover domain prefer_n01, owns it',
+      '  node2          no        depends on service:storage, which is on node1',
       '',
     ].join('\n'),
   });

@@ -30,7 +30,7 @@ test('guest add shows its findings and the change, and applies exactly that chan
   const args = ['guest', 'add', 'web0', '--disk-drbd', 'r0', '--domain', 'first', '--set', 'a=b=c', '--yes'];
   const ran = await runCli('picket', args, { socket: socketPath });
   expect(ran).toMatchObject({ code: 0, stderr: '' });
-  expect(ran.stdout).toBe(`web0 runs on node1
+  expect(ran.stdout).toBe(`web0 is running on node1
   node1: can run on and migrate to this node
   node2: cannot run on this node
     error: there is no bridge br0

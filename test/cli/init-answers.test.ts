@@ -78,10 +78,10 @@ test('everything except the peer address and the BMC credentials is detected', a
 
 test('without a terminal, all missing options are listed together', async () => {
   await expect(answer({})).rejects.toThrow(
-    'missing: --node ADDRESS of the other host, --bmc-user USER, --bmc-password-file FILE, --yes',
+    'Missing options: --node ADDRESS of the second host, --bmc-user USER, --bmc-password-file FILE, --yes',
   );
   await expect(answer({ node: ['n2'], bmcUser: ['admin'] })).rejects.toThrow(
-    'missing: --bmc-password-file FILE, --bmc n2=ADDRESS (or --no-fencing), --yes',
+    'Missing options: --bmc-password-file FILE, --bmc n2=ADDRESS (or --no-fencing), --yes',
   );
 });
 
@@ -154,8 +154,8 @@ test('prompts for the rest, repeats a prompt after an invalid answer, and tests 
 
 test('prompts for the details of a host that SSH cannot reach', async () => {
   const asker = dialog(
-    ['Its name', 'n 3'],
-    ['Its name', 'n3'],
+    ['Host name', 'n 3'],
+    ['Host name', 'n3'],
     ["Address of n3's BMC", '-'],
     ['Continue', 'y'],
     ['Router', ''],

@@ -7,7 +7,9 @@ test('prints the metrics of the daemon', async () => {
   const { socketPath } = await serve();
   const { stdout, stderr, code } = await runCli('picket', ['metrics'], { socket: socketPath });
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-  expect(stdout).toMatch(/^# HELP picket_up The daemon answers\.\n# TYPE picket_up gauge\npicket_up 1\n/);
+  expect(stdout).toMatch(
+    /^# HELP picket_up Whether the daemon responds\.\n# TYPE picket_up gauge\npicket_up 1\n/,
+  );
   expect(stdout).toMatch(/[^\n]\n$/);
 });
 

@@ -47,7 +47,7 @@ test('does not treat the node as rejoined before it has rebooted', async () => {
   expect(ran.code).toBe(1);
   expect(JSON.parse(ran.stdout)).toMatchObject({
     code: 'FAIL',
-    message: expect.stringMatching(/^node2 is not back in time \(member: .*: picket status says/),
+    message: expect.stringMatching(/^node2 did not rejoin before the timeout \(member: .*: picket status$/),
   });
 });
 

@@ -44,8 +44,8 @@ test.each<[string, string, ServiceOptions, Partial<ServiceParts>]>([
 });
 
 test.each<[string, string, ServiceOptions, string]>([
-  ['all missing options together', 'web', {}, 'missing: --unit UNIT (apache2, nginx), --yes'],
-  ['a file system without a device', 'filesystem', { yes: true }, 'missing: --device DEVICE'],
+  ['all missing options together', 'web', {}, 'Missing options: --unit UNIT (apache2, nginx), --yes'],
+  ['a file system without a device', 'filesystem', { yes: true }, 'Missing options: --device DEVICE'],
   ['an invalid address', 'address', { address: '10.0.0' }, '--address: "10.0.0" is not an IP address'],
   [
     'a mount point without a device',
@@ -79,5 +79,5 @@ test('prompts offer defaults and are repeated after an invalid answer', async ()
     address: '10.0.0.80',
   });
   expect(asker.left()).toEqual([]);
-  expect(asker.said.join('\n')).toContain('this host has no ngin');
+  expect(asker.said.join('\n')).toContain('ngin is not installed on this host');
 });

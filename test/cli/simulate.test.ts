@@ -30,7 +30,7 @@ test('simulates events on a file, and notes that the daemon does not respond', a
     'the local picketd does not respond, so the simulation begins with a fresh start of all nodes\n',
   );
   expect(stdout).toMatch(/10\.0 s {2}power off an-node01\n/);
-  expect(stdout).toMatch(/an-node01 is fenced/);
+  expect(stdout).toMatch(/an-node01 is confirmed off: fenced by an-node02/);
   expect(stdout).toMatch(/service:web +running on an-node02, previously on an-node01; down for 1\d s/);
   expect(code).toBe(0);
 });
@@ -75,8 +75,8 @@ test.each<[readonly string[], SimulateOptions, string]>([
   [['web fails'], { all: true }, '2 --all simulates every failure and cannot be combined with "web fails"'],
   [['web fails'], { startTime: ['wbe=3s'] }, '2 start time: unknown service wbe; did you mean service:web?'],
   [['web fails'], { startTime: ['web'] }, '2 invalid start time "web": expected SERVICE=TIME'],
-  [['web fails'], { startTime: ['web=soon'] }, '2 start time: "soon" is no time'],
-  [['web fails'], { bootTime: '-3s' }, '2 boot time: "-3s" is no time: a time is never negative'],
+  [['web fails'], { startTime: ['web=soon'] }, '2 invalid start time "soon"'],
+  [['web fails'], { bootTime: '-3s' }, '2 invalid boot time "-3s": a duration cannot be negative'],
 ])('%j with %j is rejected with an explanation', async (args, options, words) => {
   expect(await refused(options, EXAMPLE, ...args)).toContain(words);
 });
@@ -133,13 +133,13 @@ test('services with the same outcome share one line', () => {
     LOOK,
   );
   expect(text.split('\n')).toEqual([
-    'c, as it is now',
+    'c, current state',
     '    20.0 s  30 services are started on n2, the last at 22.9 s: vm:g0, vm:g1, vm:g2 and 27 more',
     '',
     'Outcome',
     '  vm:g0, vm:g1, vm:g2 and 27 more  running on n2, previously on n1; down for 12 s to 15 s',
     '  service:web                      down: no node may run it',
-    '  1 other                          not touched',
+    '  1 other                          not affected',
   ]);
 });
 
@@ -181,10 +181,10 @@ test('each failure is a row with the affected services, their downtime and the r
   const rows = text.split('\n').map((line) => line.split(/ {2,}/));
   expect(rows.slice(1, 5)).toEqual([
     ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'],
-    ['n1 crashes (and 1 like it)', '1', '2 for 12 s to 15 s', '-', '-'],
+    ['n1 crashes (and 1 similar)', '1', '2 for 12 s to 15 s', '-', '-'],
     [
       ...['unplug n1', '1', '-', 'vm:b, vm:c and 1 more'],
-      'a person: picket confirm-down n1; helps: a second method',
+      'operator action: picket confirm-down n1; suggestion: a second method',
     ],
     ['cut link lan', 'all', '-', '-', 'failover is impossible until it is repaired'],
   ]);

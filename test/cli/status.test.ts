@@ -69,7 +69,7 @@ test("a node that is not the coordinator shows the coordinator's waits", async (
   });
   const { socketPath } = await serve({ cluster });
   const { stdout } = await runCli('picket', ['status'], { socket: socketPath });
-  expect(stdout).toContain(`service:web waits for a node: ${waits}\n`);
+  expect(stdout).toContain(`no node can run service:web: ${waits}\n`);
   expect(stdout).toContain('picket explain service:web');
 });
 
@@ -102,7 +102,7 @@ test.each([
   let typed = false;
   child.stdout.on('data', (data) => {
     seen += data;
-    if (typed || !seen.includes('arrow and page keys scroll')) return;
+    if (typed || !seen.includes('scroll with the arrow and page keys')) return;
     typed = true;
     child.stdin.write(key);
   });

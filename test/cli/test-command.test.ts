@@ -198,7 +198,7 @@ describe('real operations', () => {
     const { run } = await lab(broken);
     const { code, stdout, stderr } = await run('start');
     expect([code, stdout]).toEqual([1, '[start] ocf:d\n[start] process:p\n']);
-    expect(stderr).toMatch(/picket: start of process:p failed: .*no such port.*still up/);
+    expect(stderr).toMatch(/picket: process:p: .*no such port.*still running/);
     expect((await run('status')).stdout).toContain('[status] ocf:d: running');
   });
 
@@ -268,7 +268,10 @@ describe('real operations', () => {
     const folder = await tempFolder();
     const args = (op: string): string[] => ['test', op, path, 'web', '--run', folder, '--node', 'a'];
     const { code, stderr } = await runCli('picket', args('start'), { socket: `${folder}/none.sock` });
-    expect([code, stderr]).toEqual([0, expect.stringContaining('no other node runs service:web')]);
+    expect([code, stderr]).toEqual([
+      0,
+      expect.stringContaining('service:web is not running on another node'),
+    ]);
     expect((await runCli('picket', args('stop'), { socket: `${folder}/none.sock` })).code).toBe(0);
   });
 

@@ -174,11 +174,11 @@ test('unavailable data is listed with the reason, and a hung tool is called only
   expect(part.gaps).toEqual(
     expect.arrayContaining([
       { what: 'picket status', why: 'picketd is not running' },
-      { what: 'virsh version', why: 'no answer within 15 s' },
-      { what: 'virsh list --all', why: 'virsh did not answer before' },
+      { what: 'virsh version', why: 'timed out after 15 s' },
+      { what: 'virsh list --all', why: 'virsh timed out earlier' },
       { what: 'drbdadm status', why: 'not installed' },
       { what: 'journal/kernel.log', why: 'No journal files were found.' },
-      { what: 'events', why: 'there is no /nowhere/state/events.jsonl' },
+      { what: 'events', why: '/nowhere/state/events.jsonl does not exist' },
     ]),
   );
 });
@@ -197,6 +197,6 @@ test('a long journal is truncated to its newest lines, and the truncation is not
   expect(kept.at(-1)).toBe(`${line} 9999`);
   expect(kept.length).toBeLessThan(7_000);
   expect(part.gaps.find(({ what }) => what === 'journal/kernel.log')?.why).toMatch(
-    /^cut: only the newest \d+ lines/,
+    /^truncated to the newest \d+ lines/,
   );
 });

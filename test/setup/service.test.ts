@@ -89,6 +89,6 @@ test('an added service can be removed completely', () => {
   expect(removed.text).not.toContain('10.0.0.80');
   expect(loadConfig(removed.text, 'c', agents).config?.services).toEqual([]);
   expect(removeService(removed.text, 'service:shop')).toEqual({
-    problem: 'it has no service:shop of its own',
+    problem: 'service:shop is not defined directly under <rm>',
   });
 });

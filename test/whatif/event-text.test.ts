@@ -63,9 +63,9 @@ describe('a syntax error reports its position and the expected input', () => {
   test.each([
     ['power of node2', '"power of node2": syntax error after "power"; did you mean "off" or "on"?'],
     ['power off node3', 'syntax error after "power off"; did you mean "node1" or "node2"?'],
-    ['power off', 'unexpected end after "power off"; expected a node (node1, node2)'],
-    ['cut link bcn', 'expected a link (lan, sn)'],
-    ['power off node2 soon', 'syntax error after "power off node2"; expected at TIME'],
+    ['power off', 'unexpected end after "power off"; expected: a node (node1, node2)'],
+    ['cut link bcn', 'expected: a link (lan, sn)'],
+    ['power off node2 soon', 'syntax error after "power off node2"; expected: at TIME'],
     [
       'power off node2 at noon',
       'invalid time "noon" in "power off node2 at noon": use a number with ms, s, min or h',

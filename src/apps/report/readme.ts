@@ -22,32 +22,32 @@ export function readme(contents: Contents): string {
   const { cluster, span, parts, missing, hasTimeline, stamp, command } = contents;
   const second = (at: number): string => stamp(at).replace(/\.\d+$/, '');
   const lines = [
-    `Report of the Picket cluster ${cluster}`,
-    `from ${second(span.from)} to ${second(span.to)}, by the clock of the host where it was made`,
+    `Report for the Picket cluster ${cluster}`,
+    `from ${second(span.from)} to ${second(span.to)}, according to the clock of the host that created it`,
     '',
-    'Where to begin',
-    ...(hasTimeline ? ['  timeline.txt            what happened, on all nodes, in the order of time'] : []),
-    '  NODE/status.txt         how the node saw the cluster when the report was made',
-    '  NODE/journal/picket.log why: what picketd wrote',
+    'Where to start',
+    ...(hasTimeline ? ['  timeline.txt            the events of all nodes in chronological order'] : []),
+    '  NODE/status.txt         the cluster status on that node when the report was created',
+    '  NODE/journal/picket.log the log of picketd',
     '',
-    'Passwords, keys and tokens are replaced by ***. Look through it all the same before it leaves your house: it holds',
+    'Passwords, keys and tokens are replaced with ***. Review the report before you share it, because it contains the',
     'names and addresses of hosts and guests.',
     '',
     'Nodes',
     ...parts.map(({ folder, part }) => {
       const name = folder === part.node ? '' : ` (${part.node})`;
-      return `  ${folder}/${name}  Picket ${part.version}, gathered at ${second(part.at)} by its own clock`;
+      return `  ${folder}/${name}  Picket ${part.version}, collected at ${second(part.at)} (that node's clock)`;
     }),
     ...missing.map(({ node, why }) => `  ${node}  MISSING: ${why}`),
   ];
   if (missing.length > 0)
-    lines.push('', 'For a missing node run there, as root; it needs no daemon:', `  ${command}`);
-  lines.push('', 'In the folder of each node', ...columns(filesOf(parts)));
+    lines.push('', 'On each missing node, run this command as root. It requires no daemon:', `  ${command}`);
+  lines.push('', 'Files in the directory of each node', ...columns(filesOf(parts)));
   for (const { part } of parts)
     if (part.gaps.length > 0)
       lines.push(
         '',
-        `Not to be had on ${part.node}`,
+        `Not available on ${part.node}`,
         ...columns(part.gaps.map(({ what, why }) => [what, why])),
       );
   return `${lines.join('\n')}\n`;

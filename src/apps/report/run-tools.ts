@@ -21,7 +21,7 @@ const JOURNAL_MS: Millis = 30_000;
 /** Newest lines of a journal, and the most characters of them. */
 const JOURNAL_LINES = 40_000;
 const JOURNAL_CHARACTERS = 4 * 1024 * 1024;
-const NO_TIME = 'the time for the report was over';
+const NO_TIME = 'the time limit for the report was reached';
 
 /** `hung` holds programs that did not answer: they would not do so the next time, and all others wait meanwhile. */
 export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<string>): Promise<ToolOutput> {
@@ -30,7 +30,7 @@ export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<strin
   for (const [program, ...args] of tool.commands) {
     const command = [program, ...args].join(' ');
     const left = ports.end - ports.clock.now();
-    const missing = hung.has(program) ? `${program} did not answer before` : left <= 0 ? NO_TIME : undefined;
+    const missing = hung.has(program) ? `${program} timed out earlier` : left <= 0 ? NO_TIME : undefined;
     if (missing !== undefined) {
       gaps.push({ what: command, why: missing });
       continue;
@@ -55,9 +55,9 @@ function whyFailed(outcome: CommandOutcome, timeout: Millis): string | undefined
     case 'not-started':
       return outcome.missing ? 'not installed' : outcome.reason;
     case 'timed-out':
-      return `no answer within ${Math.round(timeout / 1000)} s`;
+      return `timed out after ${Math.round(timeout / 1000)} s`;
     case 'signalled':
-      return `ended by ${outcome.signal}`;
+      return `killed by ${outcome.signal}`;
     case 'cancelled':
       return 'cancelled';
     case 'exited': {
@@ -85,11 +85,11 @@ export async function readJournal(
   const gaps: Gap[] = [];
   const isFine = warning === '' || (warning !== undefined && lines.length > 0);
   if (!isFine) gaps.push({ what: name, why: warning ?? how });
-  else if (lines.length === 0) gaps.push({ what: name, why: 'the journal has nothing of it in this time' });
+  else if (lines.length === 0) gaps.push({ what: name, why: 'no journal entries in this period' });
   if (dropped || lines.length >= JOURNAL_LINES)
     gaps.push({
       what: name,
-      why: `cut: only the newest ${lines.length} lines are here; a shorter time gives all of them`,
+      why: `truncated to the newest ${lines.length} lines; specify a shorter period to get all of them`,
     });
   return { file: lines.length === 0 ? undefined : { name, what, text: `${lines.join('\n')}\n` }, gaps };
 }
@@ -120,7 +120,7 @@ function newestLines(
     };
     const stopClock = clock.after(timeout, () => {
       cancel();
-      done(`journalctl took longer than ${Math.round(timeout / 1000)} s`);
+      done(`journalctl timed out after ${Math.round(timeout / 1000)} s`);
     });
     const cancel = commands.follow(
       program,

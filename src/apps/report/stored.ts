@@ -52,22 +52,23 @@ async function readEvents(files: Reader, state: string, { from, to }: Span, clea
   const texts = await Promise.all(
     [`${path}.failovers`, `${path}.1`, path].map((file) => readText(files, file)),
   );
-  if (texts.every((text) => text === undefined)) return gap('events', `there is no ${path}`);
+  if (texts.every((text) => text === undefined)) return gap('events', `${path} does not exist`);
   const [failovers = [], ...later] = texts.map((text = '') => text.split('\n').flatMap(readEvent));
   const events = later.flat();
   // Most of what is kept of failovers is in the other files as well.
   const known = new Set(events.map(identity));
   const all = [...failovers.filter((event) => !known.has(identity(event))), ...events];
   const wanted = all.filter(({ at }) => at >= from && at <= to);
-  if (wanted.length === 0) return gap('events', 'none in this time');
+  if (wanted.length === 0) return gap('events', 'none in this period');
   const lines = wanted.map((event) => JSON.stringify(clean.document(event)));
   let [first, size] = [lines.length, 0];
   while (first > 0 && size < EVENTS_LIMIT) size += lines[--first]?.length ?? 0;
   const text = `${lines.slice(first).join('\n')}\n`;
   return {
-    files: [{ name: 'events.jsonl', what: 'events as this node saw them, one JSON object a line', text }],
-    gaps:
-      first === 0 ? [] : [{ what: 'events', why: `cut: only the newest ${lines.length - first} are here` }],
+    files: [
+      { name: 'events.jsonl', what: 'the events recorded by this node, one JSON object per line', text },
+    ],
+    gaps: first === 0 ? [] : [{ what: 'events', why: `truncated to the newest ${lines.length - first}` }],
   };
 }
 
@@ -89,7 +90,7 @@ function readEvent(line: string): readonly StoredEvent[] {
 async function readLedger(files: Reader, state: string, clean: Cleaner): Promise<Found> {
   const path = `${state}/ledger`;
   const text = await readText(files, path);
-  if (text === undefined) return gap('ledger', `there is no ${path}`);
+  if (text === undefined) return gap('ledger', `${path} does not exist`);
   // A first line with format and checksum stands before the JSON.
   const value = JSON.parse(text.slice(text.indexOf('\n') + 1)) as { readonly records?: unknown };
   const { records, ...head } = clean.document(value);
@@ -101,7 +102,7 @@ async function readLedger(files: Reader, state: string, clean: Cleaner): Promise
     files: [
       {
         name: 'ledger.txt',
-        what: 'the ledger on the disk of this node: what all members agreed on',
+        what: 'the ledger (the agreed cluster state) as stored on this node',
         text: [`about the ledger\n${fields(head)}`, ...written].join('\n'),
       },
     ],
@@ -149,7 +150,7 @@ async function readConfig(files: Reader, { config, state }: Places, clean: Clean
     if (isInForce)
       found.push({
         name: 'cluster.xml',
-        what: 'the version in force, without passwords',
+        what: 'the active version, without passwords',
         text: clean.xml(text),
       });
     else
@@ -169,13 +170,13 @@ async function readConfig(files: Reader, { config, state }: Places, clean: Clean
   if (Array.isArray(history) && history.length > 0)
     found.push({
       name: 'cluster-xml/history.txt',
-      what: 'who put which version in force, when and why',
+      what: 'who applied each version, when and why',
       text: `${JSON.stringify(history, times, 2)}\n`,
     });
   const isKnown = found.some(({ name }) => name === 'cluster.xml');
   return {
     files: found,
-    gaps: isKnown ? [] : [{ what: 'cluster.xml in force', why: `${folder} does not have it` }],
+    gaps: isKnown ? [] : [{ what: 'the active cluster.xml', why: `not found in ${folder}` }],
   };
 }
 
@@ -189,7 +190,7 @@ async function readGuests(files: Reader, { etc }: Places, clean: Cleaner): Promi
     size += text?.length ?? 0;
     if (text === undefined) continue;
     if (size > GUESTS_LIMIT)
-      return { files: found, gaps: [{ what: 'definitions of guests', why: 'cut: too many' }] };
+      return { files: found, gaps: [{ what: 'guest definitions', why: 'truncated: too many guests' }] };
     const what = 'definition of a guest, without passwords';
     found.push({ name: `guests/${safeName(name)}`, what, text: clean.xml(text) });
   }

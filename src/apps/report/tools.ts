@@ -37,7 +37,7 @@ export const TOOLS: readonly ToolFile[] = [
   },
   {
     name: 'clock.txt',
-    what: "the host's clock, and what keeps it right",
+    what: "the host's clock and time synchronization",
     commands: [
       ['date', '--iso-8601=ns'],
       ['timedatectl'],
@@ -47,7 +47,7 @@ export const TOOLS: readonly ToolFile[] = [
   },
   {
     name: 'network.txt',
-    what: 'interfaces, addresses, routes, neighbours',
+    what: 'interfaces, addresses, routes, neighbors',
     commands: [
       ['ip', '-s', 'link'],
       ['ip', 'address'],
@@ -59,7 +59,7 @@ export const TOOLS: readonly ToolFile[] = [
   },
   {
     name: 'units.txt',
-    what: 'the units of Picket, libvirt and storage, and all that failed',
+    what: 'the units of Picket, libvirt and storage, and all failed units',
     commands: [
       ['systemctl', '--no-pager', '--failed'],
       ['systemctl', '--no-pager', '--all', 'list-units', ...UNITS],
@@ -89,7 +89,7 @@ export const TOOLS: readonly ToolFile[] = [
   },
   {
     name: 'guests.txt',
-    what: 'guests, networks and pools that libvirt knows',
+    what: 'libvirt guests, networks and pools',
     commands: [
       ['virsh', 'list', '--all'],
       ['virsh', 'nodeinfo'],
@@ -124,7 +124,7 @@ export const JOURNALS: readonly Journal[] = [
   },
   {
     name: 'journal/drbd-handlers.log',
-    what: "what DRBD's kernel asked Picket about a lost peer, and the answers",
+    what: 'calls of the DRBD fence-peer handler, and their results',
     matches: ['-t', 'picket-drbd-fence-peer'],
   },
   // `-k` would show the running boot alone.

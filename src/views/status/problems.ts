@@ -156,8 +156,9 @@ export function labeledEndings({ ends = [] }: Condition): readonly (Advice & { r
   }));
 }
 /** A retry may fail again, so its time must not be presented as the end of the problem. */
-export function untilTitle({ retries }: Condition): string {
-  return retries === true ? 'retry at' : 'deadline at';
+export function untilTitle(one: Condition): string {
+  if (hasCode(one, 'service.flapping')) return 'considered stable at';
+  return one.retries === true ? 'retry at' : 'deadline at';
 }
 /**
  * The warnings that add information. This omits a fence device that a wait already names as its cause, and warnings
