@@ -162,7 +162,7 @@ test.each([
   [
     '<health name="up" script="/opt/up"/>',
     '',
-    '[/opt/up] health "up": this host has no program /opt/up (install it there, or correct the path)',
+    '[/opt/up] health "up": this host has no program /opt/up (install it on this host, or correct the path)',
   ],
   ['<vm name="wbe0"/>', '', '[wbe0] vm "wbe0": this host has no libvirt guest "wbe0" (did you mean "web0"?)'],
   ['<vm name="g" xmlfile="/etc/g.xml"/>', '', '[/etc/g.xml] vm "g": this host has no file /etc/g.xml'],

@@ -47,15 +47,15 @@ describe('on the other host', () => {
     [vda({ identity: 'WWN 0x2' }), 'is not the same disk as on n1: WWN 0x2 instead of WWN 0x1'],
     [vda({ size: 99 }), 'is not the same disk as on n1: 99 bytes instead of 100'],
   ])('another disk under the path: %o', (fit, words) => {
-    const { starts, said: messagesFor } = judged(undefined, fit);
+    const { starts, said } = judged(undefined, fit);
     expect(starts).toBe(false);
-    expect(messagesFor).toEqual([`disk vda (/dev/vg/web) ${words}`]);
+    expect(said).toEqual([`disk vda (/dev/vg/web) ${words}`]);
   });
 
   test('a disk that cannot be identified is a warning', () => {
-    const { starts, said: messagesFor } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
+    const { starts, said } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
     expect(starts).toBe(true);
-    expect(messagesFor).toEqual(['cannot verify that disk vda (/dev/vg/web) is the same disk as on n1']);
+    expect(said).toEqual(['cannot verify that disk vda (/dev/vg/web) is the same disk as on n1']);
   });
 
   test('another guest has its name', () => {
