@@ -1,4 +1,4 @@
-/** A place to try agents in: real commands and files, a run folder of its own, nothing left behind. */
+/** A test bed for agents, with real commands and files and a temporary run directory. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,10 +14,10 @@ export const ports = { clock: createClock(), commands: createCommands(), files: 
 export interface Bed {
   readonly folder: string;
   path(name: string): string;
-  /** Lines of a file in the folder; none when it is absent. */
+  /** The lines of a file in the directory, or none if the file does not exist. */
   lines(name: string): readonly string[];
   operation(fields: Partial<Operation> & { readonly attributes?: Record<string, string> }): Operation;
-  /** Ends every program that a `process` resource of this bed still has, and removes the folder. */
+  /** Kills all programs of this bed's `process` resources, and removes the directory. */
   clear(): void;
 }
 

@@ -1,9 +1,9 @@
-/** The carrier of an interface as the kernel shows it, and of a bridge by its way out. */
+/** Carrier detection for interfaces, and for bridges through their uplinks. */
 import { expect, test } from 'vitest';
 import { checkCarrier } from '#src/agents/carrier.ts';
 import { type FileStat, HostError } from '#src/host/ports.ts';
 
-/** `down`: reading the carrier is an error, as with the kernel. `taps` belong to guests. */
+/** With `down`, reading the carrier fails, as it does in the kernel. `taps` belong to guests. */
 function kernel(
   carriers: Readonly<Record<string, '0' | '1' | 'down'>>,
   bridges: Readonly<Record<string, readonly string[]>> = {},
@@ -32,7 +32,7 @@ test.each([
   ['eth1', kernel({ eth1: '1' }), ''],
   ['eth1', kernel({ eth1: '0' }), 'eth1 has no carrier'],
   ['eth1', kernel({ eth1: 'down' }), 'eth1 is down'],
-  ['eth1', kernel({}), 'there is no interface eth1'],
+  ['eth1', kernel({}), 'interface eth1 does not exist'],
   ['br0', kernel({ br0: '1', eth1: '1', eth2: '0' }, { br0: ['eth1', 'eth2'] }), ''],
   [
     'br0',

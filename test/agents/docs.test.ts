@@ -1,14 +1,14 @@
-/** docs/agents.md has, for every type, the table that the agent's own description makes. */
+/** docs/agents.md contains the generated attribute table of every resource type. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
 import { referenceOf } from '#test/agents/reference.ts';
 
-/** Written by hand: they are older than the tables. */
-const BY_HAND = ['process', 'ocf'];
+/** These sections are written manually. */
+const HANDWRITTEN = ['process', 'ocf'];
 
-/** Text of the sections by the types in their headings: `### clusterfs, gfs2`. */
+/** The text of each section, keyed by the types in its heading, such as `### clusterfs, gfs2`. */
 const sections = new Map(
   readFileSync('docs/agents.md', 'utf8')
     .split(/^#{2,3} /m)
@@ -19,7 +19,7 @@ const sections = new Map(
     }),
 );
 
-it.each(agents.types.filter((type) => !BY_HAND.includes(type)))('%s', (type) => {
+it.each(agents.types.filter((type) => !HANDWRITTEN.includes(type)))('%s', (type) => {
   const agent = agents.find(type);
   const text = sections.get(type) ?? '';
   expect(text.split('\n')).toEqual(

@@ -1,9 +1,9 @@
-/** Who leads the kernel's lock manager decides what a start and a stop do besides: where dlm_controld does, nothing changes. */
+/** Starts and stops need extra steps only if Picket, not dlm_controld, controls the kernel's lock manager. */
 import { describe, expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { withLockManager } from '#src/agents/lock-manager.ts';
 
-/** `isOthers`: dlm_controld leads the lock manager; undefined if that check times out. Node 1 is the local one. */
+/** `isOthers` is true if dlm_controld is in control, and undefined if that check times out. Node 1 is local. */
 async function ran(
   isOthers: boolean | undefined,
   has: boolean,
@@ -49,18 +49,18 @@ async function ran(
 }
 
 describe('a resource with locks', () => {
-  it('is as ever where dlm_controld leads them, and where it has none', async () => {
+  it('needs no extra steps if dlm_controld is in control, or if it uses no locks', async () => {
     expect(await ran(true, true)).toEqual(['plain start', 'plain stop']);
     expect(await ran(false, false)).toEqual(['plain start', 'plain stop']);
   });
 
-  it('gets what it needs where Picket leads them, and is not started before the kernel has an address', async () => {
+  it('gets its prerequisites if Picket is in control, and does not start before the kernel has an address', async () => {
     expect(await ran(false, true)).toEqual(['led start', 'led stop']);
-    expect(await ran(false, true, [])).toEqual([expect.stringContaining('knows no address'), 'led stop']);
-    expect(await ran(false, true, ['2'])).toEqual([expect.stringContaining('knows no address'), 'led stop']);
+    expect(await ran(false, true, [])).toEqual([expect.stringContaining('has no address'), 'led stop']);
+    expect(await ran(false, true, ['2'])).toEqual([expect.stringContaining('has no address'), 'led stop']);
   });
 
-  it('is not started on a guess about dlm_controld', async () => {
+  it('does not start if the check for dlm_controld times out', async () => {
     expect(await ran(undefined, true)).toEqual([expect.stringContaining('cannot determine'), 'led stop']);
   });
 });

@@ -1,4 +1,4 @@
-/** Small readings that the agents share. */
+/** Small parsers that the agents share. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { durationOf, lastLine, variablesOf } from '#src/agents/attributes.ts';
@@ -26,7 +26,7 @@ describe('the name of an instance', () => {
 });
 
 describe('the record of a program', () => {
-  it('is read whatever the program is called', () => {
+  it('is parsed regardless of the program name', () => {
     const line = `77 (a) b (c) S 1 77 77 0 -1 4194304 1 2 3 4 5 6 7 8 20 0 1 0 4242 9 10\n`;
     expect(parseRecord(line)).toEqual({ pid: 77, startTicks: 4242 });
   });
@@ -38,12 +38,12 @@ describe('the record of a program', () => {
     'garbage\n',
     '0 (x) S\n',
     '77 (sh) S 1 77 77 0 -1 4 1 2 3 4 5 6 7 8 20 0 1 0 42',
-  ])('that was cut off (%j) is none', (text) => {
+  ])('is rejected if it is truncated (%j)', (text) => {
     expect(parseRecord(text)).toBeUndefined();
   });
 });
 
-it('attributes: times, variables and last lines', () => {
+it('parses durations, variables and last lines', () => {
   expect(durationOf({ a: '500ms', b: 'x' }, 'a', 1)).toBe(500);
   expect(durationOf({ a: '500ms', b: 'x' }, 'b', 1)).toBe(1);
   expect(durationOf({}, 'c', 7)).toBe(7);
@@ -52,7 +52,7 @@ it('attributes: times, variables and last lines', () => {
   expect(lastLine('')).toBe('');
 });
 
-it('the registry knows the types of Picket and of existing files, each once', () => {
+it('the registry contains each Picket and rgmanager type once', () => {
   expect(agents.types).toEqual(
     expect.arrayContaining(['process', 'ocf', 'systemd', 'vm', 'script', 'fs', 'ip']),
   );

@@ -1,4 +1,4 @@
-/** The `ocf` type against the Dummy agent of resource-agents, and agents written here for the rare answers. */
+/** The `ocf` type, with the Dummy agent of resource-agents and with custom agents for rare results. */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createOcfAgent, timingFromMetadata } from '#src/agents/ocf.ts';
@@ -12,7 +12,7 @@ afterEach(() => bed.clear());
 
 const ocf = createOcfAgent();
 
-/** An agent of the provider `test`; `body` sees the action in $1. */
+/** Creates an agent of the provider `test`. `body` receives the action in $1. */
 function write(name: string, body: string): ReturnType<typeof createOcfAgent> {
   const folder = bed.path('ocf/resource.d/test');
   mkdirSync(folder, { recursive: true });
@@ -25,7 +25,7 @@ const mine = (attributes: Record<string, string> = {}) =>
   bed.operation({ attributes: { provider: 'test', agent: 'It', ...attributes } });
 
 describe('with Dummy of resource-agents', () => {
-  it('starts, finds it running, stops and finds it stopped; start and stop can be repeated', async () => {
+  it('starts, monitors and stops; start and stop are idempotent', async () => {
     const operation = bed.operation({ attributes: { agent: 'Dummy' } });
     expect(await ocf.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'not-running' });
     expect(await ocf.start(operation)).toEqual({ ok: true });
@@ -40,7 +40,7 @@ describe('with Dummy of resource-agents', () => {
     });
   });
 
-  it('keeps two instances apart and hands over attributes', async () => {
+  it('keeps two instances separate and passes attributes', async () => {
     const one = bed.operation({ attributes: { type: 'ocf:heartbeat:Dummy', state: bed.path('state') } });
     const two = bed.operation({ attributes: { agent: 'Dummy' } });
     expect(await ocf.start(one)).toEqual({ ok: true });
@@ -58,7 +58,7 @@ describe('with Dummy of resource-agents', () => {
 });
 
 describe('the environment of an agent', () => {
-  it('is what the OCF API asks for, and nothing else', async () => {
+  it('contains only what the OCF API requires', async () => {
     const agent = write('It', `env > ${bed.path('env')}`);
     const operation = mine({ ip: '10.0.0.1', param_name: 'x', param_type: 'y', class: 'ocf' });
     expect(await agent.monitor({ ...operation, timeout: 12_000 }, 10)).toMatchObject({ status: 'running' });
@@ -90,7 +90,7 @@ describe('the environment of an agent', () => {
   });
 });
 
-describe('answers of agents', () => {
+describe('agent results', () => {
   it.each([
     [0, 'running'],
     [1, 'failed'],
@@ -115,7 +115,7 @@ describe('answers of agents', () => {
     }
   });
 
-  it('gives the agent’s own reason, before its log lines', async () => {
+  it('prefers the exit reason of the agent to its log lines', async () => {
     const agent = write(
       'It',
       'echo "ocf-exit-reason:address is in use" >&2; echo "ERROR: later line" >&2; exit 1',
@@ -127,39 +127,40 @@ describe('answers of agents', () => {
     });
   });
 
-  it('gives the last line of its output, or the meaning of the exit code, when the agent names no reason', async () => {
+  it('reports the last line of output, or the meaning of the exit code, if there is no exit reason', async () => {
     expect(await write('It', 'echo first >&2; echo last >&2; exit 1').start(mine())).toMatchObject({
       reason: 'ocf:test:It start: last (exit code 1: failed)',
     });
     expect(await write('It', 'exit 5').stop(mine())).toMatchObject({
-      reason: 'ocf:test:It stop: a program it needs is not installed (exit code 5)',
+      reason: 'ocf:test:It stop: a required program is not installed (exit code 5)',
     });
   });
 
-  it('an agent that hangs is ended at its timeout, and the state is unknown then', async () => {
+  it('an agent that hangs is killed at its timeout, and the state is unknown', async () => {
     const agent = write('It', 'sleep 1000');
     const operation = { ...mine(), timeout: 100 };
     expect(await agent.stop(operation)).toEqual({
       ok: false,
       timedOut: true,
-      reason: 'ocf:test:It stop gave no answer within 100 ms',
+      reason: 'ocf:test:It stop timed out after 100 ms',
     });
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'unknown' });
   });
 
-  it('says which agent is missing; that is no proof of a stopped resource by itself', async () => {
+  it('names a missing agent, which alone does not prove that the resource is stopped', async () => {
     const operation = bed.operation({ attributes: { agent: 'NoSuchThing' } });
     expect(await ocf.start(operation)).toMatchObject({
       ok: false,
-      reason: 'this host has no OCF agent heartbeat:NoSuchThing: apt-get install resource-agents',
+      reason:
+        'OCF agent heartbeat:NoSuchThing is not installed on this host: apt-get install resource-agents',
     });
     expect(await ocf.monitor(operation, 0)).toMatchObject({ status: 'unknown', notInstalled: true });
   });
 
   it.each([
-    [{ agent: '../../../bin/sh' }, /no name of an OCF agent/],
-    [{ agent: 'Dummy', provider: '..' }, /no name of an OCF agent/],
-    [{ agent: 'Dummy', provider: 'a/b' }, /no name of an OCF agent/],
+    [{ agent: '../../../bin/sh' }, /not a valid OCF agent or provider name/],
+    [{ agent: 'Dummy', provider: '..' }, /not a valid OCF agent or provider name/],
+    [{ agent: 'Dummy', provider: 'a/b' }, /not a valid OCF agent or provider name/],
     [{}, /attribute agent is missing/],
     [{ agent: 'lsb:foo:bar' }, /only OCF agents/],
     [{ agent: 'Dummy', class: 'systemd' }, /only OCF agents/],
@@ -175,7 +176,7 @@ describe('meta-data', () => {
   const agent = (actions: string): string =>
     `<?xml version="1.0"?><!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd"><resource-agent name="x"><actions>${actions}</actions></resource-agent>`;
 
-  it('reads times with and without units; deeper monitors don’t run by themselves', () => {
+  it('parses times with and without units, and does not schedule deeper monitors by default', () => {
     const xml = agent(
       '<action name="start" timeout="90"/><action name="stop" timeout="2min"/>' +
         '<action name="monitor" role="Master" interval="1s" timeout="1s"/>' +
@@ -192,17 +193,17 @@ describe('meta-data', () => {
     });
   });
 
-  it('falls back for what the agent does not say', () => {
+  it('uses defaults for missing values', () => {
     expect(timingFromMetadata(agent(''), fallback)).toEqual(fallback);
   });
 
-  it('is no meta-data when it is broken or something else', () => {
+  it('is rejected if it is malformed or a different document', () => {
     for (const text of ['', 'usage: foo', '<html/>', '<resource-agent><actions>']) {
       expect(timingFromMetadata(text, fallback)).toBeUndefined();
     }
   });
 
-  it('is asked again after an agent gave none', async () => {
+  it('is requested again if the agent returned none', async () => {
     const broken = write('It', 'exit 1');
     expect(await broken.timingOf?.(mine())).toEqual(broken.timing);
     write('It', `cat <<END\n${agent('<action name="start" timeout="7s"/>')}\nEND`);

@@ -29,7 +29,7 @@ async function recordOf(operation: Operation): Promise<ProcessId> {
 }
 
 describe('start', () => {
-  it('runs the command line, with its environment, in its folder, with its output in the log', async () => {
+  it('runs the command line with its environment, working directory and log', async () => {
     const operation = running({
       command: 'echo "$PICKET_NODE $PICKET_SERVICE $PICKET_RESOURCE $COLOUR"; pwd; exec sleep 1000',
       env: 'COLOUR=blue SHAPE=round',
@@ -42,7 +42,7 @@ describe('start', () => {
     expect(await agent.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
   });
 
-  it('is over only when a look finds the program, however slowly the host begins it', async () => {
+  it('completes only when a probe finds the program, however slowly the host starts it', async () => {
     const launch: typeof ports.commands.launch = (spec, ended) =>
       ports.commands.launch(
         { ...spec, file: '/bin/sh', args: ['-c', 'sleep 0.4; exec "$@"', 'sh', spec.file, ...spec.args] },
@@ -53,7 +53,7 @@ describe('start', () => {
     expect(await agent.monitor(slow, 0)).toEqual({ status: 'running', reason: '' });
   });
 
-  it('leaves a program alone that runs already, also one that another daemon started', async () => {
+  it('keeps a program that is already running, even if another daemon started it', async () => {
     const operation = running({});
     await agent.start(operation);
     const first = await recordOf(operation);
@@ -61,7 +61,7 @@ describe('start', () => {
     expect(await recordOf(operation)).toEqual(first);
   });
 
-  it('fails with the program’s last words when it ends at once', async () => {
+  it('fails with the last output of a program that exits immediately', async () => {
     writeFileSync(bed.path('app.log'), 'an old line\n');
     const operation = running({
       command: 'echo trying; echo "no such database" >&2; exit 3',
@@ -70,11 +70,11 @@ describe('start', () => {
     expect(await agent.start(operation)).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'the program ended at once, exit code 3: no such database',
+      reason: 'the program exited immediately, exit code 3: no such database',
     });
   });
 
-  it('says what is wrong with a program that puts itself into the background', async () => {
+  it('explains the failure of a program that daemonizes', async () => {
     const result = await agent.start(running({ command: 'sleep 1000 &' }));
     expect(result).toMatchObject({
       ok: false,
@@ -83,7 +83,7 @@ describe('start', () => {
     expect(await agent.stop(running({}))).toEqual({ ok: true });
   });
 
-  it('says so when the folder to run in is missing', async () => {
+  it('reports a missing working directory', async () => {
     const result = await agent.start(running({ cwd: '/no/such/folder' }));
     expect(result).toMatchObject({ ok: false, reason: expect.stringContaining('/no/such/folder') });
   });
@@ -97,33 +97,33 @@ describe('start', () => {
     expect(existsSync(bed.path('up'))).toBe(true);
   });
 
-  it('with check: gives up after its timeout, and says why', async () => {
+  it('with check: times out and reports the reason', async () => {
     const result = await agent.start(
       running({ check: 'echo "still loading" >&2; exit 9' }, { timeout: 400 }),
     );
     expect(result).toEqual({
       ok: false,
       timedOut: true,
-      reason: 'not healthy within 400 ms: check ended with exit code 9: still loading',
+      reason: 'not healthy within 400 ms: check exited with code 9: still loading',
     });
   });
 
-  it('with check: notices that the program ended in the meantime', async () => {
+  it('with check: detects that the program exited during startup', async () => {
     const result = await agent.start(running({ command: 'sleep 0.3; echo crashed; exit 1', check: 'false' }));
     expect(result).toMatchObject({ ok: false, timedOut: false, reason: expect.stringContaining('crashed') });
   });
 
-  it('ends when it is cancelled', async () => {
+  it('returns when it is canceled', async () => {
     const cancel = new AbortController();
     const began = agent.start(
       running({ check: `touch ${bed.path('asked')}; false` }, { cancel: cancel.signal, timeout: 60_000 }),
     );
     await until('the first check', () => existsSync(bed.path('asked')));
     cancel.abort();
-    expect(await began).toMatchObject({ ok: false, reason: 'cancelled' });
+    expect(await began).toMatchObject({ ok: false, reason: 'canceled' });
   });
 
-  it('ends what is left of the last run first', async () => {
+  it('first kills processes from the previous run', async () => {
     const operation = running({ command: `sleep 1000 & echo $! > ${bed.path('pid')}; wait` });
     await agent.start(operation);
     await until('the helper', () => bed.lines('pid').length === 1);
@@ -133,7 +133,7 @@ describe('start', () => {
     expect(ports.commands.groupAlive(first)).toBe(true);
     expect(await agent.monitor(operation, 0)).toMatchObject({
       status: 'failed',
-      reason: expect.stringContaining('others'),
+      reason: expect.stringContaining('other processes in its group'),
     });
     expect(await agent.start(operation)).toEqual({ ok: true });
     expect(ports.commands.groupAlive(first)).toBe(false);
@@ -141,7 +141,7 @@ describe('start', () => {
 });
 
 describe('stop', () => {
-  it('ends the whole group, and is a success when nothing runs', async () => {
+  it('terminates the whole group, and succeeds if nothing is running', async () => {
     const operation = running({ command: 'sleep 1000 & sleep 1000 & wait' });
     await agent.start(operation);
     const process = await recordOf(operation);
@@ -151,7 +151,7 @@ describe('stop', () => {
     expect(await agent.monitor(operation, 0)).toEqual({ status: 'not-running', reason: '' });
   });
 
-  it('waits for a helper that goes on after the main program has ended', async () => {
+  it('waits for a helper that outlives the main program', async () => {
     const helper = `trap 'sleep 0.3; echo flushed > ${bed.path('end')}; exit' TERM; echo > ${bed.path('up')}; while :; do sleep 0.02; done`;
     const operation = running({ command: `sh -c "${helper}" & exec sleep 1000` });
     await agent.start(operation);
@@ -170,7 +170,7 @@ describe('stop', () => {
     expect(bed.lines('end')).toEqual(['saved']);
   });
 
-  it('kills after stop_timeout what ignores SIGTERM, helpers included', async () => {
+  it('kills processes that ignore SIGTERM after stop_timeout, including helpers', async () => {
     const operation = running({
       command: `trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo > ${bed.path('up')}; while :; do sleep 1; done`,
       stop_timeout: '200ms',
@@ -182,7 +182,7 @@ describe('stop', () => {
     expect(ports.commands.groupAlive(process)).toBe(false);
   });
 
-  it('does not touch a later process that has got the pid', async () => {
+  it('does not signal a later process with the same PID', async () => {
     const operation = running({});
     await agent.start(operation);
     const { pid } = await recordOf(operation);
@@ -196,7 +196,7 @@ describe('stop', () => {
     writeFileSync(path, original);
   });
 
-  it('is not a success when nobody can tell whether it runs', async () => {
+  it('fails if the state of the program cannot be determined', async () => {
     writeFileSync(bed.path('run'), 'a file where a folder should be');
     const operation = running({});
     expect(await agent.stop(operation)).toMatchObject({ ok: false });
@@ -210,24 +210,24 @@ describe('the log', () => {
   const log = 'run/process/service.web.it.log';
   const size = (name: string): number => (existsSync(bed.path(name)) ? statSync(bed.path(name)).size : 0);
 
-  it('of a program that writes much is moved aside in time, without a line lost or a restart', async () => {
+  it('is rotated when it grows large, without lost lines or a restart', async () => {
     const operation = running({
       command: `seq 200000; while [ ! -e ${bed.path('more')} ]; do sleep 0.02; done; echo last; exec sleep 1000`,
     });
     const lines = Array.from({ length: 200_000 }, (_, index) => `${index + 1}\n`).join('');
     await agent.start(operation);
-    // Of what is written in the very moment of the move, a line may be lost.
+    // A line that is written during the rotation itself may be lost.
     await until('all is written', () => size(log) === lines.length);
     const end = keepLogsSmall({ ...ports, log: SILENT }, operation.runDirectory);
     await until('the lines are moved', () => size(`${log}.1`) > 0 && size(log) < MEGABYTE);
     writeFileSync(bed.path('more'), '');
-    await until('it goes on', () => bed.lines(log).at(-1) === 'last');
+    await until('logging continues', () => bed.lines(log).at(-1) === 'last');
     const text = [`${log}.1`, log].map((name) => readFileSync(bed.path(name), 'utf8')).join('');
     expect(text === `${lines}last\n`).toBe(true);
     end();
   });
 
-  it('that the user named is left to the user', async () => {
+  it('is not rotated if the user specified its path', async () => {
     const operation = running({
       command: `head -c ${2 * MEGABYTE} /dev/zero; touch ${bed.path('up')}; exec sleep 1000`,
       log: bed.path('own.log'),
@@ -241,21 +241,21 @@ describe('the log', () => {
 });
 
 describe('monitor and watch', () => {
-  it('tells how the program ended, at once', async () => {
+  it('immediately reports how the program exited', async () => {
     const operation = running({});
     await agent.start(operation);
-    const told = Promise.withResolvers<void>();
-    const end = agent.watch?.(operation, told.resolve);
+    const reports = Promise.withResolvers<void>();
+    const end = agent.watch?.(operation, reports.resolve);
     process.kill((await recordOf(operation)).pid, 'SIGKILL');
-    await told.promise;
+    await reports.promise;
     expect(await agent.monitor(operation, 0)).toMatchObject({
       status: 'not-running',
-      reason: expect.stringMatching(/^the program ended, signal SIGKILL$/),
+      reason: expect.stringMatching(/^the program exited, signal SIGKILL$/),
     });
     end?.();
   });
 
-  it('believes the check', async () => {
+  it('reports the result of the check', async () => {
     const operation = running({ check: `test -e ${bed.path('healthy')}` });
     writeFileSync(bed.path('healthy'), '');
     await agent.start(operation);
@@ -263,16 +263,16 @@ describe('monitor and watch', () => {
     rmSync(bed.path('healthy'));
     expect(await agent.monitor(operation, 0)).toEqual({
       status: 'failed',
-      reason: 'check ended with exit code 1',
+      reason: 'check exited with code 1',
     });
   });
 
-  it('takes a check that hangs for a failure', async () => {
+  it('treats a check that hangs as a failure', async () => {
     const operation = running({ check: 'sleep 1000' });
     await agent.start(running({}));
     expect(await agent.monitor({ ...operation, timeout: 100 }, 0)).toEqual({
       status: 'failed',
-      reason: 'check gave no answer within 100 ms',
+      reason: 'check timed out after 100 ms',
     });
   });
 });

@@ -1,9 +1,9 @@
-/** The tables of docs/agents.md, as the agents describe themselves. */
+/** Generates the tables of docs/agents.md from the agent descriptions. */
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import type { MappedAttribute } from '#src/agents/mapped/mapped-type.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
 
-/** Heading and rows of the table of one type, without line ends. */
+/** The heading and rows of the table for one type, without line endings. */
 export function referenceOf(agent: Agent): readonly string[] {
   const mapped = TABLES.some(({ type }) => type === agent.type);
   const columns = mapped

@@ -1,4 +1,4 @@
-/** The `script` type against small scripts of the LSB's form. */
+/** The `script` type, with small LSB init scripts. */
 import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
@@ -15,7 +15,7 @@ const agent = agents.find('script');
 if (agent === undefined) throw new Error('no agent for script');
 const script = agent;
 
-/** A script whose service is a file; it notes each call. */
+/** A script that represents its service as a file, and logs each call. */
 const SERVICE = `
   echo "$1" >> calls
   case $1 in
@@ -40,7 +40,7 @@ const of = (service = 'service:web', timeout = 10_000): Operation => {
 };
 
 describe('a script', () => {
-  it('is started, asked, and stopped', async () => {
+  it('is started, monitored and stopped', async () => {
     write(SERVICE);
     expect(await script.monitor({ ...of(), probe: true }, 0)).toEqual({ status: 'not-running', reason: '' });
     expect(await script.start(of())).toEqual({ ok: true });
@@ -64,12 +64,12 @@ describe('a script', () => {
     [3, 'not-running'],
     [4, 'failed'],
     [150, 'failed'],
-  ])('that answers status with %i is %s', async (code, status) => {
+  ])('whose status exits with %i is %s', async (code, status) => {
     write(`exit ${code}`);
     expect(await script.monitor(of(), 0)).toMatchObject({ status });
   });
 
-  it('that fails says why; only exit code 0 is a success', async () => {
+  it('reports why it failed, and only succeeds with exit code 0', async () => {
     write('echo "no licence" >&2; exit 1');
     const reason = `${bed.path('it')} start: no licence (exit code 1)`;
     expect(await script.start(of())).toEqual({ ok: false, reason, timedOut: false });
@@ -77,23 +77,26 @@ describe('a script', () => {
     expect(await script.stop(of())).toMatchObject({ ok: false });
   });
 
-  it('that hangs is ended at its timeout, and nothing is known then', async () => {
+  it('that hangs is killed at its timeout, and the state is unknown', async () => {
     write('sleep 1000');
     expect(await script.stop(of('service:web', 200))).toMatchObject({ ok: false, timedOut: true });
     expect(await script.monitor(of('service:web', 200), 0)).toMatchObject({ status: 'unknown' });
   });
 
-  it('that is not there was never started: it is stopped', async () => {
+  it('that is missing and was never started is treated as stopped', async () => {
     expect(await script.stop(of())).toEqual({ ok: true });
     expect(await script.monitor(of(), 0)).toMatchObject({ status: 'unknown', notInstalled: true });
     expect(await script.start(of())).toMatchObject({ ok: false });
   });
 
-  it('that vanished after its start can’t be stopped', async () => {
+  it('that was removed after its start cannot be stopped', async () => {
     write(SERVICE);
     await script.start(of());
     rmSync(bed.path('it'));
-    expect(await script.stop(of())).toMatchObject({ ok: false, reason: expect.stringContaining('is gone') });
+    expect(await script.stop(of())).toMatchObject({
+      ok: false,
+      reason: expect.stringContaining('no longer exists'),
+    });
   });
 
   it('that two services of a node use is stopped by the last one', async () => {
@@ -109,7 +112,7 @@ describe('a script', () => {
     expect(existsSync(bed.path('up'))).toBe(false);
   });
 
-  it('that runs although no service started it is found', async () => {
+  it('is detected as running even if no service started it', async () => {
     write(SERVICE);
     writeFileSync(bed.path('up'), '');
     expect(await script.monitor({ ...of(), probe: true }, 0)).toMatchObject({ status: 'running' });

@@ -1,4 +1,4 @@
-/** A secret in every attribute of every type, and programs that print all they were given: no agent hands it on. */
+/** No agent leaks a secret, even if every attribute contains one and programs print all of their input. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -7,7 +7,7 @@ import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Clock, type Command, type CommandOutcome, HostError, type Log } from '#src/host/ports.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-/** Each wait is over at once. */
+/** A clock on which every wait ends immediately. */
 function hastyClock(): Clock {
   let now = 0;
   return {
@@ -23,7 +23,7 @@ function hastyClock(): Clock {
   };
 }
 
-/** A program that prints what it was given; its secrets first, each time another one, as a reason is cut. */
+/** A program that prints its input. Reasons are truncated, so a different secret comes first on each call. */
 function talkative(): (command: Command) => Promise<CommandOutcome> {
   let calls = 0;
   return async ({ args, env, input }) => {
@@ -73,13 +73,13 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
   };
 }
 
-/** By type, what agents hand on by themselves. */
+/** The number of secrets that each type leaks without redaction. */
 const seen = new Map<string, number>();
 
 test.each(agents.types)('%s', async (type) => {
-  const told: unknown[] = [];
+  const reports: unknown[] = [];
   const say = (fields: object, ...words: readonly unknown[]): void =>
-    void told.push(Object.values(fields).map(String), words);
+    void reports.push(Object.values(fields).map(String), words);
   const log: Log = { debug: say, info: say, warn: say, error: say, child: () => log };
   const names = (agents.find(type)?.attributes ?? []).filter((one) => /string|path/.test(one.type));
   const planted = names.map(({ name }, index) => [
@@ -98,26 +98,26 @@ test.each(agents.types)('%s', async (type) => {
     [find(agents), false],
     [find(redactingAgents(agents, createRedactor())), true],
   ] as const) {
-    told.length = 0;
+    reports.length = 0;
     const asked = operation(type, attributes, log);
-    told.push(await agent.start(asked), await agent.stop(asked), await agent.monitor(asked, 0));
-    told.push(await agent.monitor({ ...asked, probe: true }, 20), await agent.objection?.(asked));
+    reports.push(await agent.start(asked), await agent.stop(asked), await agent.monitor(asked, 0));
+    reports.push(await agent.monitor({ ...asked, probe: true }, 20), await agent.objection?.(asked));
     if (agent.migration !== undefined) {
       const target = { nodeName: 'node2', addresses: ['10.0.0.2'] };
-      told.push(await agent.migration.prepare(asked), await agent.migration.migrate(asked, target, say));
+      reports.push(await agent.migration.prepare(asked), await agent.migration.migrate(asked, target, say));
     }
-    const found = JSON.stringify(told).match(/.{0,60}planted/g) ?? [];
+    const found = JSON.stringify(reports).match(/.{0,60}planted/g) ?? [];
     if (hidden) expect(found).toEqual([]);
     else seen.set(type, found.length);
   }
 });
 
-test('without that, they do', () => {
+test('without redaction, agents do leak secrets', () => {
   const silent = [...seen].filter(([, found]) => found === 0).map(([type]) => type);
   expect(silent).toEqual([]);
 });
 
-test('not even when an agent breaks down', async () => {
+test('secrets are redacted even if an agent throws', async () => {
   const agent = agents.find('ocf') ?? expect.fail('no agent');
   const start = () => Promise.reject(new HostError('EIO', 'cannot read planted-b'));
   const broken = { types: ['ocf'], find: () => ({ ...agent, start }) };

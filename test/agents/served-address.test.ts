@@ -1,4 +1,4 @@
-/** What is proven of an address, whatever its OCF agent answers. With an `ip` that plays the kernel. */
+/** The state of an address is verified independently of its OCF agent, with a simulated `ip` command. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Agent, MonitorResult, Operation, OperationResult } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
@@ -26,7 +26,7 @@ interface Host {
   readonly standing: Standing[];
 }
 
-/** `deletes`: whether the kernel lets an address go. */
+/** `deletes` controls whether the kernel allows an address to be removed. */
 function host(
   standing: Standing[],
   answers: {
@@ -76,29 +76,29 @@ it('a stop removes it from every interface on which the agent has left it', asyn
   standing.push(eth('eth0'), eth('eth1', 32));
   expect(await agent.monitor(operation, 0)).toEqual({
     status: 'failed',
-    reason: '10.0.0.5 is on eth0, where its agent does not find it',
+    reason: '10.0.0.5 is on eth0, but its agent does not detect it',
   });
   expect(await agent.stop(operation)).toEqual({ ok: true });
   expect(standing).toEqual([]);
   expect(await agent.monitor(operation, 0)).toEqual({ status: 'not-running', reason: '' });
 });
 
-it('a stop fails, and says why, when it can not be removed', async () => {
+it('a stop fails with a reason if the address cannot be removed', async () => {
   const { agent, operation, standing } = host([], { deletes: false });
   expect(await agent.start(operation)).toEqual({ ok: true });
   standing.push(eth('eth0'));
   expect(await agent.stop(operation)).toEqual({
     ok: false,
     reason:
-      "10.0.0.5 can't be removed from eth0: ip address delete: RTNETLINK answers: Operation not permitted (exit code 2)",
+      'cannot remove 10.0.0.5 from eth0: ip address delete: RTNETLINK answers: Operation not permitted (exit code 2)',
     timedOut: false,
   });
 });
 
-describe('an address that no start of this version has put there', () => {
+describe('an address that this version did not add', () => {
   const own = /is this host's own address on eth0/;
 
-  it('by which the host is in its network is its own', async () => {
+  it('belongs to the host if it is the primary address of its network', async () => {
     const { agent, operation, standing } = host([eth('eth0')], { look: { status: 'running', reason: '' } });
     expect(await agent.objection?.(operation)).toMatch(own);
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
@@ -106,7 +106,7 @@ describe('an address that no start of this version has put there', () => {
     expect(standing).toHaveLength(1);
   });
 
-  it('is the service’s when an earlier version may have started that', async () => {
+  it('belongs to the service if an earlier version may have started the service', async () => {
     const { agent, operation, standing } = host([eth('eth0')], { look: { status: 'running', reason: '' } });
     const updated = { ...operation, unnoted: true };
     expect(await agent.monitor({ ...updated, probe: true }, 0)).toMatchObject({ status: 'running' });
@@ -114,7 +114,7 @@ describe('an address that no start of this version has put there', () => {
     expect(standing).toEqual([]);
   });
 
-  it('is the service’s that was found running beside the host’s, also when the host’s has gone since', async () => {
+  it('belongs to the service if it was found next to the host address, even after that is removed', async () => {
     const { agent, operation, standing } = host([{ ...eth('eth0'), secondary: true }], {
       look: { status: 'running', reason: '' },
     });
@@ -126,7 +126,7 @@ describe('an address that no start of this version has put there', () => {
     expect(standing).toEqual([]);
   });
 
-  it('is not given to a service, and stays when that is stopped', async () => {
+  it('is not assigned to a service, and remains when the service stops', async () => {
     const { agent, operation, standing } = host([{ ...eth('eth0'), secondary: true }]);
     expect(await agent.start(operation)).toMatchObject({ ok: false, reason: expect.stringMatching(own) });
     expect(await agent.stop(operation)).toEqual({ ok: true });
@@ -134,13 +134,13 @@ describe('an address that no start of this version has put there', () => {
   });
 });
 
-it('a stop that failed has done its work when the address is nowhere', async () => {
+it('a failed stop is treated as successful if the address is gone', async () => {
   const stop: OperationResult = { ok: false, reason: 'not installed', timedOut: false, unable: 5 };
   const { agent, operation } = host([], { stop });
   expect(await agent.stop(operation)).toEqual({ ok: true });
 });
 
-it('a host behind a load balancer keeps the address that it has for itself', async () => {
+it('a host behind a load balancer keeps its own copy of the address', async () => {
   const hidden = [
     { ...eth('lo', 32), flags: ['LOOPBACK', 'UP'] },
     { ...eth('dummy0', 32), flags: ['NOARP', 'UP'] },
@@ -153,7 +153,7 @@ it('a host behind a load balancer keeps the address that it has for itself', asy
   expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
 });
 
-it('nothing is proven where ip gives no list', async () => {
+it('nothing is confirmed if ip fails to list the addresses', async () => {
   const { agent, operation } = host([]);
   const run: Commands['run'] = async () => ({ kind: 'not-started', reason: 'no such program' });
   const blind = { ...operation, ports: { ...ports, commands: { ...ports.commands, run } } };
@@ -161,7 +161,7 @@ it('nothing is proven where ip gives no list', async () => {
   expect(await agent.monitor(blind, 0)).toMatchObject({ status: 'unknown' });
 });
 
-it("the host's own address stays after a start during which ip gave no list", async () => {
+it("the host's own address remains after a start during which ip failed", async () => {
   const { agent, operation, standing } = host([eth('eth0')]);
   const run: Commands['run'] = async () => ({ kind: 'not-started', reason: 'no such program' });
   const blind = { ...operation, ports: { ...ports, commands: { ...ports.commands, run } } };

@@ -1,4 +1,4 @@
-/** Why systemctl refused, in the line that says so. */
+/** Extracting the reason from the error output of systemctl. */
 import { expect, it } from 'vitest';
 import { systemctlReason } from '#src/agents/systemctl.ts';
 

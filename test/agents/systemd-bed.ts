@@ -1,4 +1,4 @@
-/** A host of the lab with a real systemd, for agents: real systemctl, and the services of this machine are out of reach. Needs root. */
+/** A lab host with a real systemd, isolated from the services of this machine. Requires root. */
 
 import type { Operation } from '#src/agents/agent.ts';
 import type { Command } from '#src/host/ports.ts';

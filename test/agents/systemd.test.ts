@@ -31,7 +31,7 @@ const of = (name: string, attributes: Record<string, string> = {}, timeout = 10_
   });
 
 describe('a unit', () => {
-  it('is started, found running, and stopped; start and stop can be repeated', async () => {
+  it('is started, monitored and stopped; start and stop are idempotent', async () => {
     await init.write('web.service', ['[Service]', 'ExecStart=/bin/sleep 1000']);
     const operation = of('web');
     expect(await systemd.monitor({ ...operation, probe: true }, 0)).toEqual({
@@ -46,7 +46,7 @@ describe('a unit', () => {
     expect(await systemd.monitor(operation, 0)).toEqual({ status: 'not-running', reason: '' });
   });
 
-  it('may have another name than the resource', async () => {
+  it('may have a different name from the resource', async () => {
     await init.write('other.target', []);
     const operation = of('any', { unit: 'other.target' });
     expect(await systemd.start(operation)).toEqual({ ok: true });
@@ -64,7 +64,7 @@ describe('a unit', () => {
     expect(await systemd.stop(of('dies'))).toEqual({ ok: true });
   });
 
-  it('that can’t start says so', async () => {
+  it('that cannot start reports the failure', async () => {
     await init.write('broken.service', [
       '[Service]',
       'Type=oneshot',
@@ -78,12 +78,13 @@ describe('a unit', () => {
     });
   });
 
-  it('that ends at once by design has not started', async () => {
+  it('that exits immediately by design fails to start', async () => {
     await init.write('once.service', ['[Service]', 'Type=oneshot', 'ExecStart=/bin/true']);
     expect(await systemd.start(of('once'))).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'once.service does not run after its start (a unit of Type=oneshot needs RemainAfterExit=yes)',
+      reason:
+        'once.service is not running after it was started (a Type=oneshot unit needs RemainAfterExit=yes)',
     });
   });
 
@@ -108,14 +109,14 @@ describe('a unit', () => {
     expect(await systemd.stop(of('leaves'))).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'leaves.service still runs: leaves.service is inactive, but has processes left',
+      reason: 'leaves.service is still running: leaves.service is inactive, but still has processes',
     });
   });
 
-  it('that systemd has never heard of does not run', async () => {
+  it('that does not exist is not running', async () => {
     expect(await systemd.monitor(of('nowhere'), 0)).toEqual({
       status: 'not-running',
-      reason: 'there is no nowhere.service on this node',
+      reason: 'nowhere.service does not exist on this node',
     });
     expect(await systemd.stop(of('nowhere'))).toEqual({ ok: true });
     expect(await systemd.start(of('nowhere'))).toMatchObject({
@@ -124,7 +125,7 @@ describe('a unit', () => {
     });
   });
 
-  it('has its order at a shutdown only while it runs and nobody is at it', async () => {
+  it('has shutdown ordering only while it runs and no operation is in progress', async () => {
     const order = (): Promise<string> => init.run('systemctl', 'show', '--property=Before', 'order.service');
     const names = ['picket-shutdown.service', 'resource-agents-deps.target', 'virt-guest-shutdown.target'];
     const stands = async (): Promise<void> =>
@@ -140,7 +141,7 @@ describe('a unit', () => {
     expect(await systemd.stop(operation)).toEqual({ ok: true });
     expect(await order()).toBe('Before=');
     expect(await init.run('cat', '/run/at-start', '/run/at-stop')).toBe('Before=\nBefore=');
-    // One that an earlier version has started.
+    // This simulates a unit that an earlier version started.
     await init.run('systemctl', 'start', 'order.service');
     expect(await systemd.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'running' });
     expect(await order()).toBe('Before=');
@@ -148,7 +149,7 @@ describe('a unit', () => {
     await stands();
   });
 
-  it('that restarts together with Picket does not keep Picket down meanwhile', async () => {
+  it('that restarts together with Picket does not delay the restart of Picket', async () => {
     const targets = 'virt-guest-shutdown.target resource-agents-deps.target';
     for (const target of targets.split(' ')) await init.write(target, []);
     await init.write('picket.service', [
@@ -220,7 +221,7 @@ describe('a unit', () => {
     expect(await pid()).toBe('0');
   });
 
-  it('gets the time that it asks for', async () => {
+  it('gets the timeouts that it specifies', async () => {
     await init.write('patient.service', [
       ...['[Service]', 'ExecStart=/bin/sleep 1000'],
       ...['TimeoutStartSec=infinity', 'TimeoutStopSec=150'],
@@ -231,14 +232,14 @@ describe('a unit', () => {
     });
   });
 
-  it.each(['--all', '../x', 'a b', ''])('is never called %j', async (unit) => {
+  it.each(['--all', '../x', 'a b', ''])('cannot be named %j', async (unit) => {
     const operation = { ...of('x'), resource: { type: 'systemd', name: unit, attributes: { unit } } };
     if (unit !== '--all') expect(await systemd.start(operation)).toMatchObject({ ok: false });
     expect(await systemd.monitor(operation, 0)).not.toMatchObject({ status: 'running' });
   });
 });
 
-it('a systemd that does not answer leaves the state unknown', async () => {
+it('has an unknown state if systemd does not respond', async () => {
   const commands = {
     ...ports.commands,
     run: async () => ({ kind: 'exited', code: 1, stdout: '', stderr: 'Failed to connect to bus\n' }) as const,
@@ -252,7 +253,7 @@ it('a systemd that does not answer leaves the state unknown', async () => {
   expect(await systemd.stop(operation)).toMatchObject({ ok: false });
 });
 
-describe('what systemctl show says', () => {
+describe('the output of systemctl show', () => {
   it.each([
     ['ActiveState=reloading', 'running'],
     ['ActiveState=activating\nSubState=auto-restart', 'degraded'],
@@ -264,7 +265,7 @@ describe('what systemctl show says', () => {
     expect(judgeUnit(parseUnit(text) ?? {})).toMatchObject({ status });
   });
 
-  it('is nothing without a state', () => {
+  it('is rejected without a state', () => {
     expect(parseUnit('')).toBeUndefined();
     expect(parseUnit('Id=a')).toBeUndefined();
   });

@@ -1,4 +1,4 @@
-/** What counts as the first of the two readings that prove a fence, and what does not. */
+/** Which readings qualify as the first of the two that confirm a fence. */
 import { expect, test } from 'vitest';
 import { shoot, verify } from '#src/fencing/attempt.ts';
 import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
@@ -23,7 +23,7 @@ function plan(devices: number, verifiable = true): MethodPlan {
   return { kind: 'plan', method: 'm', off, on: [] };
 }
 
-/** Ports whose devices give these answers, one after the other, and note what they were asked. */
+/** Ports whose devices return these answers in order, and record each request. */
 function answering(...answers: readonly AgentAnswer[]): AttemptPorts & { readonly asked: readonly string[] } {
   const left = [...answers];
   const asked: string[] = [];
@@ -38,9 +38,14 @@ function answering(...answers: readonly AgentAnswer[]): AttemptPorts & { readonl
 const never = new AbortController().signal;
 
 test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
-  ['its only device read off after the order', plan(1), [OFF_AND_READ], true],
+  ['its only device read off after the command', plan(1), [OFF_AND_READ], true],
   ['its only device read nothing', plan(1), [OFF], false],
-  ['one of two devices was told after the other had been read', plan(2), [OFF_AND_READ, OFF_AND_READ], false],
+  [
+    'one of two devices received its command after the other had been read',
+    plan(2),
+    [OFF_AND_READ, OFF_AND_READ],
+    false,
+  ],
   ['the agent is one whose readings are not believed', plan(1, false), [OFF_AND_READ], false],
 ])('%s', async (_, method, answers, expected) => {
   expect(await shoot(answering(...answers), method, never)).toMatchObject({
@@ -49,7 +54,7 @@ test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
   });
 });
 
-test('a device that was silent is not asked again: it was told nothing', async () => {
+test('an unresponsive device is not queried again, because it received no command', async () => {
   const ports = answering(SILENT);
   expect(await shoot(ports, plan(1), never)).toEqual({
     kind: 'failed',
@@ -60,19 +65,19 @@ test('a device that was silent is not asked again: it was told nothing', async (
   expect(ports.asked).toEqual(['off d1']);
 });
 
-test('after a first reading that says off, one more proves it', async () => {
+test('after a first reading of off, one more confirms the fence', async () => {
   const ports = answering(READS_OFF);
   expect(await verify(ports, plan(1), true, never)).toMatchObject({ kind: 'proven', verified: true });
   expect(ports.asked).toEqual(['status d1']);
 });
 
-test('without one it takes two', async () => {
+test('without a first reading, two are required', async () => {
   const ports = answering(READS_OFF, READS_OFF);
   expect(await verify(ports, plan(1), false, never)).toMatchObject({ kind: 'proven' });
   expect(ports.asked).toHaveLength(2);
 });
 
-test('a reading that says on makes the first one worthless', async () => {
+test('a reading of on invalidates the first reading', async () => {
   const ports = answering(READS_ON, READS_OFF, READS_OFF);
   expect(await verify(ports, plan(1), true, never)).toMatchObject({ kind: 'proven' });
   expect(ports.asked).toHaveLength(3);

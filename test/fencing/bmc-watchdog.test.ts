@@ -1,17 +1,27 @@
-/** What the watchdog timer of the peer's BMC proves in a race, and that a peer which feeds is never taken for one that doesn't. */
+/** What the peer's BMC watchdog proves in a fence race. A peer that feeds it must never be considered dead. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { judgeTimer, type PeerSilence, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 
 const TIMING = { keepalive: 200, deadtime: 1_000 };
-/** A deadtime after the peer's last heartbeat. */
+/** One deadtime after the peer's last heartbeat. */
 const DEAD: PeerSilence = { silentFor: 1_000, knowsFor: 100 };
 
 test.each<[string, number, Partial<PeerSilence>, ReturnType<typeof judgeTimer>]>([
   ['died with its last heartbeat', 9_100, {}, { kind: 'unfed', unfedFor: 900 }],
-  ['has just fed, and may not know of the loss yet', 9_900, {}, { kind: 'open', wait: 400 }],
-  ['has fed since it can know of the loss', 9_900, { silentFor: 1_400, knowsFor: 500 }, { kind: 'no-proof' }],
-  ['stands still since it may have shot', 8_500, { silentFor: 3_000, knowsFor: 2_100 }, { kind: 'no-proof' }],
+  ['has just fed, and may not have detected the loss yet', 9_900, {}, { kind: 'open', wait: 400 }],
+  [
+    'has fed since it could detect the loss',
+    9_900,
+    { silentFor: 1_400, knowsFor: 500 },
+    { kind: 'no-proof' },
+  ],
+  [
+    'has stalled after it may have sent a command',
+    8_500,
+    { silentFor: 3_000, knowsFor: 2_100 },
+    { kind: 'no-proof' },
+  ],
   ['has a BMC that may count in whole seconds', 9_000, {}, { kind: 'open', wait: 100 }],
   [
     'has such a BMC, and is dead for longer',
@@ -19,14 +29,14 @@ test.each<[string, number, Partial<PeerSilence>, ReturnType<typeof judgeTimer>]>
     { silentFor: 1_500, knowsFor: 600 },
     { kind: 'unfed', unfedFor: 2_000 },
   ],
-  ['was heard long after its timer was fed', 4_500, {}, { kind: 'no-proof' }],
+  ['sent a heartbeat long after its timer was fed', 4_500, {}, { kind: 'no-proof' }],
   ['has a BMC whose countdown is always 0', 0, { silentFor: 10_000 }, { kind: 'no-proof' }],
   ['has a BMC whose countdown is above its start', 12_000, {}, { kind: 'no-proof' }],
 ])('a peer that %s', (_, remainingMs, silence, verdict) => {
   expect(judgeTimer({ initialMs: 10_000, remainingMs }, { ...DEAD, ...silence }, TIMING)).toEqual(verdict);
 });
 
-test('who is taken for unfed knows it, and has not fed since the loss, whatever the clock of its BMC is like', () => {
+test('a peer is only considered unfed if it has detected the loss and not fed since, at any BMC clock rate', () => {
   let proofs = 0;
   const story = fc.record({
     unfedFor: fc.integer({ min: 0, max: 4_000 }),

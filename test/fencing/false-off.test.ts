@@ -39,7 +39,7 @@ function setUp(aliveUntil = 0, onUntil = 0) {
       return { kind: 'power', on: clock.now() - began < onUntil, ms: 0 };
     },
     liveness: {
-      check: async () => (clock.now() - began < aliveUntil ? 'it answers ping' : undefined),
+      check: async () => (clock.now() - began < aliveUntil ? 'it responds to ping' : undefined),
       contradicted: (devices) => contradicted.push(...devices.map(({ name }) => name)),
     },
   };
@@ -74,7 +74,7 @@ describe('a host that responds after the reading', () => {
   test('discredits the device', async () => {
     const { fence, contradicted } = setUp(Infinity);
     expect(await fence(planOf(BMC, POWER))).toMatchObject({
-      reason: expect.stringContaining('it answers ping'),
+      reason: expect.stringContaining('it responds to ping'),
     });
     expect(contradicted).toEqual([BMC.name]);
   });

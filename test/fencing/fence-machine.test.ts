@@ -37,7 +37,7 @@ async function confirm(at: Stage): Promise<void> {
   await at.answer('verify', PROVEN);
 }
 
-test('a shot that is verified confirms the fence', async () => {
+test('a verified power-off confirms the fence', async () => {
   const at = begin();
   expect(at.step()).toBe('shooting');
   await confirm(at);
@@ -45,7 +45,7 @@ test('a shot that is verified confirms the fence', async () => {
   expect(at.told).toEqual(['wait 0', 'confirmed']);
 });
 
-test('nothing is shot before the delay is over', async () => {
+test('no command is sent before the delay is over', async () => {
   const at = stage({ delay: 3_000 });
   stages.push(at);
   at.clock.advance(2_999);
@@ -55,16 +55,16 @@ test('nothing is shot before the delay is over', async () => {
   expect(at.last()?.name).toBe('plan');
 });
 
-test('a shortcut ends the delay and the look beside it; permission is asked all the same', async () => {
+test('a shortcut ends the delay and the concurrent precheck, but permission is still requested', async () => {
   const at = stage({ delay: 3_000, precheck: 'meanwhile', permit: async () => undefined });
   stages.push(at);
   const looking = at.last();
-  await at.cutShort('it shoots nobody');
-  expect(at.told).toEqual(['wait 3000', 'skipped: it shoots nobody']);
+  await at.cutShort('it cannot be fencing');
+  expect(at.told).toEqual(['wait 3000', 'skipped: it cannot be fencing']);
   expect([looking?.name, looking?.signal.aborted, at.last()?.name]).toEqual(['look', true, 'permit']);
 });
 
-test('a shortcut that finds nothing leaves the delay as it is', async () => {
+test('a shortcut that finds nothing does not change the delay', async () => {
   const at = stage({ delay: 3_000 });
   stages.push(at);
   await at.cutShort(undefined);
@@ -74,7 +74,7 @@ test('a shortcut that finds nothing leaves the delay as it is', async () => {
   expect(at.last()?.name).toBe('plan');
 });
 
-test('a shot without proof confirms nothing: the next method follows at once', async () => {
+test('an unverified attempt confirms nothing, and the next method follows immediately', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
   await at.answer('shoot', SHOT);
@@ -84,7 +84,7 @@ test('a shot without proof confirms nothing: the next method follows at once', a
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
 });
 
-test('a method that cannot fence is passed over with its reason', async () => {
+test('an unusable method is skipped with its reason', async () => {
   const at = begin();
   await at.answer('plan', { kind: 'unusable', method: 'ipmi', device: 'a', reason: 'does not fence' });
   expect(at.told.at(-1)).toBe('failed does not fence round 1 wait null');
@@ -92,7 +92,7 @@ test('a method that cannot fence is passed over with its reason', async () => {
 });
 
 test.each(['plan', 'shoot', 'verify'] as const)(
-  'a mistake of ours in %s is a failed attempt, not the end',
+  'an internal error in %s fails the attempt, not the job',
   async (name) => {
     const at = begin();
     if (name !== 'plan') await at.answer('plan', planFor('ipmi'));
@@ -103,7 +103,7 @@ test.each(['plan', 'shoot', 'verify'] as const)(
   },
 );
 
-test('when all methods failed, it begins again with the first, after pauses that grow to a minute, for ever', async () => {
+test('after all methods fail, it retries from the first indefinitely, with pauses that grow to a minute', async () => {
   const at = begin();
   const pauses: number[] = [];
   for (let round = 1; round <= 9; round += 1) {
@@ -121,13 +121,13 @@ test('when all methods failed, it begins again with the first, after pauses that
   expect(at.context()).toMatchObject({ round: 10, attempts: 19 });
 });
 
-test('pauses stay at a minute however long it lasts', () => {
+test('pauses never exceed a minute', () => {
   expect([0, 1, 2, 7, 1_000, Number.MAX_SAFE_INTEGER].map(backOff)).toEqual([
     1_000, 1_000, 2_000, 60_000, 60_000, 60_000,
   ]);
 });
 
-test('new methods cut a pause short and start from their first, with short pauses again', async () => {
+test('new methods end a pause, start from the first method, and reset the backoff', async () => {
   const at = begin({ methods: [IPMI] });
   for (const pause of [1_000, 2_000]) {
     await failMethod(at, 'ipmi');
@@ -141,7 +141,7 @@ test('new methods cut a pause short and start from their first, with short pause
   expect(at.told.at(-1)).toContain('wait 1000');
 });
 
-test('new methods do not interrupt a shot; they follow when it has failed', async () => {
+test('new methods do not interrupt an attempt, and are used after it fails', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
   at.actor.send({ type: 'replace-methods', methods: [PDU] });
@@ -161,7 +161,7 @@ test('new methods during the delay are the ones that are tried', async () => {
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
 });
 
-test('a target that reads off beforehand is confirmed without a shot, even before the delay is over', async () => {
+test('a target that is already off is confirmed without a command, even during the delay', async () => {
   const at = stage({ delay: 5_000, precheck: 'first' });
   stages.push(at);
   await at.answer('look', FOUND);
@@ -178,7 +178,7 @@ test('a precheck that proves nothing does not shorten the delay', async () => {
   expect(at.last()?.name).toBe('plan');
 });
 
-test('a precheck that does not end is given up after 5 s, and its agent is ended', () => {
+test('a precheck times out after 5 s, and its agent is killed', () => {
   const at = stage({ precheck: 'first' });
   stages.push(at);
   at.clock.advance(4_999);
@@ -188,7 +188,7 @@ test('a precheck that does not end is given up after 5 s, and its agent is ended
   expect(at.asked[0]?.signal.aborted).toBe(true);
 });
 
-test('a look in the meantime ends with the delay: the shot is not late for it', () => {
+test('a concurrent precheck ends with the delay and does not postpone the attempt', () => {
   const at = stage({ delay: 1_000, precheck: 'meanwhile' });
   stages.push(at);
   at.clock.advance(999);
@@ -198,14 +198,14 @@ test('a look in the meantime ends with the delay: the shot is not late for it', 
   expect(at.asked[0]?.signal.aborted).toBe(true);
 });
 
-test('a precheck that breaks leads to the shot', async () => {
+test('a precheck that throws is followed by the attempt', async () => {
   const at = begin({ precheck: 'first' });
   await at.breakDown();
   expect(at.last()?.name).toBe('plan');
 });
 
 test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
-  'cancel while %s ends the job and what runs for it',
+  'canceling while %s ends the job and its actors',
   async (when) => {
     const at = begin({ methods: [IPMI], precheck: when === 'waiting' ? 'first' : 'none' });
     if (when === 'shooting' || when === 'verifying') await at.answer('plan', planFor('ipmi'));
@@ -221,7 +221,7 @@ test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
   },
 );
 
-test('a proof that arrives after the cancel counts for nothing', async () => {
+test('a proof that arrives after the cancellation is ignored', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
   await at.answer('shoot', SHOT);
@@ -231,7 +231,7 @@ test('a proof that arrives after the cancel counts for nothing', async () => {
   expect(at.told).not.toContain('confirmed');
 });
 
-test('the power comes back on only when the owner says so', async () => {
+test('the power is restored only when the owner requests it', async () => {
   const at = begin();
   await confirm(at);
   at.clock.advance(3_600_000);
@@ -261,24 +261,21 @@ test.each<[FenceRequest['action'], string]>([
   expect(at.step()).toBe(step);
 });
 
-test.each(['confirmed', 'powering-on'])(
-  'cancel when %s ends the job and takes nothing back',
-  async (when) => {
-    const at = begin();
-    await confirm(at);
-    if (when === 'powering-on') at.actor.send({ type: 'power-on' });
-    at.actor.send({ type: 'cancel' });
-    expect(at.step()).toBe('done');
-    expect(at.told).not.toContain('cancelled');
-  },
-);
+test.each(['confirmed', 'powering-on'])('canceling when %s ends the job and undoes nothing', async (when) => {
+  const at = begin();
+  await confirm(at);
+  if (when === 'powering-on') at.actor.send({ type: 'power-on' });
+  at.actor.send({ type: 'cancel' });
+  expect(at.step()).toBe('done');
+  expect(at.told).not.toContain('cancelled');
+});
 
-test('without any method it keeps saying so', () => {
+test('a missing fence method is reported repeatedly', () => {
   const at = begin({ methods: [] });
   expect(at.last()).toMatchObject({ name: 'plan', method: '' });
 });
 
-test('others are asked when all methods have failed from here; what they confirm is confirmed', async () => {
+test('other members are asked after all local methods fail, and their confirmation is accepted', async () => {
   const at = begin({ help: HELP });
   await failMethod(at, 'ipmi');
   await failMethod(at, 'pdu');
@@ -290,7 +287,7 @@ test('others are asked when all methods have failed from here; what they confirm
   expect(at.last()).toMatchObject({ name: 'powerOn', method: 'node3' });
 });
 
-test('when nobody could help, a pause follows and the next round begins here', async () => {
+test('if no member can help, the next local round begins after a pause', async () => {
   const at = begin({ help: HELP, methods: [IPMI] });
   for (const pause of [1_000, 2_000]) {
     await failMethod(at, 'ipmi');
@@ -302,7 +299,7 @@ test('when nobody could help, a pause follows and the next round begins here', a
   }
 });
 
-test('cancelled, it asks nobody any more', async () => {
+test('a canceled job asks no more members', async () => {
   const at = begin({ help: HELP, methods: [IPMI] });
   await failMethod(at, 'ipmi');
   at.actor.send({ type: 'cancel' });
@@ -310,7 +307,7 @@ test('cancelled, it asks nobody any more', async () => {
   expect(at.step()).toBe('cancelled');
 });
 
-test('each round is announced before its first shot', async () => {
+test('each round is announced before its first attempt', async () => {
   const at = begin({ announce: () => Promise.resolve(true), methods: [IPMI] });
   await at.answer('announce', true);
   await failMethod(at, 'ipmi');
@@ -321,7 +318,7 @@ test('each round is announced before its first shot', async () => {
   expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
 });
 
-test('what not all members have heard of is not shot, but announced again', async () => {
+test('an announcement that did not reach all members is repeated before any command is sent', async () => {
   const at = begin({ announce: () => Promise.resolve(true) });
   await at.answer('announce', false);
   expect(at.step()).toBe('waiting');
@@ -329,24 +326,24 @@ test('what not all members have heard of is not shot, but announced again', asyn
   expect(at.asked.map(({ name }) => name)).toEqual(['announce', 'announce']);
 });
 
-/** A target that is heard again, or not, as the test says. */
+/** A target whose heartbeats the test controls. */
 function comeback(): { heard: boolean; readonly comeback: NonNullable<FenceRequest['comeback']> } {
   const one = { heard: false, comeback: { returned: () => one.heard, patience: 30_000 } };
   return one;
 }
 
-test('a target that is heard again before the first shot is let in; gone again, it is shot', async () => {
+test('a target that returns before the first attempt is admitted, and is fenced if it is lost again', async () => {
   const target = comeback();
   target.heard = true;
   const at = begin({ comeback: target.comeback, methods: [IPMI] });
   expect(at.step()).toBe('letting-in');
-  expect(at.told).toEqual(['wait 0', 'let in: nothing was sent to its devices']);
+  expect(at.told).toEqual(['wait 0', 'let in: no command was sent to its fence devices']);
   target.heard = false;
   await at.answer('letIn', undefined);
   expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
 });
 
-test('one that shots of an earlier view may still hit is not let in before they are over', async () => {
+test('a target is not admitted while commands from an earlier view may still take effect', async () => {
   const target = comeback();
   target.heard = true;
   const at = begin({ comeback: target.comeback, methods: [IPMI], resumed: true });
@@ -355,7 +352,7 @@ test('one that shots of an earlier view may still hit is not let in before they 
   expect(at.step()).toBe('letting-in');
 });
 
-test('one that does not come in its time is shot once more before it is let in again', async () => {
+test('a target that does not join in time gets another fence attempt before it is admitted again', async () => {
   const target = comeback();
   target.heard = true;
   const at = begin({ comeback: target.comeback, methods: [IPMI] });
@@ -364,7 +361,7 @@ test('one that does not come in its time is shot once more before it is let in a
   expect(at.step()).toBe('settling');
 });
 
-test('one that is heard after a shot is let in when the shot is over and its status reads on', async () => {
+test('a target that returns after an attempt is admitted once the attempt is over and its status reads on', async () => {
   const target = comeback();
   const at = begin({ comeback: target.comeback });
   await at.answer('plan', planFor('ipmi'));
@@ -380,7 +377,7 @@ test('one that is heard after a shot is let in when the shot is over and its sta
 test.each([
   ['reads off', undefined, true],
   ['is gone again', 'status of ipmi2 reads on', false],
-])('one that %s after the shot is shot again', async (_, reading, heard) => {
+])('a target that %s after the attempt is fenced again', async (_, reading, heard) => {
   const target = comeback();
   target.heard = true;
   const at = begin({ comeback: { ...target.comeback, returned: () => target.heard }, methods: [IPMI] });
@@ -391,7 +388,7 @@ test.each([
   expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
 });
 
-test('one that comes back during a pause ends it', async () => {
+test('a target that returns during a pause ends the pause', async () => {
   const target = comeback();
   const at = begin({ comeback: target.comeback, methods: [IPMI] });
   await failMethod(at, 'ipmi');
@@ -401,7 +398,7 @@ test('one that comes back during a pause ends it', async () => {
   expect(at.step()).toBe('settling');
 });
 
-test('in a race, one that was heard meanwhile is asked about again before it is shot', async () => {
+test('in a fence race, permission is requested again if a heartbeat has arrived from the target', async () => {
   const target = comeback();
   target.heard = true;
   const at = begin({ comeback: target.comeback, permit: () => Promise.resolve(undefined), methods: [IPMI] });

@@ -3,7 +3,7 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentFolder, agentFolder, POWER_ACTIONS } from '#test/fencing/support/agents.ts';
 import { device, method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentFolder;
@@ -22,7 +22,7 @@ const outlet = (port: string, over: Partial<FenceDevice> = {}, behave = ''): Fen
     attributes: { port, ...(behave === '' ? {} : { behave }) },
   });
 
-test('a node with two power supplies: both off, both proven, recorded, then both on', async () => {
+test('both power supplies of a node are powered off, confirmed off, recorded, and powered on', async () => {
   const pdu = method(
     'pdu',
     outlet('1', { action: 'off' }),
@@ -51,13 +51,13 @@ test('a node with two power supplies: both off, both proven, recorded, then both
   ).toEqual(['off outlet1', 'off outlet2', 'confirmed', 'on outlet1', 'on outlet2', 'powered-on']);
 });
 
-test('one power supply that stays on is not a fence; the other method is tried and its pair is not shot in vain', async () => {
+test('if one power supply stays on, the next method is tried without powering off the second supply', async () => {
   const pdu = method('pdu', outlet('1', {}, 'deny'), outlet('2'));
   const { first, job } = watchFence(request({ methods: [pdu, method('ipmi', outlet('3'))] }), realPorts());
   expect(await first('attempt-failed')).toMatchObject({
     method: 'pdu',
     device: 'outlet1',
-    reason: 'outlet is locked [exit code 1]; afterwards status still reads on',
+    reason: 'outlet is locked [exit code 1]; status still reads on',
     round: 1,
     retryAt: null,
   });
@@ -66,18 +66,21 @@ test('one power supply that stays on is not a fence; the other method is tried a
   expect(await agents.journal()).toEqual(['off 1', 'status 1', 'off 3', 'status 3', 'status 3']);
 });
 
-test('evidence decides: a shot that complains but turned the power off is a fence', async () => {
+test('an agent that reports an error but powers the node off has fenced it', async () => {
   const { first } = watchFence(request({ methods: [method('m', outlet('1', {}, 'mumble'))] }), realPorts());
   expect(await first('confirmed')).toMatchObject({ verified: true });
 });
 
-test('evidence decides: a shot that claims success while the power is on is none', async () => {
+test('an agent that reports success while the power stays on has not fenced the node', async () => {
   const { first, job, seen } = watchFence(
     request({ methods: [method('m', outlet('1', { timeout: 3_000 }, 'lie'))] }),
     realPorts(),
   );
   const failed = await first('attempt-failed');
-  expect(failed).toMatchObject({ device: 'outlet1', reason: 'after the shot, status still reads on' });
+  expect(failed).toMatchObject({
+    device: 'outlet1',
+    reason: 'after the power-off command, status still reads on',
+  });
   expect(failed.retryAt).not.toBeNull();
   expect(job.state).toMatchObject({ what: 'backing-off', until: failed.retryAt });
   await job.cancel();
@@ -85,7 +88,7 @@ test('evidence decides: a shot that claims success while the power is on is none
   expect((await agents.journal()).filter((line) => line === 'status 1').length).toBeGreaterThan(2);
 });
 
-test('an agent that cannot tell the status is believed, and the evidence says so', async () => {
+test('an agent without a status action is trusted, and the evidence records this', async () => {
   const blind = await agents.outlets('blind', ['off', 'monitor', 'metadata']);
   const { first } = watchFence(
     request({ methods: [method('m', outlet('1', { agent: blind }))] }),
@@ -94,12 +97,12 @@ test('an agent that cannot tell the status is believed, and the evidence says so
   expect(await first('confirmed')).toMatchObject({
     verified: false,
     powerOn: false,
-    evidence: `${blind} (outlet1) reported success of off, which it can't verify`,
+    evidence: `${blind} (outlet1) reported a successful off, but cannot verify it`,
   });
   expect(await agents.journal()).toEqual(['off 1']);
 });
 
-test('an agent that cannot tell the status and fails has not fenced', async () => {
+test('an agent without a status action that fails has not fenced the node', async () => {
   const blind = await agents.outlets('blind', ['off', 'monitor', 'metadata']);
   const { first, job } = watchFence(
     request({ methods: [method('m', outlet('1', { agent: blind }, 'mumble'))] }),
@@ -112,13 +115,13 @@ test('an agent that cannot tell the status and fails has not fenced', async () =
   await job.cancel();
 });
 
-test('a node that is off already is not shot', async () => {
+test('no command is sent to a node that is already off', async () => {
   await agents.setPower('1', false);
   const fence = request({
     methods: [method('m', outlet('1'))],
     precheck: 'first',
     delay: 60_000,
-    delayWhy: 'lets the other go first',
+    delayWhy: 'yielding to the peer',
   });
   const { first, job } = watchFence(fence, realPorts());
   expect(await first('confirmed')).toMatchObject({
@@ -131,7 +134,7 @@ test('a node that is off already is not shot', async () => {
   expect(await agents.journal()).toEqual(['status 1', 'status 1']);
 });
 
-test('a node that is off on one power supply only is shot', async () => {
+test('a node that is off on only one power supply is fenced', async () => {
   await agents.setPower('1', false);
   const { first } = watchFence(
     request({ methods: [method('m', outlet('1'), outlet('2'))], precheck: 'first' }),
@@ -141,7 +144,7 @@ test('a node that is off on one power supply only is shot', async () => {
   expect((await agents.journal()).slice(0, 4)).toEqual(['status 1', 'status 2', 'off 1', 'off 2']);
 });
 
-test('storage fencing that reads off before the shot proves nothing', async () => {
+test('storage fencing that reads off before the command proves nothing', async () => {
   const fabric = await agents.outlets(
     'fabric',
     POWER_ACTIONS.filter((action) => action !== 'reboot'),
@@ -155,7 +158,7 @@ test('storage fencing that reads off before the shot proves nothing', async () =
   expect((await agents.journal())[0]).toBe('off 1');
 });
 
-test('the wait is told before it begins, with its end and its reason', async () => {
+test('the delay is reported before it begins, with its end time and reason', async () => {
   const { first, job, seen } = watchFence(
     request({ methods: [method('m', outlet('1'))], delay: 60_000, delayWhy: 'lets node1 go first' }),
     realPorts(),
@@ -168,7 +171,7 @@ test('the wait is told before it begins, with its end and its reason', async () 
   expect(await agents.journal()).toEqual([]);
 });
 
-test('after cancel has resolved, no agent of the job runs any more', async () => {
+test('no agent of the job is running after cancel has resolved', async () => {
   const stubborn = await agents.script(
     'stubborn',
     `trap '' TERM; echo $$ >'${agents.path}/pid'; while :; do sleep 1; done`,
@@ -191,7 +194,7 @@ test('after cancel has resolved, no agent of the job runs any more', async () =>
   expect(seen.filter(({ type }) => type === 'cancelled')).toHaveLength(1);
 });
 
-test('a power-on that fails is a warning: the fence stands', async () => {
+test('a failed power-on is a warning, and the fence remains confirmed', async () => {
   const halfway = await agents.script(
     'halfway',
     `while IFS='=' read -r key value; do [ "$key" = action ] && action=$value; done
@@ -218,7 +221,7 @@ test('power-on of a fence that is not confirmed is refused', async () => {
   expect(await agents.journal()).toEqual([]);
 });
 
-test('without a fence method the operator is told what to do', async () => {
+test('without a fence method, the error includes the remedy', async () => {
   const { first, job } = watchFence(request({ methods: [] }), realPorts());
   expect((await first('attempt-failed')).reason).toContain('picket confirm-down node2');
   await job.cancel();
@@ -233,5 +236,5 @@ test('an observer that fails does not stop the fence', async () => {
     throw new Error('observer');
   });
   await done.promise;
-  expect(ports.log.lines.join('\n')).toContain('the observer of a fence failed');
+  expect(ports.log.lines.join('\n')).toContain('the fence observer failed');
 });

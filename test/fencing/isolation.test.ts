@@ -1,4 +1,4 @@
-/** Before the first shot of two nodes: who reaches nothing at all does not shoot. Real ping, real agents. */
+/** In a two-node cluster, a node that can reach nothing does not fence. Uses real ping and real agents. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -9,8 +9,8 @@ import { device, method, realPorts, request, watchFence } from './support/world.
 vi.setConfig({ testTimeout: 30_000 });
 
 const HERE = '127.0.0.1';
-/** Reserved: nobody has it. */
-const NOBODY = '240.0.0.1';
+/** A reserved address that no host has. */
+const UNREACHABLE = '240.0.0.1';
 const never = new AbortController().signal;
 
 let agents: AgentFolder;
@@ -26,25 +26,25 @@ function isolation(targets: readonly string[], program: string): Promise<string 
   return findIsolation({ ports: realPorts(), targets, node: 'node2', methods }, never);
 }
 
-test('one ping target that answers is enough, and no device is asked', async () => {
-  expect(await isolation([NOBODY, HERE], agent)).toBeUndefined();
+test('one responding ping target is enough, and no device is queried', async () => {
+  expect(await isolation([UNREACHABLE, HERE], agent)).toBeUndefined();
   expect(await agents.journal()).toEqual([]);
 });
 
-test('without an answer to ping, a device that answers is enough', async () => {
-  expect(await isolation([NOBODY], agent)).toBeUndefined();
+test('without a ping reply, a responding device is enough', async () => {
+  expect(await isolation([UNREACHABLE], agent)).toBeUndefined();
   expect(await agents.journal()).toEqual(['status 1']);
 });
 
-test('with neither, this node is the isolated one', async () => {
+test('without either, this node is isolated', async () => {
   const dead = await agents.script('dead', 'echo "Connection timed out" >&2; exit 1');
-  expect(await isolation([NOBODY], dead)).toBe(
-    `this node seems to be the isolated one: ${NOBODY} can't be reached, nor does a fence device of node2 answer`,
+  expect(await isolation([UNREACHABLE], dead)).toBe(
+    `this node appears to be isolated: it cannot reach ${UNREACHABLE}, and no fence device of node2 responds`,
   );
 });
 
-test('a device that is missing altogether is no answer, and without ping targets nothing is asked', async () => {
-  expect(await isolation([NOBODY], '/nowhere/agent')).toContain('the isolated one');
+test('a missing agent is not a response, and nothing is checked without ping targets', async () => {
+  expect(await isolation([UNREACHABLE], '/nowhere/agent')).toContain('appears to be isolated');
   expect(await isolation([], '/nowhere/agent')).toBeUndefined();
 });
 
@@ -73,7 +73,7 @@ test.each([
   expect(await pingOnce(commands, HERE)).toBe(meaning);
 });
 
-test('the fence waits while it is held back, tells why, and shoots when it is not any more', async () => {
+test('a held fence waits, reports the reason, and proceeds when it is released', async () => {
   let asked = 0;
   const permit = async (): Promise<string | undefined> => (++asked < 2 ? 'alone' : undefined);
   const methods = [method('power', device({ name: 'outlet1', agent, attributes: { port: '1' } }))];
@@ -86,7 +86,7 @@ test('the fence waits while it is held back, tells why, and shoots when it is no
   expect(asked).toBe(2);
 });
 
-test('a fence that is held back can be called off', async () => {
+test('a held fence can be canceled', async () => {
   const methods = [method('power', device({ name: 'outlet1', agent, attributes: { port: '1' } }))];
   const { job, seen, first } = watchFence(request({ methods, permit: async () => 'alone' }), realPorts());
   await first('held-back');

@@ -37,7 +37,7 @@ const dual = method('pdu', line('a', 'off'), line('b', 'off'), line('a', 'on'), 
 test.each<[string, FenceMethod, RequestedFenceAction, object]>([
   ['a reboot is off, verified, then on', one('reboot'), 'configured', { off: ['off a'], on: ['a'] }],
   ['a line without action is a reboot', one(''), 'configured', { off: ['off a'], on: ['a'] }],
-  ['a line that says off stays off', one('off'), 'configured', { off: ['off a'], on: [] }],
+  ['a device with action off stays off', one('off'), 'configured', { off: ['off a'], on: [] }],
   ['an operator´s off wins over the file´s reboot', one('reboot'), 'off', { off: ['off a'], on: [] }],
   ['an operator´s reboot wins over the file´s off', one('off'), 'reboot', { off: ['off a'], on: ['a'] }],
   [
@@ -49,7 +49,7 @@ test.each<[string, FenceMethod, RequestedFenceAction, object]>([
   ['two power supplies, off only', dual, 'off', { off: ['off a', 'off b'], on: [] }],
   ['two power supplies, reboot', dual, 'reboot', { off: ['off a', 'off b'], on: ['a', 'b'] }],
   [
-    'two lines that say reboot are not rebooted one by one',
+    'two devices with action reboot are not rebooted one by one',
     method('pdu', line('a', 'reboot'), line('b', 'reboot')),
     'configured',
     { off: ['off a', 'off b'], on: ['a', 'b'] },
@@ -61,13 +61,13 @@ test.each<[string, FenceMethod, RequestedFenceAction, object]>([
     { off: ['off a'], on: ['b'] },
   ],
   [
-    'disable and enable are old words for off and on',
+    'disable and enable are old names for off and on',
     method('m', line('a', 'disable'), line('a', 'enable')),
     'configured',
     { off: ['off a'], on: ['a'] },
   ],
   [
-    'an agent without status is evidence by itself, marked so',
+    'an agent without status is trusted, and marked as unverified',
     one('off', 'fence_kdump'),
     'configured',
     { off: ['off a blind'], on: [] },
@@ -91,17 +91,17 @@ test.each<[string, FenceMethod, RequestedFenceAction, object]>([
     { off: ['off a'], on: [] },
   ],
   [
-    'an agent that says nothing of itself must prove it by status',
+    'an agent without metadata must prove it by status',
     one('reboot', 'fence_own'),
     'configured',
     { off: ['off a'], on: ['a'] },
   ],
-  ['an action that does not fence is no method', one('monitor'), 'configured', { unusable: 'a' }],
-  ['lines that only turn on are no method', one('on'), 'configured', { unusable: '' }],
-  ['a method without devices is no method', method('m'), 'configured', { unusable: '' }],
+  ['an action that does not fence is unusable', one('monitor'), 'configured', { unusable: 'a' }],
+  ['lines that only turn on are unusable', one('on'), 'configured', { unusable: '' }],
+  ['a method without devices is unusable', method('m'), 'configured', { unusable: '' }],
 ])('%s', (_, of, wish, expected) => expect(plan(of, wish)).toEqual(expected));
 
-test('before a shot, only power agents prove by status that a node is off', () => {
+test('before a command is sent, only the status of a power agent proves that a node is off', () => {
   const cuts = (agent: string) => {
     const planned = planMethod(one('off', agent), 'configured', abilities);
     return planned.kind === 'plan' && planned.off.every(({ cutsPower }) => cutsPower);

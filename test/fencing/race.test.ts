@@ -1,4 +1,4 @@
-/** Two nodes that have lost each other: whatever each of them believes, never do both of their shots land. */
+/** Two nodes that have lost contact never both power each other off, whatever each of them assumes. */
 import { describe, expect, test } from 'vitest';
 import {
   type Pace,
@@ -16,7 +16,7 @@ const PACE: Pace = {
   offMs: 500,
   asksPings: false,
 };
-/** Keepalives of 200 ms, and a BMC that is asked without a process. */
+/** Keepalives of 200 ms, and a BMC that is accessed without starting a process. */
 const QUICK: Partial<Pace> = { skew: 400, deadtime: 1_000, offMs: 30, peerIsQuick: true };
 const PLACES: readonly Place[] = ['first', 'second', 'unsure', 'last'];
 
@@ -32,7 +32,7 @@ describe('of two nodes', () => {
 
   test('the reason names the weights', () => {
     expect(turnOf({ id: 1, weight: 5 }, { id: 2, weight: 10 }).why).toBe(
-      'lets the other go first: node 2 carries more (weight 10 against 5)',
+      'yielding to the peer because node 2 has the higher fencing priority (weight 10 vs. 5)',
     );
   });
 });
@@ -42,20 +42,20 @@ describe('a node waits', () => {
   test.each<[string, Partial<Pace>, Place, boolean, number, number]>([
     ['not at all when it goes first', {}, 'first', false, 0, 0],
     ['for the power of the slower one to go when it goes second', {}, 'second', false, 0, 3_500],
-    ['longer where that takes longer', { offMs: 5_000 }, 'second', false, 0, 8_000],
+    ['longer if powering off takes longer', { offMs: 5_000 }, 'second', false, 0, 8_000],
     ['less for each ms that has passed since the loss', {}, 'second', false, 3_000, 500],
     [
-      'longer where the other asks its ping targets',
+      'longer if the peer checks its ping targets',
       { offMs: 600, asksPings: true },
       'second',
       false,
       0,
       4_800,
     ],
-    ['for two shots when it does not know its place', {}, 'unsure', false, 0, 7_000],
-    ['for three when the other may not know its own either', {}, 'last', false, 0, 10_500],
-    ['as the file says', { configured: 7_000 }, 'second', false, 0, 7_000],
-    ['not at all where the file says so', { configured: 0 }, 'second', false, 0, 0],
+    ['for two attempts if its position is uncertain', {}, 'unsure', false, 0, 7_000],
+    ['for three attempts if the position of the peer may be uncertain too', {}, 'last', false, 0, 10_500],
+    ['for the configured delay', { configured: 7_000 }, 'second', false, 0, 7_000],
+    ['not at all if the configured delay is 0', { configured: 0 }, 'second', false, 0, 0],
     ['less than a second where all is quick', QUICK, 'second', false, 0, 830],
     ["the power's time only once while that is short", { ...QUICK, offMs: 190 }, 'second', false, 0, 990],
     ['with a whole margin where the power is slow', { ...QUICK, offMs: 2_000 }, 'second', false, 0, 3_400],
@@ -78,7 +78,7 @@ describe('a node waits', () => {
       102_000,
     ],
     ['not at all when it comes a little late', {}, 'first', false, 900, 0],
-    ['for its next turn when the other may be shooting', {}, 'first', false, 1_500, cycle - 1_500],
+    ['for its next turn when the peer may be fencing', {}, 'first', false, 1_500, cycle - 1_500],
     ['for its second turn when it seems to be cut off', {}, 'first', true, 0, cycle],
     ['so also when it would be second anyway', {}, 'second', true, 100, cycle + 3_400],
   ])('%s', (_, pace, place, cutOff, elapsed, wait) => {
@@ -87,27 +87,27 @@ describe('a node waits', () => {
 });
 
 test.each<[string, Partial<Pace>, number, number]>([
-  ['not at all while its shot lands before the turn of the other', {}, 3_000, 0],
+  ['not at all if its command takes effect before the delay of the peer ends', {}, 3_000, 0],
   ['until that turn is over when it might not', {}, 3_100, 3_900],
   ['so also in that turn', {}, 5_000, 2_000],
   ['not at all after it', {}, 7_000, 0],
-  ['not at all where the file gives the other no later turn', { configured: 0 }, 100, 0],
-])('after a first shot that failed, a node waits %s', (_, pace, elapsed, wait) => {
+  ['not at all if the peer has no configured delay', { configured: 0 }, 100, 0],
+])('after a failed first attempt, a node waits %s', (_, pace, elapsed, wait) => {
   expect(untilPeerTurnEnds({ ...PACE, ...pace }, elapsed)).toBe(wait);
 });
 
-/** When that node's shot leaves, counted from the loss as the first one notices it. */
+/** When the node sends its command, measured from the time at which the first node detects the loss. */
 function shotAt(pace: Pace, place: Place, cutOff: boolean, noticed: number, comes: number): number {
   const at = Math.max(noticed, comes);
   return at + untilTurn(pace, place, cutOff, at - noticed);
 }
 
-/** Whoever does not go first counts from heartbeats that may come a deadtime longer than its own arrive. */
+/** A node that does not go first times its delay from heartbeats that may outlast its own by a deadtime. */
 function apart({ skew, deadtime }: Pace, one: Place): readonly number[] {
   return one === 'first' ? [-skew, 0, skew, deadtime / 2, deadtime] : [-skew, 0, skew];
 }
 
-test('whatever both believe of themselves, whenever each comes to it: one shot lands before the other leaves', () => {
+test('for any positions and timing, one command takes effect before the other is sent', () => {
   const paces: readonly Pace[] = [
     PACE,
     { ...PACE, offMs: 5_000 },
@@ -118,7 +118,7 @@ test('whatever both believe of themselves, whenever each comes to it: one shot l
     { ...PACE, ...QUICK, offMs: 700 },
   ];
   const late = [0, 400, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 27_500, 55_000, 60_000];
-  // Two that take themselves for the same would need two different ledgers; see cluster/fencing/race-weights.ts.
+  // Both could only assume the same position with two different ledgers; see cluster/fencing/race-weights.ts.
   let pairs = 0;
   for (const pace of paces)
     for (const one of PLACES)
@@ -142,7 +142,7 @@ test('whatever both believe of themselves, whenever each comes to it: one shot l
   expect(pairs).toBeGreaterThan(10_000);
 });
 
-test('one that is cut off shoots after the other has had its turn, and shoots all the same', () => {
+test('an isolated node still fences, but only after the peer has had its chance', () => {
   for (const cut of PLACES)
     for (const free of PLACES) {
       const its = shotAt(PACE, free, false, 0, 0);
@@ -152,6 +152,6 @@ test('one that is cut off shoots after the other has had its turn, and shoots al
     }
 });
 
-test('what the file should give at least covers power that nobody has seen go', () => {
+test('the minimum fence_delay covers an unmeasured power-off time', () => {
   expect(safeDelays({ skew: 2_000, asksPings: false })).toEqual({ least: 7_000, auto: 8_000 });
 });

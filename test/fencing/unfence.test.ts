@@ -1,11 +1,11 @@
-/** One round of <unfence>, with real agents: every device is turned on, and what reads off afterwards has failed. */
+/** One round of <unfence> with real agents. Every device is turned on, and one that still reads off has failed. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { unfenceOnce } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentFolder;
@@ -22,7 +22,7 @@ function round(devices: Parameters<typeof unfenceOnce>[0], cancel = new AbortCon
   return unfenceOnce(devices, 'node1', { ...ports, catalog: createAgentCatalog(ports) }, cancel.signal);
 }
 
-test('all devices in their order, each read afterwards', async () => {
+test('all devices are turned on in order, and each is verified', async () => {
   const agent = await agents.outlets('san');
   await agents.setPower('1', false);
   await agents.setPower('2', false);
@@ -31,24 +31,24 @@ test('all devices in their order, each read afterwards', async () => {
   expect([await agents.power('1'), await agents.power('2')]).toEqual(['1', '1']);
 });
 
-test('one that fails keeps no other from its turn, and all failures are told', async () => {
+test('a failed device does not block the others, and all failures are reported', async () => {
   const agent = await agents.outlets('san');
   await agents.setPower('2', false);
   expect(await round([outlet(agent, '1', 'deny'), outlet(agent, '2', 'lie'), outlet(agent, '3')])).toBe(
-    'lun1: outlet is locked [exit code 1]; lun2: it took "on", and reads off afterwards',
+    'lun1: outlet is locked [exit code 1]; lun2: it accepted "on" but still reports off',
   );
   expect(await agents.journal()).toEqual(['on 1', 'on 2', 'status 2', 'on 3', 'status 3']);
 });
 
-test('an agent that knows no status is believed', async () => {
+test('an agent without a status action is trusted', async () => {
   const agent = await agents.outlets('san', ['on', 'off', 'metadata']);
   expect(await round([outlet(agent, '1', 'lie')])).toBeUndefined();
   expect(await agents.journal()).toEqual(['on 1']);
 });
 
-test('called off, it tells no device anything', async () => {
+test('a canceled round sends no commands', async () => {
   const cancel = new AbortController();
   cancel.abort();
-  expect(await round([outlet(await agents.outlets('san'), '1')], cancel)).toBe('called off');
+  expect(await round([outlet(await agents.outlets('san'), '1')], cancel)).toBe('canceled');
   expect(await agents.journal()).toEqual([]);
 });

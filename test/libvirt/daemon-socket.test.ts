@@ -1,6 +1,6 @@
 /**
- * How libvirt is asked by its own protocol, and what becomes of a call that it does not answer well: against a play of its
- * daemon. That the real one is understood is shown in test/integration/guest-agent.test.ts.
+ * The libvirt RPC client and its error handling, tested against a simulated daemon.
+ * test/integration/guest-agent.test.ts covers the real daemon.
  */
 import { expect, it, test } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
@@ -15,12 +15,12 @@ const [OPEN, CLOSE, LOOKUP, AUTH_LIST, GET_STATE, JOB_STATS, CREATE, MIGRATE] = 
   ...[1, 2, 23, 66, 212, 298, 196, 305],
 ] as const;
 
-/** What a procedure is answered with: its content, an error, nothing at all, or the end of the connection. */
+/** The reply to a procedure: a payload, an error, no response, a closed connection or malformed data. */
 type Reply = Uint8Array | { readonly error: string; readonly code?: number } | 'silence' | 'end' | 'nonsense';
 
 const KEEPALIVE = 0x6b65_6570;
 const NONE = new Uint8Array();
-/** Its uuid in the middle, and its number: -1 while it does not run. */
+/** A domain consists of its name, its UUID and its ID, which is -1 while it is not running. */
 const guest = (id: number) => joined(text('g1'), Buffer.alloc(16, 7), word(id));
 const POLITE = { [AUTH_LIST]: joined(word(1), word(0)), [OPEN]: NONE, [CLOSE]: NONE, [LOOKUP]: guest(3) };
 
@@ -63,7 +63,7 @@ function daemon(
         };
         if (reply === 'silence') return;
         if (reply === 'end') return queueMicrotask(() => ended('it closed the connection'));
-        // An error without its words.
+        // This error has no body.
         if (reply === 'nonsense') return queueMicrotask(() => hear(message(1, procedure, serial, 1, NONE)));
         const answer =
           'error' in reply
@@ -75,7 +75,7 @@ function daemon(
                 joined(word(reply.code ?? 1), word(10), word(1), text(reply.error)),
               )
             : message(1, procedure, serial, 0, reply);
-        // An event comes first, and all of it in pieces.
+        // An event precedes the reply, and both arrive in fragments.
         const all = joined(message(2, 318, 0, 0, word(5)), answer);
         queueMicrotask(() => {
           for (let at = 0; at < all.length; at += 9) hear(all.subarray(at, at + 9));
@@ -106,7 +106,7 @@ const refused = (words: string, refusal?: number) => ({
   ...(refusal === undefined ? {} : { refusal }),
 });
 
-it('answers with the values that virsh would print, and leaves politely', async () => {
+it('returns the values that virsh would print, and closes the connection cleanly', async () => {
   const { ask, asked, open } = daemon({ [GET_STATE]: joined(word(3), word(2)) });
   expect(await ask('domstate --reason g1')).toEqual(
     doneWith({ state: { state: 'paused', reason: 'migrating' } }),
@@ -116,7 +116,7 @@ it('answers with the values that virsh would print, and leaves politely', async 
   await expect.poll(open).toBe(0);
 });
 
-it('tells of a job what libvirt knows of it', async () => {
+it('returns the job information from libvirt', async () => {
   const number = (name: string, value: number) => joined(text(name), word(1), word(value));
   const size = (name: string, value: number) => joined(text(name), word(4), word(0), word(value));
   const parameters = [
@@ -150,19 +150,19 @@ it('migrates with the flags and values that virsh would send', async () => {
   );
 });
 
-it('says what libvirt refuses; a guest that runs is not started', async () => {
+it('reports libvirt errors, such as starting a running guest', async () => {
   const { ask } = daemon({ [CREATE]: { error: 'internal error: no\nsuch disk' } });
   expect(await ask('start g1')).toEqual(refused('Domain is already active', 55));
   const off = daemon({ [LOOKUP]: guest(-1), [CREATE]: { error: 'internal error: no\nsuch disk' } });
   expect(await off.ask('start --force-boot g1')).toEqual(refused('internal error: no\nsuch disk', 1));
 });
 
-it("gives libvirt's own number for what it refuses, in any language", async () => {
+it("returns libvirt's error code, in any language", async () => {
   const { ask } = daemon({ [LOOKUP]: { error: 'Domäne nicht gefunden', code: 42 } });
   expect(await ask('domstate g1')).toEqual(refused('Domäne nicht gefunden', 42));
 });
 
-it('waits for an answer as long as libvirt lives', async () => {
+it('waits for a reply as long as libvirt responds to keepalives', async () => {
   const clock = handClock();
   const patient = daemon({ [MIGRATE]: 'silence' }, { clock });
   const answer = patient.ask('migrate g1', undefined, 600_000);
@@ -172,11 +172,11 @@ it('waits for an answer as long as libvirt lives', async () => {
     patient.pong();
   }
   clock.advance(40_000);
-  expect(await answer).toEqual(refused(`Disconnected from ${URI} due to it hangs`));
+  expect(await answer).toEqual(refused(`Disconnected from ${URI} due to unanswered keepalives`));
   expect(patient.open()).toBe(0);
 });
 
-it('a libvirt that does not even say goodbye holds no connection', async () => {
+it('closes the connection even if libvirt does not acknowledge the close', async () => {
   const clock = handClock();
   const { ask, open } = daemon({ [GET_STATE]: joined(word(1), word(1)), [CLOSE]: 'silence' }, { clock });
   expect(await ask('domstate g1')).toEqual(doneWith({ state: { state: 'running', reason: '' } }));
@@ -186,13 +186,13 @@ it('a libvirt that does not even say goodbye holds no connection', async () => {
 });
 
 test.each<[string, Readonly<Record<number, Reply>>, Options?]>([
-  ['nobody listens', {}, { path: '/elsewhere' }],
-  ['it wants a password', { [AUTH_LIST]: joined(word(1), word(1)) }],
+  ['the socket is not listening', {}, { path: '/elsewhere' }],
+  ['it requires a password', { [AUTH_LIST]: joined(word(1), word(1)) }],
   ['it refuses the connection', { [OPEN]: { error: 'no driver' } }],
-  ['it answers with too little', { [AUTH_LIST]: word(1) }],
+  ['its reply is truncated', { [AUTH_LIST]: word(1) }],
   ['it speaks no sense', { [OPEN]: 'nonsense' }],
   ['it goes away before the guest is asked for', { [LOOKUP]: 'end' }],
-])('where %s, virsh has to be asked', async (_, replies, options) => {
+])('falls back to virsh if %s', async (_, replies, options) => {
   const { ask, open } = daemon(replies, options);
   expect(await ask('start g1')).toBeUndefined();
   await expect.poll(open).toBe(0);
@@ -207,13 +207,13 @@ it.each(['list --all', 'dumpxml --unheard-of g1', 'save g1 /tmp/g1', 'domstate g
   },
 );
 
-it('a libvirt that goes away during the call has lost it: it may have had its effect', async () => {
+it('reports a disconnect during a call, which may have taken effect', async () => {
   const { ask } = daemon({ [GET_STATE]: 'end' });
   const words = `Disconnected from ${URI} due to it closed the connection`;
   expect(await ask('domstate g1')).toEqual(refused(words));
 });
 
-it.each([AUTH_LIST, GET_STATE])('ends in time when procedure %i is never answered', async (procedure) => {
+it.each([AUTH_LIST, GET_STATE])('times out if procedure %i gets no reply', async (procedure) => {
   const { ask, open } = daemon({ [procedure]: 'silence' });
   expect(await ask('domstate g1', undefined, 1)).toMatchObject({ kind: 'timed-out' });
   expect(open()).toBe(0);

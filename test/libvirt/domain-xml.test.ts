@@ -1,4 +1,4 @@
-/** What a guest needs of a host is read from libvirt's own XML. */
+/** The host requirements of a guest, parsed from its libvirt XML. */
 import { expect, test } from 'vitest';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 
@@ -25,7 +25,7 @@ const XML = `<domain type='kvm'>
   </devices>
 </domain>`;
 
-test('a definition', () => {
+test('parses a definition', () => {
   expect(parseDomain(XML)).toEqual({
     name: 'web0',
     tpm: undefined,
@@ -59,7 +59,7 @@ test('a definition', () => {
       { what: 'loader', path: '/usr/share/OVMF.fd' },
       { what: 'nvram', path: '/var/lib/web0.fd' },
     ],
-    tied: ['a pci device of the host is passed through to it'],
+    tied: ['a host pci device is passed through to the guest'],
     agent: 'connected',
   });
 });
@@ -76,7 +76,7 @@ test.each([
   expect(parseDomain(`<domain><name>a</name>${memory}</domain>`)?.memoryKiB).toBe(size);
 });
 
-test('what libvirt chooses is left open, and names are read as XML has them', () => {
+test('values that libvirt chooses stay unset, and XML entities in names are decoded', () => {
   expect(parseDomain('<domain><name>web &amp; more</name></domain>')).toMatchObject({
     name: 'web & more',
     arch: undefined,
@@ -89,6 +89,6 @@ test('what libvirt chooses is left open, and names are read as XML has them', ()
 test.each([
   ...['', 'no xml', '<domain>', '<domain/>', '<domain type="kvm"/>', '<domain><name>a</name>'],
   '<pool><name>x</name></pool>',
-])('%j is none', (text) => {
+])('%j is not a definition', (text) => {
   expect(parseDomain(text)).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-/** Events of guests, as virsh 9.0 writes them. */
+/** Guest events, as virsh 9.0 prints them. */
 import { expect, it } from 'vitest';
 import { isAlarming, parseEvent } from '#src/libvirt/event-listener.ts';
 
@@ -40,6 +40,6 @@ it.each([
   'events received: 3',
   `${AT}event 'job-completed' for domain 't1':`,
   `${AT}event 'migration-iteration' for domain 't1': iteration: '2'`,
-])('%j is none', (line) => {
+])('%j is not an event', (line) => {
   expect(parseEvent(line)).toBeUndefined();
 });

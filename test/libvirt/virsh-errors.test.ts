@@ -1,4 +1,4 @@
-/** What virsh 9.0 writes on standard error, and what is made of it. The first of each kind were recorded in the laboratory. */
+/** Parsing of virsh 9.0 error output. The first sample of each kind was recorded in the lab. */
 import { describe, expect, it } from 'vitest';
 import { isAbsent, isActive } from '#src/libvirt/refusal.ts';
 import { isSilence, isUnreached, lastError, migrationText } from '#src/libvirt/virsh-errors.ts';
@@ -10,8 +10,8 @@ const ABSENT = "error: failed to get domain 'g1'\n";
 const ACTIVE =
   "error: Failed to start domain 'g1'\nerror: Requested operation is not valid: domain is already active\n";
 
-describe('the words', () => {
-  it('end with the cause', () => {
+describe('an error message', () => {
+  it('ends with the cause', () => {
     expect(lastError(DOWN)).toBe(
       "Failed to connect socket to '/var/run/libvirt/libvirt-sock': Connection refused",
     );
@@ -29,7 +29,7 @@ describe('the words', () => {
     { text: ABSENT, silence: false, absent: true, active: false },
     { text: ACTIVE, silence: false, absent: false, active: true },
     { text: 'error: Domain is already active\n', silence: false, absent: false, active: true },
-    // The libvirt of the target is not the one that was asked.
+    // This error concerns libvirt on the target, not the local libvirt.
     {
       text: "error: unable to connect to server at '10.77.0.2:16509': Connection refused\n",
       silence: false,
@@ -56,60 +56,63 @@ describe('the words', () => {
 
 describe('a migration that failed', () => {
   it.each([
-    ["error: operation aborted: job 'migration out' canceled by client", 'it was cancelled'],
+    ["error: operation aborted: job 'migration out' canceled by client", 'the migration was canceled'],
     [
       'error: Unsafe migration: Migration without shared storage is unsafe',
-      'libvirt calls it unsafe: Migration without shared storage is unsafe. If all nodes share the disks, migrate_unsafe="yes" allows it',
+      'libvirt considers the migration unsafe: Migration without shared storage is unsafe. If all nodes share the disks, set migrate_unsafe="yes"',
     ],
     [
       "error: operation failed: domain 'm6' already exists with uuid 3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11",
-      'the target knows another guest of that name, with uuid 3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11: undefine it there, or give it the same uuid',
+      'the target has a different guest with the same name (UUID 3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11). Undefine it there, or give it the same UUID',
     ],
     [
       "error: Requested operation is not valid: domain 'g1' is already active",
-      'the target has a guest of that name: the copy of an earlier migration, or another one',
+      'a guest with this name is already active on the target, possibly a copy from an earlier migration',
     ],
     [
       "error: Timed out during operation: another migration job is already running for domain 'g1'",
-      'the guest is being migrated already',
+      'the guest is already being migrated',
     ],
     [
       'error: internal error: Attempt to migrate guest to the same host 7c0ffee0-0000-4000-8000-000000000001',
-      'the target says that it is this host (7c0ffee0-0000-4000-8000-000000000001): their libvirts need different host_uuid',
+      'the target reports the same identity as this host (7c0ffee0-0000-4000-8000-000000000001). Give libvirt a different host_uuid on each host',
     ],
     [
       "error: unable to connect to server at '10.77.0.2:16509': Connection refused",
-      'nobody answers on the target at 10.77.0.2:16509: Connection refused',
+      'cannot connect to the target at 10.77.0.2:16509: Connection refused',
     ],
     [
       "error: unable to connect to server at 'n2:16509': No route to host",
-      'nobody answers on the target at n2:16509: No route to host',
+      'cannot connect to the target at n2:16509: No route to host',
     ],
     [
       'error: operation failed: Failed to connect to remote libvirt URI qemu+ssh://n2/system: Cannot recv data: Host key verification failed.: Connection reset by peer',
-      "ssh does not know the target's host key: connect once as root",
+      "ssh cannot verify the target's host key; connect to it once as root",
     ],
     [
       'error: operation failed: Failed to connect to remote libvirt URI qemu+ssh://n2/system: Cannot recv data: root@n2: Permission denied (publickey,password).: Connection reset by peer',
-      "ssh to the target is refused: root's key must be accepted there",
+      "the target refused the ssh login; authorize root's key there",
     ],
     [
       'error: Cannot recv data: ssh: connect to host n2 port 22: Connection refused: Connection reset by peer',
-      'ssh does not reach the target (n2, port 22): Connection refused',
+      'ssh cannot reach the target (n2, port 22): Connection refused',
     ],
     [
       'error: Cannot recv data: ssh: Could not resolve hostname n7: Name or service not known: Connection reset by peer',
-      "the target's address n7 can't be resolved",
+      "cannot resolve the target's address n7",
     ],
     ['error: internal error: client socket is closed', 'the connection to the target was lost'],
     [
       "error: Cannot access storage file '/run/luns/g1': No such file or directory",
-      'the target lacks the disk /run/luns/g1: No such file or directory',
+      'the target cannot access the disk /run/luns/g1: No such file or directory',
     ],
-    ["error: Cannot get interface MTU on 'br7': No such device", 'the target lacks the bridge br7'],
-    ["error: Network not found: no network with matching name 'front'", 'the target lacks the network front'],
+    ["error: Cannot get interface MTU on 'br7': No such device", 'bridge br7 does not exist on the target'],
+    [
+      "error: Network not found: no network with matching name 'front'",
+      'network front does not exist on the target',
+    ],
     ['error: internal error: something new\n', 'internal error: something new'],
-    ['', 'virsh gives no reason'],
+    ['', 'virsh gave no reason'],
   ])('%s', (text, words) => {
     expect(migrationText({ stderr: text })).toBe(words);
   });
@@ -124,7 +127,7 @@ describe('a migration that failed', () => {
     ['error: Cannot recv data: Host key verification failed.: Connection reset by peer', true],
     ['error: internal error: client socket is closed', false],
     ['error: End of file while reading data: Input/output error', false],
-  ])('before the target was reached may take another way: %s', (text, unreached) => {
+  ])('may try another route if the target was not reached: %s', (text, unreached) => {
     expect(isUnreached(text)).toBe(unreached);
   });
 });

@@ -1,4 +1,4 @@
-/** Independent subtrees as rules: what belongs to them, and what their failures lead to. */
+/** The rules for independent subtrees: their members, and the consequences of their failures. */
 import { describe, expect, it } from 'vitest';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { chooseForSubtree, placesOf, subtreeOf, tolerate } from '#src/resources/independent.ts';
@@ -8,13 +8,13 @@ function alone(independent: ResourceConfig['independent'], of: ResourceConfig): 
   return { ...of, independent };
 }
 
-/** `fs:data(ip:a)`: each resource with the independent ones around it, the nearest first. */
+/** Maps each resource to the independent resources that enclose it, nearest first. */
 function roots(of: ServiceConfig): Readonly<Record<string, readonly string[]>> {
   return Object.fromEntries(placesOf(of).map((place) => [place.name, place.roots.map(({ name }) => name)]));
 }
 
 describe('an independent resource', () => {
-  it('holds all that stands in it; the nearest one around a resource comes first', () => {
+  it('contains all nested resources, and the nearest enclosing one comes first', () => {
     const inner = alone('non-critical', resource('script:cache', resource('script:warm')));
     const outer = alone('restart', resource('fs:data', resource('script:db'), inner));
     const web = service({ resources: [outer, resource('ip:10.0.0.1')] });
@@ -31,7 +31,7 @@ describe('an independent resource', () => {
     expect(subtreeOf(places, cache).map(({ name }) => name)).toEqual(['script:cache', 'script:warm']);
   });
 
-  it('is told apart by its path where a service uses it twice', () => {
+  it('is identified by its path if a service uses it twice', () => {
     const red = (): ResourceConfig => resource('nfsclient:red');
     const web = service({ resources: [resource('fs:a', red()), resource('fs:b', red())] });
     expect(placesOf(web).map(({ name }) => name)).toEqual([
@@ -42,19 +42,19 @@ describe('an independent resource', () => {
     ]);
   });
 
-  it('is never a guest on its own: that is the service', () => {
+  it('is never a standalone guest, which is the service itself', () => {
     const guest = alone('restart', resource('vm:guest'));
     const id = 'vm:guest';
     expect(roots(service({ kind: 'vm', id, name: 'guest', resources: [guest] }))).toEqual({ 'vm:guest': [] });
   });
 });
 
-describe('a failure of it', () => {
+describe('a subtree failure', () => {
   const restart = alone('restart', resource('script:a'));
   const nonCritical = alone('non-critical', resource('script:a'));
   const counted = { maxRestarts: 2, restartExpireTime: 60_000 };
 
-  it('is answered with a restart for ever, or leaves a non-critical one stopped at once, without counters', () => {
+  it('without counters, always causes a restart, or immediately leaves a non-critical subtree stopped', () => {
     expect(chooseForSubtree(restart, [1, 2, 3, 4, 5, 6, 7, 8, 9], 10)).toEqual({
       after: 'restart',
       restarts: [],
@@ -63,7 +63,7 @@ describe('a failure of it', () => {
     expect(chooseForSubtree({ ...nonCritical, maxRestarts: 5 }, [], 10).after).toBe('leave');
   });
 
-  it('is answered with __max_restarts restarts; the next one is the failure of the service, or leaves it stopped', () => {
+  it('causes up to __max_restarts restarts, and then fails the service or leaves the subtree stopped', () => {
     const first = chooseForSubtree({ ...restart, ...counted }, [], 1000);
     const second = chooseForSubtree({ ...restart, ...counted }, first.restarts, 2000);
     expect([first.after, second.after]).toEqual(['restart', 'restart']);
@@ -80,7 +80,7 @@ describe('a failure of it', () => {
   });
 });
 
-describe('failed looks', () => {
+describe('monitor failures', () => {
   const patient = { ...resource('script:a'), maxFailures: 2, failureExpireTime: 60_000 };
 
   it('are tolerated __max_failures times within __failure_expire_time', () => {
@@ -91,7 +91,7 @@ describe('failed looks', () => {
     expect(tolerate(patient, second.failures, 61_000).tolerated).toBe(true);
   });
 
-  it('are failures at once without both counters', () => {
+  it('are not tolerated unless both counters are set', () => {
     expect(tolerate(resource('script:a'), [], 0).tolerated).toBe(false);
     expect(tolerate({ ...patient, failureExpireTime: 0 }, [], 0).tolerated).toBe(false);
   });

@@ -1,10 +1,10 @@
-/** Which services can go to another node without a stop, with the agents as they are. */
+/** Which services can migrate live, with the real agents. */
 import { expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { migratable } from '#src/resources/migratable.ts';
 
-/** What is said of the only service of `rm`. */
+/** The result for the only service in `rm`. */
 function said(rm: string): string | number {
   const text = `<cluster name="lab" config_version="1"><heartbeat/><fence_daemon allow_none="yes"/>
     <clusternodes><clusternode name="n1" nodeid="1" address="10.0.0.1"/></clusternodes><rm>${rm}</rm></cluster>`;
@@ -22,7 +22,7 @@ it.each([
   ['<service name="s"><vm name="g"/></service>', 960_000],
   [
     '<service name="s"><vm name="g"/><vm name="h"/></service>',
-    'only a guest can migrate that is alone in its service, or with the drbd and clvm resources of its disks',
+    'only a guest can migrate, and its service may contain only the guest and the drbd and clvm resources of its disks',
   ],
   [
     '<service name="s"><drbd name="a" resource="a"/><drbd name="b" resource="b"/><vm name="g"/></service>',
@@ -30,11 +30,11 @@ it.each([
   ],
   [
     '<service name="s"><process name="p" command="x"><vm name="g"/></process></service>',
-    'only a guest can migrate that is alone in its service, or with the drbd and clvm resources of its disks',
+    'only a guest can migrate, and its service may contain only the guest and the drbd and clvm resources of its disks',
   ],
   [
     '<service name="s"><process name="p" command="x"/></service>',
-    "process:p can't be on two nodes while it migrates",
+    'process:p cannot be active on two nodes during a migration',
   ],
 ])('%s', (rm, answer) => {
   expect(said(rm)).toBe(answer);

@@ -1,4 +1,4 @@
-/** Services, resources and ledger entries to try the service logic on, with defaults for all that a test does not care about. */
+/** Sample services, resources and ledger entries, with defaults for every field. */
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
@@ -33,7 +33,7 @@ export function entry(state: ServiceEntry['state'], fields: Partial<ServiceEntry
   };
 }
 
-/** Steps through the events one after another, one second apart; gives the last result and all orders in words. */
+/** Applies the events one second apart. Returns the last result and all commands as text. */
 export function play(
   from: ServiceEntry,
   events: readonly ServiceEvent[],

@@ -292,7 +292,9 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
         if (attempt.is === 'up') report(service, root, 'restored', '');
         else put(service, places, root, stateAfter(attempt.is, critical), attempt.why);
       }
-      const down = [...subtrees.parts.values()].map(({ resource, why }) => `${resource}: ${why}`);
+      const down = [...subtrees.parts.values()].map(({ resource, why }) =>
+        why.startsWith(`${resource} `) ? why : `${resource}: ${why}`,
+      );
       return down.length === 0 ? { ok: true } : treeFailure(down.join('; '));
     },
     async leave(service, order, groups, root, reason) {

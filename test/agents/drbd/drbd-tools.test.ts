@@ -1,4 +1,4 @@
-/** How DRBD's tools are called, and what their failures look like: real programs in place of drbdsetup. */
+/** Calls to the DRBD tools and their failures, with scripts in place of drbdsetup. */
 import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,23 +11,23 @@ import { json9, TEXT_84 } from './samples.ts';
 async function drbdWith(
   programs: Readonly<Record<string, string>>,
 ): Promise<Drbd & { calls(): Promise<string> }> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-drbd-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  await mkdir(`${folder}/bin`);
+  const directory = await mkdtemp(join(tmpdir(), 'picket-drbd-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  await mkdir(`${directory}/bin`);
   for (const [name, body] of Object.entries(programs)) {
-    await writeFile(`${folder}/bin/${name}`, `#!/bin/sh\necho "$0 $*" >> ${folder}/calls\n${body}\n`);
-    await chmod(`${folder}/bin/${name}`, 0o755);
+    await writeFile(`${directory}/bin/${name}`, `#!/bin/sh\necho "$0 $*" >> ${directory}/calls\n${body}\n`);
+    await chmod(`${directory}/bin/${name}`, 0o755);
   }
-  const path = `${folder}/bin:/bin:/usr/bin`;
-  return { ...createDrbd(createCommands(), path), calls: () => readFile(`${folder}/calls`, 'utf8') };
+  const path = `${directory}/bin:/bin:/usr/bin`;
+  return { ...createDrbd(createCommands(), path), calls: () => readFile(`${directory}/calls`, 'utf8') };
 }
 
-test('DRBD 9 is asked for JSON', async () => {
+test('DRBD 9 is queried for JSON', async () => {
   const drbd = await drbdWith({ drbdsetup: `cat <<'END'\n${json9()}\nEND` });
   expect(await drbd.look()).toEqual([expect.objectContaining({ name: 'data', role: 'Primary' })]);
 });
 
-test('DRBD 8.4 refuses it once, and is then asked for text', async () => {
+test('DRBD 8.4 rejects JSON once, and is then queried for text', async () => {
   const drbd = await drbdWith({
     drbdsetup: `[ "$2" = --json ] && { echo 'USAGE: drbdsetup-84 status' >&2; exit 20; }\ncat <<'END'\n${TEXT_84.frozen}END`,
   });
@@ -42,7 +42,7 @@ test('DRBD 8.4 refuses it once, and is then asked for text', async () => {
   ]);
 });
 
-test('a look that is refused after another one has found the form gets its answer, too', async () => {
+test('a rejected query is retried even if a concurrent query has already detected the format', async () => {
   const refusal = { kind: 'exited', code: 20, stdout: '', stderr: 'unrecognized option' } as const;
   const late = Promise.withResolvers<typeof refusal>();
   const run = vi.fn(async ({ args }: Command) =>
@@ -55,19 +55,19 @@ test('a look that is refused after another one has found the form gets its answe
   expect(await slow).toEqual(quick);
 });
 
-test('a tool that hangs is not asked in another form', async () => {
+test('a tool that hangs is not retried with another format', async () => {
   const run = vi.fn(() => Promise.resolve({ kind: 'timed-out', stdout: '', stderr: '' } as const));
   expect(await createDrbd({ run }).look()).toEqual({ problem: expect.any(String), silent: true });
   expect(run).toHaveBeenCalledTimes(1);
 });
 
-test('without DRBD: words that say what is missing', async () => {
+test('without DRBD, the error names the missing package', async () => {
   const drbd = await drbdWith({});
   expect(await drbd.look()).toEqual({
     missing: true,
-    problem: expect.stringMatching(/drbdsetup can't be run .*drbd-utils/),
+    problem: expect.stringMatching(/cannot run drbdsetup .*drbd-utils/),
   });
-  expect((await drbd.resumeIo('r0'))?.reason).toContain("drbdadm can't be run");
+  expect((await drbd.resumeIo('r0'))?.reason).toContain('cannot run drbdadm');
 });
 
 test('without the kernel module there are no resources', async () => {
@@ -77,7 +77,7 @@ test('without the kernel module there are no resources', async () => {
   expect(await drbd.look()).toEqual([]);
 });
 
-test('what the tools complain of is passed on', async () => {
+test('error messages from the tools are passed on', async () => {
   const drbd = await drbdWith({
     drbdsetup: 'echo "no answer from the kernel" >&2; exit 20',
     drbdadm: 'echo "r0: not defined in your config" >&2; exit 1',
@@ -90,12 +90,12 @@ test('what the tools complain of is passed on', async () => {
   );
 });
 
-test('but for the secret in a file that they quote', async () => {
+test('a secret in a quoted configuration file is redacted', async () => {
   const drbd = await drbdWith({ drbdadm: `echo 'r0.res:4: parse error: shared-secret "x7y";' >&2; exit 10` });
   expect((await drbd.resumeIo('r0'))?.reason).toContain('r0.res:4: parse error: shared-secret "***"; [exit');
 });
 
-test('output that is not understood is no answer', async () => {
+test('output that cannot be parsed is an error', async () => {
   const drbd = await drbdWith({ drbdsetup: 'echo rubbish' });
-  expect(await drbd.look()).toEqual({ problem: 'what drbdsetup status prints is not understood' });
+  expect(await drbd.look()).toEqual({ problem: 'cannot parse the output of drbdsetup status' });
 });

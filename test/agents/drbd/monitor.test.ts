@@ -1,11 +1,11 @@
-/** What a look at a device means for the guest on it. */
+/** How the result of a DRBD monitor affects the guest on the device. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { handClock } from '#test/host/hand-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-test('DRBD that gives no answer is no reason to stop what runs on it', async () => {
+test('an unresponsive DRBD does not stop the resources that use it', async () => {
   const clock = handClock();
   const commands = { run: () => new Promise(() => {}), follow: () => () => {} };
   const look = createDrbdAgent().monitor(
@@ -19,5 +19,5 @@ test('DRBD that gives no answer is no reason to stop what runs on it', async () 
     0,
   );
   clock.advance(10_000);
-  expect(await look).toMatchObject({ status: 'degraded', reason: 'DRBD gave no answer within 10s' });
+  expect(await look).toMatchObject({ status: 'degraded', reason: 'DRBD did not respond within 10s' });
 });

@@ -1,4 +1,4 @@
-/** When a start on DRBD may do without its peer. */
+/** When a DRBD resource may start without its peer. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { promote } from '#src/agents/drbd/role.ts';
@@ -7,7 +7,7 @@ import type { Command, CommandOutcome } from '#src/host/ports.ts';
 
 const ALONE = 'r0 role:Secondary\n  disk:UpToDate\n  peer connection:Connecting\n';
 
-/** Starts r0 on a host that is up for 1000 s and has no fencing policy; `off`: what a daemon has left about its peer. */
+/** Starts r0 on a host with 1000 s of uptime and no fencing policy. `off` is the daemon's record of the peer. */
 async function start(off: string): Promise<{ readonly ok: boolean; readonly promoted: boolean }> {
   let promoted = false;
   const run = ({ file, args }: Command): Promise<CommandOutcome> => {
@@ -35,10 +35,10 @@ async function start(off: string): Promise<{ readonly ok: boolean; readonly prom
   return { ok, promoted };
 }
 
-test('the peer is known to be off: it is promoted', async () => {
+test('the resource is promoted if the peer is confirmed off', async () => {
   expect((await start('1010 node2\n')).promoted).toBe(true);
 });
 
-test('what a killed daemon has left of that is no proof', async () => {
+test('a record left by a killed daemon does not prove that the peer is off', async () => {
   expect(await start('990 node2\n')).toEqual({ ok: false, promoted: false });
 });

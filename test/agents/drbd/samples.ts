@@ -1,8 +1,8 @@
-/** What DRBD's tools print. That of 8.4 was recorded; that of 9 is put together from its format, as Debian has no DRBD 9 kernel. */
+/** Output of the DRBD tools. Debian has no DRBD 9 kernel, so only the 8.4 samples are recordings. */
 
 /**
- * drbd-utils 9.22.0 of Debian 12 with the kernel's DRBD 8.4.11, resource r0: connected, in sync; resyncing; the peer gone
- * and the handler running; given up (StandAlone: the connection is not told at all).
+ * Resource r0 with drbd-utils 9.22.0 (Debian 12) and DRBD 8.4.11: connected and in sync; resyncing; disconnected
+ * with the handler running; and StandAlone, where the connection is omitted.
  */
 export const TEXT_84 = {
   synced: `r0 role:Primary
@@ -29,7 +29,7 @@ export const TEXT_84 = {
   none: '# No currently configured DRBD found.\n',
 };
 
-/** DRBD 9, two resources, the first with two volumes and two peers of which one is away. */
+/** DRBD 9 with two resources. The first has two volumes and two peers, one of which is disconnected. */
 export const TEXT_9 = `vms role:Primary
   volume:0 disk:UpToDate
   volume:1 disk:Inconsistent
@@ -45,7 +45,7 @@ data role:Secondary
 
 `;
 
-/** DRBD 9 with --verbose: everything is spelt out. */
+/** DRBD 9 with --verbose, which prints every field. */
 export const TEXT_9_VERBOSE = `data node-id:1 role:Primary suspended:no
   volume:0 minor:7 disk:UpToDate quorum:yes blocked:no
   alpha node-id:0 connection:Connected role:Secondary congested:no

@@ -1,4 +1,4 @@
-/** Both forms of `drbdsetup status`, from recorded output. */
+/** Parsing of both output formats of `drbdsetup status`. */
 import { describe, expect, test } from 'vitest';
 import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
@@ -6,7 +6,7 @@ import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
 
 const peer = { name: 'peer', peerId: undefined, state: 'Connected', peerRole: 'Secondary' };
 
-describe('for people', () => {
+describe('text output', () => {
   test('DRBD 8.4', () => {
     const r0 = { name: 'r0', role: 'Primary', suspended: [], disks: ['UpToDate'] };
     expect(parseStatusText(TEXT_84.synced)).toEqual([
@@ -45,7 +45,7 @@ describe('for people', () => {
     expect(data).toMatchObject({ name: 'data', role: 'Secondary', disks: ['UpToDate'] });
   });
 
-  test('DRBD 9, spelt out', () => {
+  test('DRBD 9 with --verbose', () => {
     expect(parseStatusText(TEXT_9_VERBOSE)).toEqual([
       {
         name: 'data',
@@ -57,7 +57,7 @@ describe('for people', () => {
     ]);
   });
 
-  /** As drbdsetup breaks a line that does not fit: before a word, the rest four blanks deeper than its beginning. */
+  /** Wraps long lines like drbdsetup: before a word, with the continuation indented by four more spaces. */
   function wrapped(text: string, columns: number): string {
     return text.replaceAll(/^( *)(\S.*)$/gm, (_line, indent: string, content: string) => {
       const lines = [''];
@@ -71,7 +71,7 @@ describe('for people', () => {
   }
 
   test.each([...Object.values(TEXT_84), TEXT_9, TEXT_9_VERBOSE])(
-    'lines that are broken say the same: %#',
+    'wrapped lines give the same result: %#',
     (text) => {
       const whole = parseStatusText(text);
       expect(whole).toBeDefined();
@@ -82,18 +82,21 @@ describe('for people', () => {
     },
   );
 
-  test('several reasons at once', () => {
+  test('several reasons for a suspension', () => {
     const text = TEXT_84.frozen.replace('suspended:fencing', 'suspended:no-data,fencing');
     expect(parseStatusText(text)?.[0]?.suspended).toEqual(['no-data', 'fencing']);
   });
 
-  test.each(['{"a": 1}', 'drbdsetup: cannot open', '  disk:UpToDate', '[]'])('anything else: %s', (text) => {
-    expect(parseStatusText(text)).toBeUndefined();
-  });
+  test.each(['{"a": 1}', 'drbdsetup: cannot open', '  disk:UpToDate', '[]'])(
+    'rejects other output: %s',
+    (text) => {
+      expect(parseStatusText(text)).toBeUndefined();
+    },
+  );
 });
 
 describe('--json', () => {
-  test('connected, and frozen', () => {
+  test('connected and suspended', () => {
     const data = { name: 'data', role: 'Primary', suspended: [], disks: ['UpToDate'] };
     const alpha = { ...peer, name: 'alpha', peerId: 0, peerDisks: ['UpToDate'] };
     expect(parseStatusJson(json9())).toEqual([{ ...data, connections: [alpha] }]);
@@ -112,10 +115,10 @@ describe('--json', () => {
     '{}',
     '[1]',
     '[{"name":"r0"}]',
-    // Older tools say that it is suspended, and not why.
+    // Older tools report the suspension without its reason.
     json9({ suspended: true }),
     json9({ devices: [{ volume: 0 }] }),
-  ])('what can not be read is nothing: %s', (text) => {
+  ])('rejects invalid output: %s', (text) => {
     expect(parseStatusJson(text)).toBeUndefined();
   });
 });

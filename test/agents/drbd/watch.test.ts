@@ -1,4 +1,4 @@
-/** All devices are followed by one program, and quiet ones cost no other. */
+/** One program watches all devices, and idle devices need no further programs. */
 import { expect, test } from 'vitest';
 import { createDrbdWatch } from '#src/agents/drbd/watch.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
@@ -48,7 +48,7 @@ function followed() {
   };
 }
 
-test('thirty quiet devices: one status in an hour, however often each is looked at', async () => {
+test('thirty idle devices need one status query per hour, however often each is monitored', async () => {
   const { state, updateAll, run, report } = followed();
   report('exists -');
   await run(100);
@@ -59,26 +59,26 @@ test('thirty quiet devices: one status in an hour, however often each is looked 
   expect(state).toMatchObject({ looks: 1, followers: 1 });
 });
 
-test('a change is told once to each listener, and looked at once by all', async () => {
+test('a change is reported once to each listener, and all listeners share one query', async () => {
   const { watch, state, updateAll, run, report } = followed();
   report('exists -');
   await run(100);
   await updateAll();
-  let told = 0;
+  let reports = 0;
   const leave = watch.listen(() => {
-    told += 1;
+    reports += 1;
   });
   for (let lines = 0; lines < 5; lines += 1) report();
   await run(100);
   await updateAll();
-  expect([told, state.looks]).toEqual([1, 2]);
+  expect([reports, state.looks]).toEqual([1, 2]);
   leave();
   report();
   await run(100);
-  expect(told).toBe(1);
+  expect(reports).toBe(1);
 });
 
-test('what has changed is looked at again, and the others are known', async () => {
+test('a changed device is queried again, and the others are cached', async () => {
   const { watch, state, run, report } = followed();
   report('exists -');
   await run(100);
@@ -90,7 +90,7 @@ test('what has changed is looked at again, and the others are known', async () =
   expect(state.looks).toBe(2);
 });
 
-test('while nobody reports, each round is a look of its own; the program is started again', async () => {
+test('without events, each round queries the status, and the event program is restarted', async () => {
   const { state, updateAll, run, die } = followed();
   die();
   await updateAll();
@@ -100,7 +100,7 @@ test('while nobody reports, each round is a look of its own; the program is star
   expect(state.followers).toBe(2);
 });
 
-test('a resync is followed: how far it is, how long it takes, and that it stands still', async () => {
+test('tracks the progress and remaining time of a resync, and detects a stall', async () => {
   const { watch, state, run, report } = followed();
   report('exists -');
   state.done = 10;

@@ -1,4 +1,4 @@
-/** Mistakes in cluster.xml about DRBD: one line each, with the way out. */
+/** DRBD errors in cluster.xml are reported on one line each, with the remedy. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -7,21 +7,21 @@ import { formatProblem } from '#src/config/report.ts';
 const ONE = '<service name="a"><drbd name="a" resource="r0"/></service>';
 
 test.each([
-  ['as it should be', ONE, undefined],
+  ['a valid service', ONE, undefined],
   [
     'two services use one resource',
     `${ONE}<service name="b"><drbd name="b" resource="r0"/></service>`,
-    'drbd "b": resource "r0" is taken by drbd "a" in line 3',
+    'drbd "b": resource "r0" is already used by drbd "a" on line 3',
   ],
   [
-    'a disk of one node is in a service that is on all',
+    'a single-Primary disk in a service that runs on every node',
     '<service name="a" instances="all"><drbd name="a" resource="r0"/></service>',
-    'service "a": drbd:a is Primary on one node at a time (write shared="yes" there if a cluster file system is on it)',
+    'service "a": drbd:a can be Primary on only one node at a time (set shared="yes" on it if it holds a cluster file system)',
   ],
   [
-    'a name that DRBD does not take',
+    'an invalid DRBD resource name',
     '<service name="a"><drbd name="a" resource="r 0"/></service>',
-    'drbd "a": "r 0" can\'t be a resource of DRBD (drbdadm sh-resources lists them)',
+    'drbd "a": "r 0" is not a valid DRBD resource name (list the names with drbdadm sh-resources)',
   ],
   [
     'no resource',

@@ -1,4 +1,4 @@
-/** The ip type for real, on a pair of interfaces of its own. Needs root. */
+/** The ip type on a real pair of test interfaces. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { agents } from '#src/agents/registry.ts';
 import { type Bed, makeBed } from '#test/agents/bed.ts';
 import { until } from '#test/host/until.ts';
 
-/** 198.18.0.0/15 is for tests of networks: RFC 2544. A run that was killed leaves its interfaces, so each has its own. */
+/** RFC 2544 reserves 198.18.0.0/15 for tests. Each run has its own network, as a killed run leaves interfaces. */
 const NETWORK = `198.18.${process.pid % 256}`;
 const NETWORK_6 = `fd00:feed:${(1 + (process.pid % 65_535)).toString(16)}`;
 const [HERE, THERE] = [`pkh${process.pid}`, `pkt${process.pid}`];
@@ -46,7 +46,7 @@ const at = (address: string, rest: Record<string, string> = {}): Operation => {
 
 const addresses = (): string => run('-brief', 'address', 'show', 'dev', HERE);
 
-/** A tap that is held open, as QEMU does it for a guest. */
+/** A tap device that is held open, as QEMU does for a guest. */
 async function holdTap(name: string): Promise<ChildProcess> {
   const program = `import fcntl, os, signal, struct
 fd = os.open('/dev/net/tun', os.O_RDWR)
@@ -59,7 +59,7 @@ signal.pause()`;
 }
 
 describe('an address', () => {
-  it('comes up on the interface of its network, is found there, and goes; start and stop can be repeated', async () => {
+  it('is added to the interface of its network, detected and removed; start and stop are idempotent', async () => {
     const operation = at(`${NETWORK}.50`);
     expect(await ip.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'not-running' });
     expect(await ip.start(operation)).toEqual({ ok: true });
@@ -72,7 +72,7 @@ describe('an address', () => {
     expect(await ip.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
   });
 
-  it('of IPv6, with a length of its own', async () => {
+  it('can be an IPv6 address with its own prefix length', async () => {
     const operation = at(`${NETWORK_6.toUpperCase()}:0::50/64`);
     expect(await ip.start(operation)).toEqual({ ok: true });
     expect(addresses()).toContain(`${NETWORK_6}::50/64`);
@@ -87,12 +87,12 @@ describe('an address', () => {
     run('link', 'set', THERE, 'down');
     expect(await ip.monitor(operation, 0)).toEqual({
       status: 'failed',
-      reason: `the interface ${HERE} has no link`,
+      reason: `interface ${HERE} has no link`,
     });
     expect(await ip.monitor(at(`${NETWORK}.51/24`, { monitor_link: '0' }), 0)).toMatchObject({
       status: 'running',
     });
-    // Where it is does not depend on the link.
+    // A probe does not depend on the link.
     expect(await ip.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'running' });
     expect(await ip.stop(operation)).toEqual({ ok: true });
   });
@@ -102,7 +102,7 @@ describe('an address', () => {
     const operation = at(`${NETWORK}.53/24`);
     expect(await ip.start(operation)).toEqual({
       ok: false,
-      reason: `the interface ${HERE} has no link`,
+      reason: `interface ${HERE} has no link`,
       timedOut: false,
     });
     expect(await ip.stop(operation)).toEqual({ ok: true });
@@ -112,16 +112,16 @@ describe('an address', () => {
     expect(await ip.stop(unwatched)).toEqual({ ok: true });
   });
 
-  it('starts on an interface that is off and finds its link once it is on', async () => {
+  it('starts on a disabled interface that has a link once it is enabled', async () => {
     run('link', 'set', HERE, 'down');
     const operation = at(`${NETWORK}.54/24`, { prefer_interface: HERE });
     expect(await ip.start(operation)).toEqual({ ok: true });
     expect(await ip.stop(operation)).toEqual({ ok: true });
   });
 
-  it('on an interface that was switched off is found there, and is gone for good after a stop', async () => {
+  it('is detected on a disabled interface, and is permanently removed by a stop', async () => {
     const [v4, v6] = [at(`${NETWORK}.56`), at(`${NETWORK_6}::56`)];
-    // Else the kernel removes addresses of IPv6 itself.
+    // Otherwise the kernel removes IPv6 addresses automatically.
     writeFileSync(`/proc/sys/net/ipv6/conf/${HERE}/keep_addr_on_down`, '1');
     run('address', 'replace', `${NETWORK_6}::1/64`, 'dev', HERE, 'nodad');
     for (const operation of [v4, v6]) expect(await ip.start(operation)).toEqual({ ok: true });
@@ -137,7 +137,7 @@ describe('an address', () => {
     expect(addresses()).not.toMatch(/\.56|::56/);
   });
 
-  it('is removed whatever length and label it has by now', async () => {
+  it('is removed regardless of its current prefix length and label', async () => {
     const operation = at(`${NETWORK}.57/24`);
     expect(await ip.start(operation)).toEqual({ ok: true });
     run('address', 'delete', `${NETWORK}.57/24`, 'dev', HERE);
@@ -147,10 +147,10 @@ describe('an address', () => {
     expect(addresses()).not.toContain(`${NETWORK}.57`);
   });
 
-  it('that is the host’s own is neither given to a service nor taken away with it', async () => {
+  it('that belongs to the host is neither assigned to a service nor removed by its stop', async () => {
     for (const own of [`${NETWORK}.1`, `${NETWORK_6}::1`]) {
       const operation = at(own);
-      const reason = `${own} is this host's own address on ${HERE}, no service has put it there`;
+      const reason = `${own} is this host's own address on ${HERE} and was not added by a service`;
       const stays = { reason: expect.stringContaining(reason) };
       expect(await ip.objection?.(operation)).toContain(reason);
       expect(await ip.monitor({ ...operation, probe: true }, 0)).toMatchObject({
@@ -164,7 +164,7 @@ describe('an address', () => {
     }
   });
 
-  it('of IPv6 has failed when the kernel found it on another host and does not use it', async () => {
+  it('has failed if IPv6 duplicate address detection has disabled it', async () => {
     run('address', 'replace', `${NETWORK_6}::1/64`, 'dev', HERE, 'nodad');
     const operation = at(`${NETWORK_6}::60`);
     expect(await ip.start(operation)).toEqual({ ok: true });
@@ -175,12 +175,12 @@ describe('an address', () => {
     run('address', 'delete', `${NETWORK_6}::60/64`, 'dev', THERE);
     expect(await ip.monitor(operation, 0)).toEqual({
       status: 'failed',
-      reason: `another host on the network of ${HERE} has ${NETWORK_6}::60, so this one does not use it`,
+      reason: `${NETWORK_6}::60 is disabled because another host on the network of ${HERE} already uses it`,
     });
     expect(await ip.stop(operation)).toEqual({ ok: true });
   });
 
-  it('goes alone where other addresses of its network came later', async () => {
+  it('is removed without the addresses that were added to its network later', async () => {
     const [first, second] = ['192.0.2.58/24', '192.0.2.59/24'].map((address) =>
       at(address, { prefer_interface: HERE }),
     );
@@ -192,7 +192,7 @@ describe('an address', () => {
     expect(await ip.stop(second)).toEqual({ ok: true });
   });
 
-  it('on a bridge needs the link of its way out: a guest that runs is none', async () => {
+  it('on a bridge requires carrier on an uplink, not just a running guest', async () => {
     const [bridge, tap] = [`pkb${process.pid}`, `pkg${process.pid}`];
     let guest: ChildProcess | undefined;
     try {
@@ -214,7 +214,7 @@ describe('an address', () => {
     }
   });
 
-  it('waits after a stop for as long as sleeptime says, and only if it was there', async () => {
+  it('waits for sleeptime after a stop, but only if it was present', async () => {
     const operation = at(`${NETWORK}.52`, { sleeptime: '1' });
     const waits: number[] = [];
     const clock = {
@@ -231,9 +231,9 @@ describe('an address', () => {
     expect(waits).toEqual([1_000]);
   });
 
-  it('of a network that no interface is in is refused with the reason, and is nowhere', async () => {
+  it('in a network without an interface fails to start with a reason, and is not running', async () => {
     const operation = at('192.0.2.77', { prefer_interface: HERE });
-    const route = 'no interface of this node is in the network of 192.0.2.77';
+    const route = 'this node has no interface in the network of 192.0.2.77';
     expect(await ip.start(at('192.0.2.77', { prefer_interface: 'nowhere0' }))).toMatchObject({
       ok: false,
       reason: expect.stringContaining(route),
@@ -243,7 +243,7 @@ describe('an address', () => {
   });
 });
 
-it('what is no list of interfaces names none', () => {
+it('invalid output yields no interfaces', () => {
   for (const text of ['', 'null', '[null, 1]', '{"a":1}', '[{"ifname":"a","addr_info":[null,{}]}]', '[{']) {
     expect(parseInterfaces(text)).toEqual([]);
   }

@@ -1,4 +1,4 @@
-/** Locks of NFS clients are given up for a whole file system: only the last export of it may do that. */
+/** NFS client locks are released for a whole file system, so only its last export may release them. */
 import { expect, it } from 'vitest';
 import type { Agent } from '#src/agents/agent.ts';
 import { preservingLocks } from '#src/agents/mapped/export-locks.ts';
@@ -14,7 +14,7 @@ const FILES: Readonly<Record<string, string>> = {
   ].join('\n'),
 };
 
-/** Whether the stop of the export of /srv/a to 10.0.0.0/24 gives up locks while these are exported, itself included. */
+/** Whether stopping the export of /srv/a to 10.0.0.0/24 releases locks. `exports` includes that export. */
 async function unlocks(...exports: readonly string[]): Promise<boolean> {
   let asked: string | undefined;
   const agent = agents.find('nfsclient') as Agent;
@@ -47,9 +47,9 @@ async function unlocks(...exports: readonly string[]): Promise<boolean> {
 
 it.each<[string, readonly string[], boolean]>([
   ['the last one', ['/srv/a\t10.0.0.0/24'], true],
-  ['another client of the folder', ['/srv/a\t10.0.0.0/24', '/srv/a\t10.1.0.0/16'], false],
-  ['another folder of the file system', ['/srv/a\t10.0.0.0/24', '/srv/b\t*'], false],
-  ['a folder of another file system', ['/srv/a\t10.0.0.0/24', '/data/b\t*', '/home\t*'], true],
+  ['another client of the directory', ['/srv/a\t10.0.0.0/24', '/srv/a\t10.1.0.0/16'], false],
+  ['another directory of the file system', ['/srv/a\t10.0.0.0/24', '/srv/b\t*'], false],
+  ['a directory of another file system', ['/srv/a\t10.0.0.0/24', '/data/b\t*', '/home\t*'], true],
   ['nothing at all', [], true],
 ])('%s', async (_, exports, gives) => {
   expect(await unlocks(...exports)).toBe(gives);

@@ -1,4 +1,4 @@
-/** File systems for real: images on loop devices, folders bound to a second place. Needs root. */
+/** Real file systems: images on loop devices, and bind mounts. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -21,15 +21,15 @@ afterEach(() => {
   bed.clear();
 });
 
-/** What is mounted below the bed's folder. */
+/** The mounts below the test directory. */
 function mounts(): readonly string[] {
   const listed = parseMounts(readFileSync('/proc/self/mountinfo', 'utf8'));
   return listed.map(({ path }) => path).filter((path) => path.startsWith(`${bed.folder}/`));
 }
 
-/** A program that works in the folder. */
-function visit(folder: string): ChildProcess {
-  const visitor = spawn('sleep', ['1000'], { cwd: bed.path(folder), stdio: 'ignore' });
+/** Starts a program with this working directory. */
+function visit(directory: string): ChildProcess {
+  const visitor = spawn('sleep', ['1000'], { cwd: bed.path(directory), stdio: 'ignore' });
   visitors.push(visitor);
   return visitor;
 }
@@ -55,7 +55,7 @@ const of = (type: string, service: string, attributes: Record<string, string>, t
 describe('fs', () => {
   const fs = agentOf('fs');
 
-  it('mounts, is found mounted, and unmounts; start and stop can be repeated', async () => {
+  it('mounts, detects the mount, and unmounts; start and stop are idempotent', async () => {
     const operation = of('fs', 'service:web', {
       device: disk('a'),
       mountpoint: bed.path('srv'),
@@ -72,7 +72,7 @@ describe('fs', () => {
     expect(await fs.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
   });
 
-  it('is found and unmounted at a mount point that the agent takes for a pattern', async () => {
+  it('is detected and unmounted at a mount point that the agent interprets as a pattern', async () => {
     const attributes = { device: disk('a'), mountpoint: bed.path('a[b] *'), fstype: 'ext4' };
     const operation = of('fs', 'service:web', attributes);
     expect(await fs.start(operation)).toEqual({ ok: true });
@@ -88,7 +88,7 @@ describe('fs', () => {
     expect(mounts()).toEqual([]);
   });
 
-  it('finds the type by itself, and reads only when the options say so', async () => {
+  it('detects the type automatically, and mounts read-only if the options request it', async () => {
     const operation = of('fs', 'service:web', {
       device: disk('a'),
       mountpoint: bed.path('srv'),
@@ -98,7 +98,7 @@ describe('fs', () => {
     expect(() => writeFileSync(bed.path('srv/file'), '')).toThrow(/EROFS/);
   });
 
-  it('without force_unmount, a stop fails while somebody works in it, and nobody is hurt', async () => {
+  it('without force_unmount, a stop fails while the mount is in use, and kills no process', async () => {
     const operation = of(
       'fs',
       'service:web',
@@ -113,7 +113,7 @@ describe('fs', () => {
     expect(mounts()).toEqual([bed.path('srv')]);
   });
 
-  it('with force_unmount, it ends who works in it', async () => {
+  it('with force_unmount, a stop kills the processes that use the mount', async () => {
     const attributes = { device: disk('a'), mountpoint: bed.path('srv'), fstype: 'ext4', force_unmount: '1' };
     const operation = of('fs', 'service:web', attributes);
     await fs.start(operation);
@@ -124,7 +124,7 @@ describe('fs', () => {
     expect(mounts()).toEqual([]);
   });
 
-  it('says why it can’t mount', async () => {
+  it('reports why it cannot mount', async () => {
     const operation = of('fs', 'service:web', {
       device: '/dev/nowhere',
       mountpoint: bed.path('srv'),
@@ -147,7 +147,7 @@ describe('fs', () => {
 });
 
 describe('bind-mount', () => {
-  it('shows a folder at a second place', async () => {
+  it('mounts a directory at a second path', async () => {
     const agent = agentOf('bind-mount');
     mkdirSync(bed.path('source'));
     writeFileSync(bed.path('source/file'), '');
@@ -163,13 +163,15 @@ describe('bind-mount', () => {
 });
 
 describe('another service on the same disk', () => {
-  /** The programs in these folders, and which of them are left after the stop. */
-  async function leftAfter(stop: () => Promise<unknown>, folders: readonly string[]): Promise<string[]> {
-    const users = folders.map((folder) => ({ folder, program: visit(folder) }));
+  /** Starts a program in each directory, and returns the directories whose programs survive the stop. */
+  async function leftAfter(stop: () => Promise<unknown>, directories: readonly string[]): Promise<string[]> {
+    const users = directories.map((directory) => ({ folder: directory, program: visit(directory) }));
     expect(await stop()).toEqual({ ok: true });
-    // A signal that was sent has arrived when a later one has.
+    // Once a later signal has arrived, any earlier signal has arrived too.
     await Promise.all(users.map(({ program }) => signalled(program)));
-    return users.filter(({ program }) => program.signalCode === 'SIGUSR1').map(({ folder }) => folder);
+    return users
+      .filter(({ program }) => program.signalCode === 'SIGUSR1')
+      .map(({ folder: directory }) => directory);
   }
 
   function signalled(program: ChildProcess): Promise<void> {
@@ -195,9 +197,9 @@ describe('another service on the same disk', () => {
     expect(mounts()).toEqual([bed.path('disk')]);
   });
 
-  it('keeps its own disk, whose name begins like this one', async () => {
+  it('keeps its own disk, whose name starts with the name of this disk', async () => {
     const [web, other] = ['vg-web', 'vg-web2'].map((name) => {
-      // The names that device mapper gives; the kernel shows a device as it was named to mount.
+      // These are device mapper names. The kernel shows a device by the name that was passed to mount.
       const numbers = execFileSync('stat', ['--format=%Hr %Lr', disk(name)], { encoding: 'utf8' });
       execFileSync('mknod', [bed.path(name), 'b', ...numbers.trim().split(' ')]);
       const attributes = { device: bed.path(name), mountpoint: bed.path(`on-${name}`), fstype: 'ext4' };
@@ -209,7 +211,7 @@ describe('another service on the same disk', () => {
     expect(mounts()).toEqual([bed.path('on-vg-web2')]);
   });
 
-  it('a disk that is also seen elsewhere is free after the stop, or the stop has failed', async () => {
+  it('a disk that is also mounted elsewhere is either free after the stop, or the stop fails', async () => {
     const fs = agentOf('fs');
     const attributes = { device: disk('a'), mountpoint: bed.path('srv'), fstype: 'ext4' };
     const operation = of('fs', 'service:web', attributes);
@@ -230,7 +232,7 @@ describe('another service on the same disk', () => {
 describe('a cluster file system', () => {
   const clusterfs = agentOf('clusterfs');
   const users = (rest: Record<string, string>): readonly [Operation, Operation] => {
-    // The type is not checked here: no kernel without a lock manager mounts gfs2.
+    // The type is not tested here, because a kernel without a lock manager cannot mount gfs2.
     const attributes = { device: disk('g'), mountpoint: bed.path('g'), fstype: 'ext4', ...rest };
     return [of('clusterfs', 'service:a', attributes), of('clusterfs', 'service:b', attributes)];
   };
@@ -248,7 +250,7 @@ describe('a cluster file system', () => {
     expect(mounts()).toEqual([]);
   });
 
-  it('without force_unmount stays mounted, and then no service counts as running', async () => {
+  it('stays mounted without force_unmount, but no service is then reported as running', async () => {
     const [a] = users({});
     await clusterfs.start(a);
     expect(await clusterfs.stop(a)).toEqual({ ok: true });
@@ -256,7 +258,7 @@ describe('a cluster file system', () => {
     expect(await clusterfs.monitor({ ...a, probe: true }, 0)).toEqual({ status: 'not-running', reason: '' });
   });
 
-  it('two services that start and stop it at the same time do not disturb each other', async () => {
+  it('can be started and stopped by two services concurrently', async () => {
     const [a, b] = users({ force_unmount: '1' });
     await clusterfs.start(a);
     const results = await Promise.all([clusterfs.stop(a), clusterfs.start(b)]);
@@ -265,7 +267,7 @@ describe('a cluster file system', () => {
     expect(await clusterfs.monitor(b, 0)).toEqual({ status: 'running', reason: '' });
   });
 
-  it('when nobody can tell who uses it, a stop is no success', async () => {
+  it('fails to stop if its users cannot be determined', async () => {
     const [a] = users({ force_unmount: '1' });
     writeFileSync(bed.path('run'), 'a file where a folder should be');
     expect(await clusterfs.start(a)).toMatchObject({ ok: false });

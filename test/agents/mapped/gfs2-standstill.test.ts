@@ -1,18 +1,18 @@
-/** A GFS2 stands still until a lost node is proven off, and so does the OCF agent that looks at it. */
+/** GFS2 blocks until a lost node is confirmed off, and so does the OCF agent that monitors it. */
 import { expect, it } from 'vitest';
 import type { Agent, MonitorResult, Operation } from '#src/agents/agent.ts';
 import { instanceName } from '#src/agents/instance.ts';
 import { createExistingTypes } from '#src/agents/rgmanager-types.ts';
 
 const MOUNTS = '51 29 253:0 / /images rw,relatime shared:9 - gfs2 /dev/mapper/vg1-images rw,localflocks\n';
-const SILENT: MonitorResult = { status: 'unknown', reason: 'monitor gave no answer within 40 s' };
+const SILENT: MonitorResult = { status: 'unknown', reason: 'monitor timed out after 40 s' };
 
 interface Look {
   readonly depth?: number;
   readonly mountpoint?: string;
-  /** What the OCF agent says. */
+  /** The result of the OCF agent. */
   readonly said?: MonitorResult;
-  /** Files of the kernel that differ. */
+  /** Overrides for the kernel's files. */
   readonly kernel?: Readonly<Record<string, string>>;
 }
 
@@ -26,7 +26,7 @@ function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look
   const users = [instanceName(service, 'images')];
   const files = {
     read: async (path: string) => new TextEncoder().encode(texts[path]),
-    list: async (folder: string) => (folder === '/sys/fs/gfs2' ? ['vm:images'] : users),
+    list: async (directory: string) => (directory === '/sys/fs/gfs2' ? ['vm:images'] : users),
     stat: async () => ({}),
   };
   // readlink
@@ -45,7 +45,7 @@ function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look
 it.each<[string, Look, MonitorResult['status']]>([
   ['that is mounted runs', {}, 'running'],
   ['behind a link runs', { mountpoint: '/srv/images' }, 'running'],
-  ['whose deeper check gets no answer is degraded', { depth: 20 }, 'degraded'],
+  ['whose deeper check times out is degraded', { depth: 20 }, 'degraded'],
   ['whose deeper check fails has failed', { depth: 20, said: { status: 'failed', reason: 'EIO' } }, 'failed'],
   ['that has withdrawn has failed', { kernel: { '/sys/fs/gfs2/vm:images/withdraw': '1\n' } }, 'failed'],
   ['that is not mounted is left to the agent', { kernel: { '/proc/self/mountinfo': '' } }, 'unknown'],

@@ -1,4 +1,4 @@
-/** What the kernel says of a GFS2 that it has given up, in the files that it has for that. */
+/** Detection of a withdrawn GFS2 file system through the kernel's files. */
 import { expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { detectingWithdrawal } from '#src/agents/mapped/gfs2-withdrawal.ts';
@@ -36,13 +36,13 @@ const agent = detectingWithdrawal({
   stop: async () => OK,
 } as unknown as Agent);
 
-it('leaves a file system alone that works', async () => {
+it('does not interfere with a healthy file system', async () => {
   expect(await agent.monitor(operation('0\n'), 0)).toEqual({ status: 'running', reason: '' });
   expect(await agent.stop(operation('0\n'))).toEqual(OK);
 });
 
-it('says that a withdrawn one has failed, and that only a reset helps; no stop waits for it', async () => {
-  const reason = expect.stringContaining("n2 can't use it before a reset");
+it('reports a withdrawn file system as failed until a reset, and a stop does not block on it', async () => {
+  const reason = expect.stringContaining('n2 must be reset before it can use the file system again');
   expect(await agent.monitor(operation('1\n'), 0)).toEqual({ status: 'failed', reason, needsReset: true });
   expect(await agent.stop(operation('1\n'))).toEqual({
     ok: false,

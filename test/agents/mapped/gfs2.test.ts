@@ -1,4 +1,4 @@
-/** What is looked at before a GFS2 is mounted: a mount that waits for locks can't be killed. */
+/** Checks before a GFS2 mount, which cannot be killed while it waits for locks. */
 import { expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { mountingGfs2 } from '#src/agents/mapped/gfs2.ts';
@@ -10,7 +10,7 @@ interface Superblock {
 
 interface Mounted {
   readonly result: OperationResult;
-  /** Programs that ran, and the options of the mount, if it came to that. */
+  /** The programs that ran, and the mount options if a mount was attempted. */
   readonly asked: readonly string[];
   readonly options: string | undefined;
 }
@@ -47,7 +47,7 @@ async function start(
   return { result, asked, options };
 }
 
-it('mounts what this cluster may, with locks of files that the host answers itself', async () => {
+it('mounts a file system of this cluster, with local file locks', async () => {
   expect(await start({ device: '/dev/drbd0', options: 'noatime' })).toEqual({
     result: { ok: true },
     asked: ['tunegfs2 -l /dev/drbd0'],
@@ -58,16 +58,20 @@ it('mounts what this cluster may, with locks of files that the host answers itse
 it.each([
   ['LABEL=vm:images', '/dev/disk/by-label/vm:images'],
   ['-U 1b-2c', '/dev/disk/by-uuid/1b-2c'],
-])('looks at the device that %s means', async (device, path) => {
+])('checks the device that %s refers to', async (device, path) => {
   const { asked, result } = await start({ device }, { table: 'old:images' });
   expect(asked).toEqual([`tunegfs2 -l ${path}`]);
   expect(result).toMatchObject({ ok: false, reason: expect.stringContaining(`locktable=vm:images ${path}`) });
 });
 
 it.each<[string, Superblock, string]>([
-  ["another cluster's", { table: 'old:images' }, 'belongs to the cluster "old"'],
-  ['one for a single node', { protocol: 'lock_nolock', table: '' }, 'made for one node alone (lock_nolock)'],
-])('refuses %s, and names the command that changes it', async (_, superblock, said) => {
+  ["another cluster's", { table: 'old:images' }, 'belongs to cluster "old"'],
+  [
+    'one for a single node',
+    { protocol: 'lock_nolock', table: '' },
+    'created for a single node (lock_nolock)',
+  ],
+])('rejects %s, and suggests the command that fixes it', async (_, superblock, said) => {
   const { result, options } = await start({ device: '/dev/drbd0' }, superblock);
   expect(result).toMatchObject({ ok: false, unable: 6, reason: expect.stringContaining(said) });
   expect(result).toMatchObject({ reason: expect.stringContaining('lockproto=lock_dlm,locktable=vm:images') });
@@ -77,7 +81,7 @@ it.each<[string, Superblock, string]>([
 it('counts the journals when the mount fails', async () => {
   const { result } = await start({ device: '/dev/drbd0' }, {}, { mounts: false });
   expect(result).toMatchObject({
-    reason: expect.stringContaining('it has 1 journal, one for each node: gfs2_jadd'),
+    reason: expect.stringContaining('has 1 journal and needs one per node. To add one, run gfs2_jadd'),
   });
 });
 

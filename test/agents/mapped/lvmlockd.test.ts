@@ -1,16 +1,16 @@
-/** What comes before a shared volume group is activated: lvmlockd runs, and the group has locks. */
+/** Prerequisites for activating a shared volume group: lvmlockd is running, and the group has locking enabled. */
 import { expect, it } from 'vitest';
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { withLvmlockd } from '#src/agents/mapped/lvmlockd.ts';
 
 interface Host {
-  /** Lock type of the group; empty for a group of one host. */
+  /** The lock type of the group; empty for a local group. */
   readonly locks: string;
-  /** What fails, by program. */
+  /** Error messages, keyed by the program that fails. */
   readonly fails?: Readonly<Record<string, string>>;
 }
 
-/** `steps`: programs that change something, and the activation, in their order. */
+/** `steps` lists the programs that change something, and the activation, in order. */
 async function start({ locks, fails = {} }: Host): Promise<{ result: OperationResult; steps: string[] }> {
   const steps: string[] = [];
   let type = locks;
@@ -41,20 +41,20 @@ it('a shared group is activated once lvmlockd runs', async () => {
   expect(await start({ locks: 'dlm' })).toEqual({ result: { ok: true }, steps: ['systemctl', 'activated'] });
 });
 
-it('a group that is not shared gets its locks first', async () => {
+it('locking is enabled first for a group that is not shared', async () => {
   const steps = ['systemctl', 'vgchange', 'activated'];
   expect(await start({ locks: '' })).toEqual({ result: { ok: true }, steps });
 });
 
-it('a group that can not get any is not activated, and one line has the way out', async () => {
+it('a group is not activated if locking cannot be enabled, and the error includes the remedy', async () => {
   const fails = { vgchange: '  Changing VG vg1 lock type not allowed with active LVs\n' };
   const { result, steps } = await start({ locks: '', fails });
   expect(steps).not.toContain('activated');
-  const reason = /^volume group "vg1" has no locks.*with active LVs.*vgchange --activate n vg1$/;
+  const reason = /^cannot enable locking for volume group "vg1".*with active LVs.*vgchange --activate n vg1$/;
   expect(result).toMatchObject({ ok: false, reason: expect.stringMatching(reason) });
 });
 
-it('without lvmlockd nothing is activated, and its package is named', async () => {
+it('without lvmlockd nothing is activated, and the error names its package', async () => {
   const fails = { systemctl: 'Failed to start lvmlockd.service: Unit lvmlockd.service not found.\n' };
   expect(await start({ locks: 'dlm', fails })).toMatchObject({
     result: { ok: false, reason: expect.stringContaining('lvm2-lockd') },

@@ -1,4 +1,4 @@
-/** The tables against the agents that are installed: whatever Picket hands over must be a parameter of the agent. */
+/** Every parameter that Picket passes must be supported by the installed agent. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { parameterNames } from '#src/agents/mapped/mapped-type.ts';
@@ -18,7 +18,7 @@ function parametersOfAgent(agent: string): readonly string[] {
 }
 
 it.each(TABLES.map((table) => [table.type, table.agent, table] as const))(
-  '%s gives %s only what it takes',
+  '%s passes only supported parameters to %s',
   (_, agent, table) => {
     const known = parametersOfAgent(agent);
     expect(known.length).toBeGreaterThan(0);

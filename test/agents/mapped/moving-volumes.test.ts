@@ -1,4 +1,4 @@
-/** What LVM is told when a volume goes along with a guest. */
+/** The LVM commands for a volume that migrates with its guest. */
 import { expect, it } from 'vitest';
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { movingVolumes } from '#src/agents/mapped/moving-volumes.ts';
@@ -32,7 +32,7 @@ function operation(
   >;
 }
 
-it('the source shares its lock, of the volume or of the whole group', async () => {
+it('the source converts the lock on the volume or the whole group to a shared lock', async () => {
   const volume = operation({ vg_name: 'vg1', lv_name: 'web0' });
   expect(await agent.lend?.(volume)).toEqual({ ok: true });
   expect(volume.ran).toEqual(['lvchange --activate sy vg1/web0']);
@@ -41,7 +41,7 @@ it('the source shares its lock, of the volume or of the whole group', async () =
   expect(group.ran).toEqual(['vgchange --activate sy web0']);
 });
 
-it('what LVM refuses is told', async () => {
+it('an LVM error is reported', async () => {
   expect(await agent.lend?.(operation({}, 5))).toEqual({
     ok: false,
     reason: 'vgchange: LV locked by other host: vg1/web0 (exit code 5)',
@@ -49,7 +49,7 @@ it('what LVM refuses is told', async () => {
   });
 });
 
-it('the target starts it as a shared one', async () => {
+it('the target activates the volume in shared mode', async () => {
   await agent.share?.(operation({}));
   expect(started.at(-1)?.resource.attributes).toMatchObject({ activation_mode: 'shared' });
 });

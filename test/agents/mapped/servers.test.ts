@@ -1,4 +1,4 @@
-/** Servers for real: Apache with a configuration of its own, and exports of the kernel's NFS server. Needs root. */
+/** Real servers: Apache with its own configuration, and exports of the kernel's NFS server. Requires root. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
@@ -49,7 +49,7 @@ function answers(port: number): Promise<boolean> {
 describe('apache', () => {
   const apache = agentOf('apache');
 
-  it('serves what its configuration says, and no more after its stop', async () => {
+  it('serves the configured content until it is stopped', async () => {
     const port = await freePort();
     mkdirSync(bed.path('www/conf'), { recursive: true });
     const modules = ['mpm_event', 'authz_core', 'authz_host', 'status'].map(
@@ -81,7 +81,7 @@ describe('nfsclient', () => {
   const nfsclient = agentOf('nfsclient');
   const exported = (): string => execFileSync('exportfs', ['-v'], { encoding: 'utf8' });
 
-  it('exports the folder to its client, and two folders to one client', async () => {
+  it('exports a directory to its client, and two directories to one client', async () => {
     for (const name of ['a', 'b']) mkdirSync(bed.path(name));
     const share = (name: string): Operation =>
       of('nfsclient', 'User group', { target: '192.0.2.0/24', path: bed.path(name), options: 'ro,sync' });
@@ -115,7 +115,7 @@ describe('nfsexport', () => {
     return { ...operation, ports: { ...operation.ports, files: { ...files, read } } };
   };
 
-  it('needs the NFS server, and leaves it to the other services when it stops', async () => {
+  it('requires the NFS server, and leaves it running for other services when it stops', async () => {
     expect(await nfsexport.monitor({ ...serving('8\n'), probe: true }, 0)).toMatchObject({
       status: 'not-running',
     });
@@ -123,13 +123,13 @@ describe('nfsexport', () => {
     expect(await nfsexport.monitor(serving('8\n'), 0)).toEqual({ status: 'running', reason: '' });
     expect(await nfsexport.monitor(serving('0\n'), 0)).toEqual({
       status: 'failed',
-      reason: 'the NFS server does not run',
+      reason: 'the NFS server is not running',
     });
     expect(await nfsexport.stop(serving('8\n'))).toEqual({ ok: true });
     expect(await nfsexport.monitor(serving('8\n'), 0)).toMatchObject({ status: 'not-running' });
   });
 
-  it('says so when the server can’t be started', async () => {
+  it('reports that the server cannot be started', async () => {
     const { ports } = serving(undefined);
     const stderr = 'Failed to start nfs-server.service: Unit nfs-server.service not found.\n';
     const commands = {
@@ -139,7 +139,7 @@ describe('nfsexport', () => {
     expect(await nfsexport.start({ ...serving(undefined), ports: { ...ports, commands } })).toEqual({
       ok: false,
       timedOut: false,
-      reason: `the NFS server does not run and can't be started: systemctl: ${stderr.trim()} (exit code 5)`,
+      reason: `cannot start the NFS server: systemctl: ${stderr.trim()} (exit code 5)`,
     });
   });
 });

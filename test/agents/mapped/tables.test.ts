@@ -1,4 +1,4 @@
-/** What the OCF agents are given for resources as existing files write them. */
+/** The parameters that OCF agents receive for resources in existing configuration files. */
 import { describe, expect, it } from 'vitest';
 import { asOcf } from '#src/agents/mapped/create-mapped.ts';
 import { type MappedType, parametersOf } from '#src/agents/mapped/mapped-type.ts';
@@ -194,7 +194,7 @@ describe('parameters', () => {
     expect(given(type, attributes)).toEqual(parameters);
   });
 
-  it('the number of an exported file system is the same on every node, and another for another path', () => {
+  it('the fsid of an export is the same on every node, and differs between paths', () => {
     const fsid = (path: string): number => Number(given('nfsclient', { target: '*', path })['fsid']);
     expect(fsid('/srv/a')).toBe(fsid('/srv/a'));
     expect(fsid('/srv/a')).not.toBe(fsid('/srv/b'));
@@ -214,44 +214,40 @@ describe('review', () => {
 
   it.each<[string, Attributes, readonly string[]]>([
     ['fs', { fstype: 'ext4' }, []],
-    ['fs', { fstype: 'gfs2' }, ['error fstype: gfs2 is no file system of one node']],
+    ['fs', { fstype: 'gfs2' }, ['error fstype: gfs2 is not a local file system']],
     ['clusterfs', { fstype: 'gfs2' }, []],
-    ['clusterfs', { fstype: 'gfs' }, ['error fstype: no kernel of today has gfs']],
+    ['clusterfs', { fstype: 'gfs' }, ['error fstype: current kernels do not support gfs']],
     [
       'gfs2',
       { fstype: 'ext4' },
-      ['error fstype: ext4 is no cluster file system: two nodes that mount it destroy it'],
+      ['error fstype: ext4 is not a cluster file system, and mounting it on two nodes would corrupt it'],
     ],
-    ['btrfs', { fstype: 'xfs' }, ['error fstype: fstype can only be btrfs here']],
+    ['btrfs', { fstype: 'xfs' }, ['error fstype: fstype must be btrfs for this resource type']],
     ['netfs', { export: 'vol' }, ['error export: export must be an absolute path for NFS']],
     [
       'netfs',
       { fstype: 'cifs', export: 's', options: 'user=a,password=b' },
-      ['warning options: a password stands in options'],
+      ['warning options: options contains a password'],
     ],
     ['ip', { address: '10.0.0.5/24', family: 'inet' }, []],
     ['ip', { address: '10.0.0.500' }, ['error address: address must be an IP address, not "10.0.0.500"']],
-    ['ip', { address: '0.0.0.0' }, ['error address: 0.0.0.0 can\'t be used: it stands for "any address"']],
+    ['ip', { address: '0.0.0.0' }, ['error address: cannot use 0.0.0.0: it is the wildcard address']],
     [
       'ip',
       { address: '10.0.0.5/33' },
-      ['error address: the length of the network must be from 0 to 32 in "10.0.0.5/33"'],
+      ['error address: the prefix length in "10.0.0.5/33" must be between 0 and 32'],
     ],
     [
       'ip',
       { address: '10.0.0.5/255.0.255.0' },
-      ['error address: the length of the network must be from 0 to 32 in "10.0.0.5/255.0.255.0"'],
+      ['error address: the prefix length in "10.0.0.5/255.0.255.0" must be between 0 and 32'],
     ],
-    [
-      'ip',
-      { address: 'fd00::5', family: 'inet' },
-      ['error family: fd00::5 is an address of family inet6, not inet'],
-    ],
-    ['lvm', { vg_access_mode: 'clvmd' }, ['error vg_access_mode: clvmd needs cman or corosync']],
+    ['ip', { address: 'fd00::5', family: 'inet' }, ['error family: fd00::5 is an inet6 address, not inet']],
+    ['lvm', { vg_access_mode: 'clvmd' }, ['error vg_access_mode: clvmd requires cman or corosync']],
     [
       'lvm',
       { activation_mode: 'shared' },
-      ['error activation_mode: only lvmlockd can activate a group on several nodes, not tagging'],
+      ['error activation_mode: shared activation requires lvmlockd, not tagging'],
     ],
     ['lvm', { activation_mode: 'shared', vg_access_mode: 'lvmlockd' }, []],
     ['oracledb', { type: 'base-11g' }, []],
@@ -259,33 +255,33 @@ describe('review', () => {
       'oracledb',
       {},
       [
-        'warning type: without type rgmanager started Enterprise Manager and iSQL*Plus as well, which no agent does',
+        'warning type: without a type, rgmanager also started Enterprise Manager and iSQL*Plus, but Picket does not',
       ],
     ],
     [
       'oracledb',
       { type: '10g' },
       [
-        'warning type: with type "10g" rgmanager started Enterprise Manager and iSQL*Plus as well, which no agent does',
+        'warning type: with type "10g", rgmanager also started Enterprise Manager and iSQL*Plus, but Picket does not',
       ],
     ],
     [
       'oracledb',
       { type: 'ias' },
-      ['error type: type "ias" has parts (the application server) that no agent starts'],
+      ['error type: type "ias" includes the application server, which no agent can start'],
     ],
     ['samba', { config_file: '/etc/samba/smb.conf' }, []],
     [
       'samba',
       { config_file: '/srv/smb.conf' },
-      ['error config_file: the unit of the distribution reads /etc/samba/smb.conf only'],
+      ["error config_file: the distribution's unit reads only /etc/samba/smb.conf"],
     ],
     ['mysql', {}, []],
     [
       'mysql',
       { config_file: '/srv/my.cnf' },
       [
-        'warning config_file: datadir, socket and log of the configuration file do not count: the agent gives its own',
+        'warning config_file: the agent overrides the datadir, socket and log settings in the configuration file',
       ],
     ],
   ])('%s %j', (type, attributes, findings) => {
@@ -293,14 +289,14 @@ describe('review', () => {
   });
 });
 
-describe('one thing', () => {
+describe('resource identity', () => {
   const key = (type: string, name: string, value: string): string | undefined =>
     agents
       .find(type)
       ?.attributes.find((each) => each.name === name)
       ?.uniqueKey?.(value);
 
-  it('is the same however it is written', () => {
+  it('does not depend on the notation', () => {
     expect(key('ip', 'address', '10.0.0.5/24')).toBe(key('ip', 'address', '10.0.0.5'));
     expect(key('ip', 'address', 'FD00:0:0::5/64')).toBe(key('ip', 'address', 'fd00::5'));
     expect(key('fs', 'mountpoint', '/srv/')).toBe(key('clusterfs', 'mountpoint', '/srv'));
@@ -308,7 +304,7 @@ describe('one thing', () => {
     expect(key('systemd', 'unit', 'nginx')).toBe(key('systemd', 'unit', 'nginx.service'));
   });
 
-  it('no two resources mount at one place, whatever their types', () => {
+  it('two resources cannot share a mount point, regardless of their types', () => {
     const groups = ['fs', 'clusterfs', 'gfs2', 'netfs', 'bind-mount', 'btrfs'].map(
       (type) => agents.find(type)?.attributes.find(({ name }) => name === 'mountpoint')?.uniqueAmong,
     );
@@ -316,7 +312,7 @@ describe('one thing', () => {
   });
 });
 
-describe('the agent’s instance', () => {
+describe('the instance name', () => {
   const bed: Bed = makeBed();
   const nameOf = (attributes: Attributes): string =>
     asOcf(table('nfsclient'), bed.operation({ attributes })).resource.name;
@@ -327,7 +323,7 @@ describe('the agent’s instance', () => {
   });
 });
 
-it('a wait that an attribute asks for has room in the deadline', async () => {
+it('the timeout includes any wait that an attribute requests', async () => {
   const bed = makeBed();
   const times = await agents
     .find('mysql')

@@ -1,4 +1,4 @@
-/** What the `vm` agent decides without a libvirt: attributes, ways to a target, and what /proc says. */
+/** Logic of the `vm` agent that needs no libvirt: attributes, migration routes and /proc. */
 import { describe, expect, it } from 'vitest';
 import { reviewGuest } from '#src/agents/vm/attributes.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
@@ -13,27 +13,30 @@ type Attributes = Readonly<Record<string, string>>;
 describe('attributes', () => {
   it.each([
     [{ migrate: 'live', hypervisor: 'xen', use_virsh: '1', migration_uri: 'qemu+ssh://%s/system' }, []],
-    [{ name: '12' }, ['virsh takes "12" for a number or a uuid, not for a name']],
-    [{ use_virsh: '0' }, ['use_virsh="0" asks for xm, which is no more']],
+    [{ name: '12' }, ['virsh would interpret the name "12" as a domain ID or UUID']],
+    [{ use_virsh: '0' }, ['use_virsh="0" selects xm, which no longer exists']],
     [
       { migration_uri: 'qemu+ssh://n2/system' },
-      ['migration_uri="qemu+ssh://n2/system" names one host for every target'],
+      ['migration_uri="qemu+ssh://n2/system" uses the same host for every target'],
     ],
     [{ migration_mapping: 'n1:a, n2:[::1]' }, []],
-    [{ migration_mapping: 'n1:a,n2' }, ['"n2" is not NODE:HOST']],
-    [{ tunnelled: 'yes', postcopy: '1' }, ["postcopy can't go through a tunnel"]],
-    [{ migrate_bandwidth: '-3' }, ['migrate_bandwidth is a number of MiB/s above 0']],
+    [{ migration_mapping: 'n1:a,n2' }, ['"n2" is not in the form NODE:HOST']],
+    [{ tunnelled: 'yes', postcopy: '1' }, ['postcopy cannot be combined with tunnelled']],
+    [{ migrate_bandwidth: '-3' }, ['migrate_bandwidth must be a positive number of MiB/s']],
     [
       { hypervisor: 'xen', migrate_bandwidth: '400', auto_converge: 'no' },
-      ['migrate_bandwidth has no effect: Xen has no such limit'],
+      ['migrate_bandwidth has no effect: Xen has no bandwidth limit'],
     ],
-    [{ hypervisor_uri: 'xen:///', postcopy: 'yes' }, ['postcopy has no effect: Xen has no post-copy']],
+    [
+      { hypervisor_uri: 'xen:///', postcopy: 'yes' },
+      ['postcopy has no effect: Xen does not support post-copy'],
+    ],
     [{ hypervisor: 'qemu', migrate_bandwidth: '400', postcopy: 'yes' }, []],
   ] as const)('%j', (attributes, messages) => {
     expect(reviewGuest(attributes).map(({ message }) => message)).toEqual(messages);
   });
 
-  it('as rgmanager wrote them', () => {
+  it('accepts rgmanager attributes', () => {
     expect(guestSettings({ path: '/a::/b/', snapshot: '/s/', status_program: '0', no_kill: '1' })).toEqual({
       xmlfile: undefined,
       path: ['/a', '/b/'],
@@ -51,7 +54,7 @@ describe('attributes', () => {
     expect(hypervisorUri({ hypervisor: 'xen', hypervisor_uri: 'test:///default' })).toBe('test:///default');
   });
 
-  it('a stop has time for the power button, the plug, and a memory to be saved', async () => {
+  it('the stop timeout covers the shutdown, the destroy and saving the memory', async () => {
     const stopTimeout = async (attributes: Attributes): Promise<number | undefined> => {
       const agent = createVmAgent();
       const operation = { resource: { type: 'vm', name: 'g', attributes } } as Parameters<
@@ -65,7 +68,7 @@ describe('attributes', () => {
   });
 });
 
-describe('ways to a target', () => {
+describe('migration routes', () => {
   const QEMU = driverOf('qemu:///system');
   const target = { nodeName: 'n2', addresses: ['10.0.0.2', 'fd00::2'] };
   it.each([
@@ -94,7 +97,7 @@ describe('ways to a target', () => {
     return route === undefined ? '' : migrateArguments('g', route, settings).join(' ');
   };
 
-  it('become a line for virsh', () => {
+  it('become a virsh command line', () => {
     const end = '--domain g --desturi qemu+tcp://10.0.0.2/system';
     expect(line({})).toBe(
       `migrate --p2p --persistent --live --auto-converge --suspend ${end} --migrateuri tcp://10.0.0.2`,
@@ -111,7 +114,7 @@ describe('ways to a target', () => {
     expect(line({ postcopy: '1', migrate_bandwidth: '50' })).toBe(
       `migrate --p2p --persistent --live --auto-converge --postcopy --bandwidth 1 --postcopy-bandwidth 50 ${end} --migrateuri tcp://10.0.0.2`,
     );
-    // Xen refuses a migration with an option that it lacks.
+    // Xen rejects a migration with an unsupported option.
     const all = { migrate_unsafe: '1', migrate_bandwidth: '50', postcopy: '1', auto_converge: '1' };
     expect(line(all, driverOf('xen:///'))).toBe(
       'migrate --p2p --persistent --live --suspend --domain g --desturi xen+tcp://10.0.0.2/ --migrateuri tcp://10.0.0.2',
@@ -120,7 +123,7 @@ describe('ways to a target', () => {
 });
 
 describe('/proc', () => {
-  /** By pid: its name, then its command line. */
+  /** Maps each PID to the process name, followed by its command line. */
   function proc(processes: Readonly<Record<string, readonly [string, ...string[]]>>) {
     const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
     return {
@@ -145,7 +148,7 @@ describe('/proc', () => {
   it.each([
     ['its QEMU', { 7: ['init', 'init'], 92: QEMU('g1') }, { kind: 'lives', pid: 92 }],
     [
-      'its QEMU, beside libvirt',
+      'its QEMU, next to libvirt',
       { 5: ['libvirtd', '/usr/sbin/libvirtd'], 92: QEMU('g1') },
       { kind: 'lives', pid: 92 },
     ],
@@ -154,7 +157,7 @@ describe('/proc', () => {
     ['libvirt', { 5: ['libvirtd', '/usr/sbin/libvirtd'] }, { kind: 'unclear' }],
     ['a child that libvirt has just made', { 6: ['rpc-worker', '/usr/sbin/virtqemud'] }, { kind: 'unclear' }],
     ['a QEMU that is ending', { 92: ['qemu-system-x86'] }, { kind: 'unclear' }],
-    ['nothing, since it can not be read', {}, { kind: 'unclear' }],
+    ['nothing, because it cannot be read', {}, { kind: 'unclear' }],
   ] as const)('shows %s', async (_what, processes, trace) => {
     const files =
       Object.keys(processes).length === 0 ? { ...proc({}), list: async () => [] } : proc(processes);
@@ -162,7 +165,7 @@ describe('/proc', () => {
     expect(await livingQemu(files, 'g1')).toBe('pid' in trace ? trace.pid : undefined);
   });
 
-  it('is read twice for thirty guests at once, and each answer is younger than its question', async () => {
+  it('is read twice for thirty concurrent queries, and no result predates its query', async () => {
     const processes: Record<number, readonly [string, ...string[]]> = { 7: ['init', 'init'] };
     let lists = 0;
     const files: Pick<Files, 'read' | 'list'> = {

@@ -1,4 +1,4 @@
-/** A libvirt whose host speaks German: what it refuses is told by its numbers, or by the state of the guest. */
+/** With a German locale, libvirt errors are recognized by their codes or by the state of the guest. */
 import { expect, it } from 'vitest';
 import { migrationText } from '#src/libvirt/virsh-errors.ts';
 import { LATE, type Play, play, type Reply } from './play.ts';
@@ -11,23 +11,23 @@ const OUT_OF_TURN: Reply = { error: 'Zeitüberschreitung: Sperre nicht zu bekomm
 const UNSUPPORTED: Reply = { error: 'Operation nicht unterstützt: nur auf dem Quellhost', code: 84 };
 const OUTGOING = 'Job type:         Unbounded   \nOperation:        Outgoing migration\n';
 
-it('knows no such guest', async () => {
+it('an unknown guest is recognized', async () => {
   const { agent, operation, during } = play({ domstate: [ABSENT] });
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'not-running' });
 });
 
-it('has the guest already: somebody was quicker', async () => {
+it('a guest that was started concurrently is recognized', async () => {
   const { agent, operation, during } = play({ domstate: [OFF, RUNS], start: [INVALID] });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
 });
 
-it('refuses what has waited for its turn, and so all that came before', async () => {
+it('a rejected queued request shows that all earlier requests have finished', async () => {
   const { agent, operation, calls, during } = play({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
   expect(await during(agent.stop(operation))).toEqual({ ok: true });
   expect(calls.filter((call) => call.startsWith('shutdown'))).toHaveLength(1);
 });
 
-it('receives the guest: no QEMU that hangs', async () => {
+it('an incoming migration is not mistaken for a hung QEMU', async () => {
   const { agent, operation, during } = play({
     domstate: [RUNS],
     domstats: [OUT_OF_TURN],
@@ -39,7 +39,7 @@ it('receives the guest: no QEMU that hangs', async () => {
   });
 });
 
-it('does not cancel a migration whose guest goes on at the target', async () => {
+it('a migration is not canceled once the guest is running on the target', async () => {
   const { agent, operation, calls, during } = play({
     domstate: [RUNS, 'paused (post-copy)'],
     domjobinfo: [OUTGOING],
@@ -47,7 +47,7 @@ it('does not cancel a migration whose guest goes on at the target', async () => 
   });
   expect(await during(agent.start(operation))).toMatchObject({
     ok: false,
-    reason: expect.stringMatching(/^the guest goes on at the target of its migration/),
+    reason: expect.stringMatching(/^the guest is running on the migration target/),
   });
   expect(calls.filter((call) => call.startsWith('domjobabort'))).toHaveLength(1);
 });
@@ -55,7 +55,8 @@ it('does not cancel a migration whose guest goes on at the target', async () => 
 async function migrate({ agent, operation, during }: Play) {
   const target = { nodeName: 'n2', addresses: ['10.0.0.2', '10.0.1.2'] };
   return during(
-    agent.migration?.migrate(operation, target, () => {}) ?? Promise.reject(new Error('it can not')),
+    agent.migration?.migrate(operation, target, () => {}) ??
+      Promise.reject(new Error('the agent cannot migrate')),
   );
 }
 
@@ -73,8 +74,8 @@ it.each<[string, Reply, boolean]>([
   expect(world.calls.filter((call) => call.startsWith('migrate '))).toHaveLength(ok ? 2 : 1);
 });
 
-it('says in our words what is to be done', () => {
+it('the remedy is reported in English', () => {
   expect(migrationText({ code: 81, stderr: 'error: Unsichere Migration: Cache\n' })).toBe(
-    'libvirt calls it unsafe. If all nodes share the disks, migrate_unsafe="yes" allows it (Unsichere Migration: Cache)',
+    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes" (Unsichere Migration: Cache)',
   );
 });

@@ -1,4 +1,4 @@
-/** A migration of the `vm` agent that is slow, refused or left alone, and what a look at its source says then. */
+/** Slow, rejected and orphaned migrations, and the monitor results on their source. */
 import { describe, expect, it } from 'vitest';
 import type { MigrationProgress } from '#src/agents/agent.ts';
 import { LATE, type Play, play, type Reply, type Script, SILENCE } from './play.ts';
@@ -11,15 +11,15 @@ const SENDING = `${JOB}Data processed:   6.500 MiB\nData remaining:   62.000 MiB
 const TARGET = { nodeName: 'n2', addresses: ['10.0.0.2', '10.0.1.2'] };
 
 async function migrate({ agent, operation, during, now }: Play) {
-  const told: (MigrationProgress & { readonly at: number })[] = [];
+  const reports: (MigrationProgress & { readonly at: number })[] = [];
   const result = await during(
-    agent.migration?.migrate(operation, TARGET, (progress) => told.push({ ...progress, at: now() })) ??
-      Promise.reject(new Error('it can not migrate')),
+    agent.migration?.migrate(operation, TARGET, (progress) => reports.push({ ...progress, at: now() })) ??
+      Promise.reject(new Error('the agent cannot migrate')),
   );
-  return { result, told };
+  return { result, told: reports };
 }
 
-/** `virsh migrate` answers only when the job is over, and a cancellation ends it. */
+/** `virsh migrate` returns only when the job finishes or is canceled. */
 function longJob(fields: Script = {}): Script {
   let over: Reply = SENDING;
   return {
@@ -40,27 +40,30 @@ describe('the target', () => {
   it.each([
     [
       'Cannot recv data: root@10.0.0.2: Permission denied (publickey): Connection reset by peer',
-      /^ssh to the target/,
+      /^the target refused the ssh login/,
     ],
     [
       'Cannot recv data: ssh: connect to host 10.0.0.2 port 22: Connection refused: Connection reset by peer',
-      /^ssh does not/,
+      /^ssh cannot reach/,
     ],
-  ])('that refuses is not a libvirt here that is silent: %s', async (error, words) => {
-    const both = play({ domstate: [RUNS], migrate: [{ error }] });
-    expect((await migrate(both)).result).toEqual({
-      ok: false,
-      timedOut: false,
-      reason: expect.stringMatching(words),
-    });
-    const second = play({ domstate: [RUNS, RUNS, OFF], domjobinfo: [NO_JOB], migrate: [{ error }, ''] });
-    expect((await migrate(second)).result).toEqual({ ok: true });
-  });
+  ])(
+    'that rejects the connection is not mistaken for an unresponsive local libvirt: %s',
+    async (error, words) => {
+      const both = play({ domstate: [RUNS], migrate: [{ error }] });
+      expect((await migrate(both)).result).toEqual({
+        ok: false,
+        timedOut: false,
+        reason: expect.stringMatching(words),
+      });
+      const second = play({ domstate: [RUNS, RUNS, OFF], domjobinfo: [NO_JOB], migrate: [{ error }, ''] });
+      expect((await migrate(second)).result).toEqual({ ok: true });
+    },
+  );
 
   it.each([
     ['the target has a copy', [RUNS, 'paused (user)']],
     ['the target runs the guest', [RUNS]],
-    ['the target does not answer', [RUNS, RUNS, SILENCE]],
+    ['the target does not respond', [RUNS, RUNS, SILENCE]],
     ['the source is still paused', [RUNS, 'paused (migrating)']],
   ])('is not tried at its next address if %s', async (_case, domstate) => {
     const world = play({ domstate, domjobinfo: [NO_JOB], migrate: [{ error: 'No route to host' }, ''] });
@@ -68,30 +71,30 @@ describe('the target', () => {
     expect(world.calls.filter((call) => call.startsWith('migrate '))).toHaveLength(1);
   });
 
-  it('whose libvirt hangs is given up soon; the guest stays', async () => {
+  it('whose libvirt hangs is abandoned quickly, and the guest stays on the source', async () => {
     const world = play(longJob({ domjobinfo: [JOB], uri: [LATE] }), {}, { timeout: 660_000 });
     expect((await migrate(world)).result).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'libvirt on the target does not answer (qemu+ssh://10.0.0.2/system?no_tty=1)',
+      reason: 'libvirt on the target does not respond (qemu+ssh://10.0.0.2/system?no_tty=1)',
     });
     expect(world.now()).toBeLessThan(40_000);
   });
 
-  it('that answers may take its time before anything is sent', async () => {
+  it('that responds may be slow before any data is sent', async () => {
     const script = longJob({
       domjobinfo: [(now) => (now < 100_000 ? JOB : SENDING)],
       uri: ['qemu:///system'],
     });
     const world = play(script, { migrate_timeout: '3m' }, { timeout: 240_000 });
-    // It ends by its own time.
+    // The migration runs until its own timeout.
     expect((await migrate(world)).result).toMatchObject({
-      reason: expect.stringMatching(/^it was not finished within 180 s/),
+      reason: expect.stringMatching(/^the migration timed out after 180 s/),
     });
   });
 });
 
-it('tells its progress every two seconds, however slow libvirt is, and not all the time', async () => {
+it('reports its progress every two seconds, however slow libvirt is', async () => {
   const world = play(
     longJob({
       domjobinfo: [LATE, LATE, SENDING],
@@ -100,12 +103,12 @@ it('tells its progress every two seconds, however slow libvirt is, and not all t
     { migrate_timeout: '40s' },
     { timeout: 100_000 },
   );
-  const { told } = await migrate(world);
-  const gaps = told.slice(1).map(({ at }, index) => at - (told[index]?.at ?? 0));
+  const { told: reports } = await migrate(world);
+  const gaps = reports.slice(1).map(({ at }, index) => at - (reports[index]?.at ?? 0));
   expect(gaps.length).toBeGreaterThan(15);
   expect(Math.max(...gaps)).toBeLessThanOrEqual(2_000);
   expect(Math.min(...gaps)).toBeGreaterThanOrEqual(500);
-  expect(told.at(-1)).toMatchObject({ percent: 9 });
+  expect(reports.at(-1)).toMatchObject({ percent: 9 });
 });
 
 describe('post-copy', () => {
@@ -150,20 +153,23 @@ describe('post-copy', () => {
 
   it('is requested until the state of the guest confirms it, and never canceled after that', async () => {
     const world = postcopy(3);
-    const { result, told } = await migrate(world);
+    const { result, told: reports } = await migrate(world);
     expect(result).toEqual({
       ok: false,
       timedOut: true,
-      reason: 'the guest goes on at the target, and its memory follows',
+      reason: 'the guest is running on the target, and its memory is still being transferred',
     });
     expect(world.calls.filter((call) => call.startsWith('migrate-postcopy'))).toHaveLength(3);
     expect(world.calls.filter((call) => call === 'domjobabort g')).toHaveLength(1);
-    expect(told.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^goes on at the target/));
+    expect(reports.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^running on the target/));
   });
 
   it('is canceled if it does not switch, before it can complete unpaused', async () => {
     const { result } = await migrate(postcopy(Infinity));
-    expect(result).toMatchObject({ ok: false, reason: 'it did not switch to post-copy within 30 s' });
+    expect(result).toMatchObject({
+      ok: false,
+      reason: 'the migration did not switch to post-copy within 30 s',
+    });
   });
 });
 
@@ -260,16 +266,16 @@ describe('the handover', () => {
   });
 });
 
-describe('a migration that nobody watches over any more', () => {
+describe('an orphaned migration', () => {
   const first = { probe: true } as const;
 
-  it('is ended before a first look says that the guest runs', async () => {
+  it('is canceled before the first probe reports the guest as running', async () => {
     const { agent, operation, calls, during } = play(longJob(), {}, first);
     expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'running', reason: '' });
     expect(calls).toContain('domjobabort g');
   });
 
-  it('may have been quicker', async () => {
+  it('may complete before it is canceled', async () => {
     const script = longJob({
       domstate: [RUNS, 'shut off (migrated)'],
       domjobabort: [{ error: 'no job is active' }],
@@ -280,19 +286,19 @@ describe('a migration that nobody watches over any more', () => {
     const late = play({ ...script, domstate: [RUNS, 'shut off (migrated)'], domjobinfo: [SENDING, NO_JOB] });
     expect(await late.during(late.agent.start(late.operation))).toMatchObject({
       ok: false,
-      reason: 'the guest has just gone to another host',
+      reason: 'the guest has just migrated to another host',
     });
     expect(late.calls.filter((call) => call.startsWith('start'))).toEqual([]);
   });
 
-  it('counts as ended when libvirt took the cancellation and sends nothing more', async () => {
+  it('is treated as finished once libvirt has accepted the cancellation and sends no more data', async () => {
     const { agent, operation, during, now } = play(longJob({ domjobabort: [''] }), {}, first);
     expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'running', reason: '' });
     expect(now()).toBeGreaterThanOrEqual(3_000);
     expect(now()).toBeLessThan(6_000);
   });
 
-  it('leaves the guest in doubt while it sends, or libvirt does not tell', async () => {
+  it('leaves the state unknown while it sends data or libvirt does not respond', async () => {
     let sent = 0;
     const sending = longJob({
       domjobabort: [{ error: 'something' }],
@@ -309,18 +315,18 @@ describe('a migration that nobody watches over any more', () => {
     }
   });
 
-  it('is not touched by a look at a guest that is known to run', async () => {
+  it('is not canceled by a monitor of a guest that is known to be running', async () => {
     const { agent, operation, calls, during } = play(longJob());
     expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
     expect(calls).not.toContain('domjobabort g');
   });
 });
 
-describe('a QEMU that does not answer', () => {
+describe('an unresponsive QEMU', () => {
   it.each([
     [NO_JOB, 'failed'],
     ['Job type:         Unbounded   \nOperation:        Snapshot\n', 'degraded'],
-  ])('while libvirt says %j: %s', async (job, status) => {
+  ])('while libvirt reports %j: %s', async (job, status) => {
     const { agent, operation, during } = play({ domstate: [RUNS], domstats: [LATE], domjobinfo: [job] });
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status });
   });

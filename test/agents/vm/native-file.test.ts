@@ -1,12 +1,12 @@
-/** Files that were written for xm and xl: taken over by libvirt as the same guest each time, or refused with what to write. */
+/** Files for xm and xl are converted to the same libvirt guest each time, or rejected with a remedy. */
 import { describe, expect, it } from 'vitest';
 import { play, type Script } from './play.ts';
 
 const OFF = 'shut off (shutdown)';
 const RUNS = 'running (booted)';
 
-describe('a configuration of xl', () => {
-  /** As libvirt translates `phy:/dev/drbd0,xvda,w`. */
+describe('an xl configuration', () => {
+  /** The result of libvirt's conversion of `phy:/dev/drbd0,xvda,w`. */
   const DEFINED = `<domain type='xen'>
   <name>g</name>
   <uuid>05e4a4c1-6dc3-4d7b-afaa-6da1f126306e</uuid>
@@ -18,7 +18,7 @@ describe('a configuration of xl', () => {
     </disk>
   </devices>
 </domain>`;
-  /** `defined`: gets what libvirt is given. */
+  /** `defined` receives the XML that is passed to libvirt. */
   const start = async (
     script: Script,
     files: Readonly<Record<string, string>>,
@@ -54,7 +54,7 @@ describe('a configuration of xl', () => {
     ['/etc/xen/g.cfg', {}],
     ['/srv/guests/g', { path: '/srv/guests' }],
     ['/srv/g.cfg', { xmlfile: '/srv/g.cfg' }],
-  ])('in %s is taken over by libvirt', async (file, attributes) => {
+  ])('in %s is converted for libvirt', async (file, attributes) => {
     const { result, calls } = await start({}, { [file]: 'name = "g"\nmemory = 128\n' }, attributes);
     expect(result).toEqual({ ok: true });
     expect(calls).toContain('domxml-from-native xen-xl /dev/stdin');
@@ -78,27 +78,31 @@ describe('a configuration of xl', () => {
     expect(third).toContain('<uuid>ab</uuid>');
   });
 
-  it('that libvirt can not read is told, with the way out', async () => {
+  it('that libvirt cannot parse is reported with a remedy', async () => {
     const { result } = await start(
       { 'domxml-from-native': [{ error: 'configuration file syntax error: 3: expecting a name' }] },
       { '/etc/xen/g': 'import os\n' },
     );
     expect(result).toMatchObject({
       ok: false,
-      reason: expect.stringMatching(/^libvirt can't read \/etc\/xen\/g: .*expecting a name.*define FILE$/),
+      reason: expect.stringMatching(
+        /^libvirt cannot parse \/etc\/xen\/g: .*expecting a name.*define FILE on each node$/,
+      ),
     });
   });
 
-  it('with a disk that Xen would make Primary by itself is refused, with what to write', async () => {
+  it('with a disk that Xen would promote automatically is rejected with a remedy', async () => {
     const { result, calls } = await start({}, { '/etc/xen/g': 'name = "g"\ndisk = [ "drbd:g0,xvda,w" ]\n' });
     expect(result).toMatchObject({
       ok: false,
-      reason: expect.stringMatching(/drbdadm sh-dev g0.*<drbd name="g0" resource="g0"\/> before the guest$/),
+      reason: expect.stringMatching(
+        /drbdadm sh-dev g0.*<drbd name="g0" resource="g0"\/> before the guest in cluster\.xml$/,
+      ),
     });
     expect(calls).not.toContain('define /dev/stdin');
   });
 
-  it('does not count where libvirt knows the guest, unless cluster.xml names it', async () => {
+  it('is ignored if libvirt already has the guest, unless cluster.xml names the file', async () => {
     const { calls } = await start({ domstate: [OFF, OFF, RUNS] }, { '/etc/xen/g': 'name = "g"\n' });
     expect(calls.filter((call) => call.startsWith('domxml'))).toEqual([]);
   });

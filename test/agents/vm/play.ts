@@ -1,4 +1,4 @@
-/** A libvirt of a test's making: what virsh is called with, what it answers and when, in virtual time. */
+/** A scripted libvirt in virtual time, which records virsh calls and returns prepared replies. */
 import type { Operation } from '#src/agents/agent.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { type Clock, type Commands, type Millis, pause } from '#src/host/ports.ts';
@@ -9,26 +9,26 @@ import { SILENT } from '#test/host/silent-log.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 /**
- * Text of stdout, an error, or (`late`) none within the time that it is given. `code`: libvirt's own number of the error, which
- * only the libvirt of this host tells.
+ * Standard output, an error, or a timeout (`late`). `code` is libvirt's error number, which only the local libvirt
+ * reports.
  */
 export type Reply = string | { readonly error: string; readonly code?: number } | { readonly late: true };
 
-/** By virsh's verb, or the name of another program. Each answer is used once; the last one stays. A function is asked at the moment of the call. */
+/** Replies by virsh command or program. Each is used once, and the last repeats. Functions run at call time. */
 export type Script = Readonly<Record<string, readonly (Reply | ((now: Millis, line: string) => Reply))[]>>;
 
 export const LATE = { late: true } as const;
 export const SILENCE = { error: 'failed to connect to the hypervisor' } as const;
 
-/** Of one call of virsh. */
+/** The duration of one virsh call. */
 const CALL_MS = 20;
 
 export interface Play {
   readonly agent: ReturnType<typeof createVmAgent>;
   readonly operation: Operation;
-  /** Each call's arguments, from the verb on. */
+  /** The arguments of each call, starting with the virsh command. */
   readonly calls: string[];
-  /** Lets time pass until it has settled. */
+  /** Advances the clock until the promise settles. */
   during<T>(work: Promise<T>): Promise<T>;
   now(): Millis;
 }

@@ -1,4 +1,4 @@
-/** Turns of libvirt's that no laboratory brings about at will: its answers in order, and what the `vm` agent makes of them. */
+/** Races in libvirt that the lab cannot reproduce on demand, simulated with scripted replies. */
 
 import { expect, it } from 'vitest';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
@@ -7,7 +7,7 @@ import { play } from './play.ts';
 const OFF = 'shut off';
 const ACTIVE = { error: 'Domain is already active' };
 
-it('a copy that arrives while the guest is started is not the guest', async () => {
+it('a migration copy that arrives during a start is not mistaken for the guest', async () => {
   const { agent, operation, calls, during } = play({
     domstate: [OFF, 'paused (migrating)', OFF, 'running (booted)'],
     start: [ACTIVE, ''],
@@ -20,22 +20,22 @@ it('a copy that arrives while the guest is started is not the guest', async () =
   ]);
 });
 
-it('somebody else who started it was only quicker', async () => {
+it('a start succeeds if another client started the guest first', async () => {
   const { agent, operation, calls, during } = play({ domstate: [OFF, 'running (booted)'], start: [ACTIVE] });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
   expect(calls).not.toContain('destroy g');
 });
 
-it('a guest that virsh started, and that is gone again, has not started', async () => {
+it('a start fails if the guest disappears after virsh started it', async () => {
   const { agent, operation, during } = play({ domstate: [OFF, 'shut off (crashed)'] });
   expect(await during(agent.start(operation))).toEqual({
     ok: false,
     timedOut: false,
-    reason: 'the guest does not run after its start: shut off (crashed)',
+    reason: 'the guest is not running after it was started: shut off (crashed)',
   });
 });
 
-it('what is ending by itself is waited for before a start', async () => {
+it('a start waits for a guest that is already shutting down', async () => {
   const { agent, operation, calls, during } = play({
     domstate: ['in shutdown', 'in shutdown', OFF, 'running (booted)'],
   });
@@ -43,7 +43,7 @@ it('what is ending by itself is waited for before a start', async () => {
   expect(calls).not.toContain('destroy g');
 });
 
-it('a guest that halted on an error of its disk is ended, then started', async () => {
+it('a guest that halted on a disk error is destroyed and then started', async () => {
   const { agent, operation, calls, during } = play({
     domstate: ['paused (I/O error)', OFF, 'running (booted)'],
   });
@@ -54,7 +54,7 @@ it('a guest that halted on an error of its disk is ended, then started', async (
   ]);
 });
 
-it('Xen has no --force-boot: a saved memory is removed', async () => {
+it('saved memory is removed under Xen, which has no --force-boot', async () => {
   const { agent, operation, calls, during } = play(
     { domstate: [OFF, OFF, 'running'] },
     { hypervisor: 'xen' },
@@ -63,7 +63,7 @@ it('Xen has no --force-boot: a saved memory is removed', async () => {
   expect(calls.slice(-3)).toEqual(['managedsave-remove g', 'start g', 'domstate --reason g']);
 });
 
-it('a guest that somebody has migrated away by hand is not here, and not stopped', async () => {
+it('a guest that was migrated away manually is neither running here nor stopped', async () => {
   let state = 'running (booted)';
   const { agent, operation, during } = play({ domstate: [() => state] });
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
@@ -78,7 +78,7 @@ it('a guest that somebody has migrated away by hand is not here, and not stopped
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
 });
 
-it('a later daemon knows, too, that a guest was migrated away by hand', async () => {
+it('a later daemon also detects that a guest was migrated away manually', async () => {
   let state = 'running (booted)';
   const { agent, operation, during } = play({ domstate: [() => state] });
   await during(agent.monitor(operation, 0));
@@ -86,12 +86,12 @@ it('a later daemon knows, too, that a guest was migrated away by hand', async ()
   const later = createVmAgent();
   expect(await during(later.monitor(operation, 0))).toMatchObject({ status: 'unknown' });
   expect(await during(later.stop(operation))).toMatchObject({ ok: false });
-  // After a start that looked for it elsewhere, nobody has to.
+  // A start is preceded by probes on the other nodes, so the record is no longer needed.
   await during(later.start(operation));
   expect(await during(createVmAgent().monitor(operation, 0))).toMatchObject({ status: 'not-running' });
 });
 
-it('a later daemon that is to stop such a guest before it has looked does not call it stopped', async () => {
+it('a later daemon does not report such a guest as stopped, even before its first probe', async () => {
   let state = 'running (booted)';
   const { agent, operation, during } = play({
     domstate: [() => state],
@@ -102,12 +102,12 @@ it('a later daemon that is to stop such a guest before it has looked does not ca
   expect(await during(createVmAgent().stop(operation))).toMatchObject({ ok: false });
 });
 
-it('a guest that is off, and of which libvirt tells no more, holds up a stop no longer than its time', async () => {
+it('a stop does not exceed its timeout if the guest is off and libvirt stops responding', async () => {
   const { agent, operation, during } = play({ domstate: [OFF], shutdown: [{ late: true }] });
   expect(await during(agent.stop(operation))).toMatchObject({ ok: false, timedOut: true });
 });
 
-it('a start settles where it was moved by hand: when that fails, the guest is stopped here', async () => {
+it('a start clears the record of a manual migration, so the guest is stopped here if the start fails', async () => {
   let state = 'running (booted)';
   const { agent, operation, during } = play({
     domstate: [() => state],
@@ -120,7 +120,7 @@ it('a start settles where it was moved by hand: when that fails, the guest is st
   expect(await during(agent.stop(operation))).toEqual({ ok: true });
 });
 
-it('one that Picket has migrated away may be started here again', async () => {
+it('a guest that Picket migrated away may be started here again', async () => {
   let state = 'running (booted)';
   const { agent, operation, during } = play({
     domstate: [() => state],
@@ -134,7 +134,7 @@ it('one that Picket has migrated away may be started here again', async () => {
   await during(agent.monitor(operation, 0));
   await during(
     agent.migration?.migrate(operation, { nodeName: 'n2', addresses: ['10.0.0.2'] }, () => {}) ??
-      Promise.reject(new Error('it can not migrate')),
+      Promise.reject(new Error('the agent cannot migrate')),
   );
   state = 'shut off (migrated)';
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'not-running' });
@@ -150,7 +150,7 @@ it.each([
   ['connected', 'Time: 1', 'running'],
   // It was stopped inside the guest.
   ['disconnected', NO_ANSWER, 'running'],
-] as const)('a guest agent that is %s and answers %j: %s', async (state, answer, status) => {
+] as const)('a guest agent that is %s and returns %j: %s', async (state, answer, status) => {
   const { agent, operation, during } = play({
     domstate: ['running (booted)'],
     dumpxml: [AGENT.replace('STATE', state)],
@@ -162,7 +162,7 @@ it.each([
 it.each([
   ['7', 'a number'],
   ['3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11', 'a uuid'],
-])('a guest called %s, which virsh takes for %s, is not touched', async (name) => {
+])('a guest named %s, which virsh interprets as %s, is not touched', async (name) => {
   const { agent, operation, during } = play({ domstate: ['running (booted)'] });
   const odd = { ...operation, timeout: 200, resource: { ...operation.resource, name } };
   expect(await during(agent.monitor(odd, 0))).toMatchObject({

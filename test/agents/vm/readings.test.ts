@@ -1,4 +1,4 @@
-/** What the `vm` agent reads of virsh's answers, as virsh 9.0 writes them. */
+/** Parsing of virsh 9.0 output. */
 import { describe, expect, it } from 'vitest';
 import { judgeState, kindOf } from '#src/agents/vm/domain-state.ts';
 import { isOutgoing, jobText, percentOf } from '#src/agents/vm/job-info.ts';
@@ -25,20 +25,20 @@ describe('domstate --reason', () => {
     ['paused (I/O error)', 'halted', 'failed'],
     ['paused (watchdog)', 'halted', 'failed'],
     ['crashed (panicked)', 'halted', 'failed'],
-    // What a later libvirt may say is nothing to build on.
+    // An unknown state from a later libvirt cannot be trusted.
     ['floating', 'halted', 'failed'],
   ] as const)('%s', (text, kind, status) => {
     const domain = parseDomainState(`${text}\n\n`);
     expect(domain && [kindOf(domain), judgeState(domain, 'web0').status]).toEqual([kind, status]);
   });
 
-  it('says why a guest is not there', () => {
+  it('explains why a guest is not running', () => {
     expect(judgeState({ state: 'shut off', reason: 'migrated' }, 'web0').reason).toBe(
       'the guest was migrated away',
     );
   });
 
-  it.each(['', '\n', 'error: what', '(booted)'])('that is no state (%j) is none', (text) => {
+  it.each(['', '\n', 'error: what', '(booted)'])('rejects an invalid state (%j)', (text) => {
     expect(parseDomainState(text)).toBeUndefined();
   });
 });
@@ -61,28 +61,28 @@ Expected downtime: 300          ms
 `;
 
 describe('domjobinfo', () => {
-  it('of a migration', () => {
+  it('parses a migration job', () => {
     const job = parseJobInfo(JOB);
     expect([isOutgoing(job), percentOf(job), jobText(job)]).toEqual([true, 10, '61 of 69 MiB left, 5 MiB/s']);
   });
 
-  it('in a later pass, and before the size is known', () => {
+  it('parses later passes, and a job whose size is not known yet', () => {
     expect(jobText(parseJobInfo(JOB.replace('Iteration:        1', 'Iteration:        4')))).toMatch(
       /, pass 4$/,
     );
     const early = parseJobInfo('Job type:         Unbounded   \nOperation:        Outgoing migration\n');
-    expect([percentOf(early), jobText(early)]).toEqual([undefined, 'begins']);
+    expect([percentOf(early), jobText(early)]).toEqual([undefined, 'starting']);
   });
 
   it.each(['Job type:         None        \n', 'Job type: Unbounded\nOperation: Save\n', ''])(
-    '%j: none',
+    '%j is not a job',
     (text) => {
       expect(isOutgoing(parseJobInfo(text))).toBe(false);
     },
   );
 });
 
-it('/proc/meminfo: what guests could have', async () => {
+it('/proc/meminfo yields the memory available to guests', async () => {
   const holding = (text: string) => ({ read: async () => new TextEncoder().encode(text) });
   const text = 'MemTotal:        8009908 kB\nMemFree:          400000 kB\nMemAvailable:    2000000 kB\n';
   expect(await availableKiB(holding(text))).toBe(2_000_000);

@@ -1,4 +1,4 @@
-/** rgmanager's `snapshot`: a saved memory is used once, and never over a disk that has changed since. */
+/** With rgmanager's `snapshot`, saved memory is restored only once, and never after the disk has changed. */
 import { expect, it } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
 import { LATE, type Play, play, type Script } from './play.ts';
@@ -7,8 +7,12 @@ const OFF = 'shut off';
 const RUNS = 'running (booted)';
 const IMAGE = '/srv/saved/g';
 
-/** With a folder that holds these files. `denied`: what can't be done there. */
-function withFolder(script: Script, names: readonly string[], denied: readonly ('stat' | 'rename')[] = []) {
+/** Simulates a directory with these files. `denied` lists the operations that fail. */
+function withDirectory(
+  script: Script,
+  names: readonly string[],
+  denied: readonly ('stat' | 'rename')[] = [],
+) {
   const there = new Set(names);
   const world = play(script, { snapshot: '/srv/saved' });
   const deny = (what: 'stat' | 'rename'): void => {
@@ -41,8 +45,8 @@ function withFolder(script: Script, names: readonly string[], denied: readonly (
 
 const begun = ({ calls }: Play): readonly string[] => calls.filter((call) => /^(start|restore)/.test(call));
 
-it('goes on from its image, which is gone then', async () => {
-  const world = withFolder({ domstate: [OFF, RUNS] }, ['/srv/saved', IMAGE]);
+it('resumes from its image, which is then removed', async () => {
+  const world = withDirectory({ domstate: [OFF, RUNS] }, ['/srv/saved', IMAGE]);
   expect(await world.during(world.agent.start(world.operation))).toEqual({ ok: true });
   expect(begun(world)).toEqual([`restore ${IMAGE}.used`]);
   expect([...world.there]).toEqual(['/srv/saved']);
@@ -50,21 +54,24 @@ it('goes on from its image, which is gone then', async () => {
 
 it.each([
   [
-    'can not be taken away',
+    'cannot be renamed',
     ['/srv/saved', IMAGE],
     ['rename'] as const,
-    /^the saved memory \/srv\/saved\/g can't be taken/,
+    /^cannot rename the saved memory \/srv\/saved\/g,/,
   ],
-  ['may be in a folder that is not mounted', [], [], /^there is no folder \/srv\/saved/],
-  ['may be in a folder that can not be read', ['/srv/saved', IMAGE], ['stat'] as const, /can't be taken/],
-])('nothing starts while an image %s: a later start would use it', async (_why, files, denied, reason) => {
-  const world = withFolder({ domstate: [OFF, RUNS] }, files, denied);
-  expect(await world.during(world.agent.start(world.operation))).toMatchObject({
-    ok: false,
-    reason: expect.stringMatching(reason),
-  });
-  expect(begun(world)).toEqual([]);
-});
+  ['may be in a directory that is not mounted', [], [], /^snapshot directory \/srv\/saved does not exist/],
+  ['may be in a directory that cannot be read', ['/srv/saved', IMAGE], ['stat'] as const, /cannot rename/],
+])(
+  'the guest does not start while an image %s, because a later start would restore it',
+  async (_why, files, denied, reason) => {
+    const world = withDirectory({ domstate: [OFF, RUNS] }, files, denied);
+    expect(await world.during(world.agent.start(world.operation))).toMatchObject({
+      ok: false,
+      reason: expect.stringMatching(reason),
+    });
+    expect(begun(world)).toEqual([]);
+  },
+);
 
 const LOG = `2026-12-18 10:00:00.000+0000: starting up libvirt version: 9.0.0, package: 9.0.0-4
 2026-12-18 11:00:00.250+0000: starting up libvirt version: 9.0.0, package: 9.0.0-4
@@ -74,8 +81,8 @@ const LOG = `2026-12-18 10:00:00.000+0000: starting up libvirt version: 9.0.0, p
 it.each([
   ['after the last run here, is used', '2026-12-18T11:30:00Z', `restore ${IMAGE}.used`],
   ['before it, is not: the disk has changed', '2026-12-18T10:30:00Z', 'start g --force-boot'],
-])('a memory that was saved %s', async (_when, saved, call) => {
-  const world = withFolder({ domstate: [OFF, RUNS] }, ['/srv/saved', IMAGE]);
+])('memory that was saved %s', async (_when, saved, call) => {
+  const world = withDirectory({ domstate: [OFF, RUNS] }, ['/srv/saved', IMAGE]);
   const { ports } = world.operation;
   const files = { ...ports.files, read: async () => new TextEncoder().encode(LOG) };
   const run: typeof ports.commands.run = async (command, cancel) =>
@@ -87,13 +94,13 @@ it.each([
   expect(begun(world)).toEqual([call]);
 });
 
-it('a save that fails leaves no image behind, neither its own nor an old one', async () => {
+it('a failed save leaves neither a new nor an old image', async () => {
   let state = RUNS;
   const end = () => {
     state = OFF;
     return '';
   };
-  const world = withFolder({ domstate: [() => state], save: [{ error: 'no space' }], shutdown: [end] }, [
+  const world = withDirectory({ domstate: [() => state], save: [{ error: 'no space' }], shutdown: [end] }, [
     '/srv/saved',
     IMAGE,
   ]);
@@ -106,7 +113,7 @@ it.each([
   ['counts when it was quicker', 'shut off (saved)', ['/srv/saved', IMAGE]],
 ])('a save that takes too long %s', async (_what, then, files) => {
   let state = RUNS;
-  const world = withFolder(
+  const world = withDirectory(
     {
       domstate: [() => state],
       save: [

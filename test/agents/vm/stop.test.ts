@@ -1,4 +1,4 @@
-/** How the `vm` agent stops a guest when libvirt is silent, busy, or about to begin something by itself. */
+/** How the `vm` agent stops a guest when libvirt is unresponsive, busy, or has queued requests. */
 import { describe, expect, it } from 'vitest';
 import { LATE, play, type Script, SILENCE } from './play.ts';
 
@@ -14,7 +14,7 @@ const jobOf = (operation: string): string =>
   `Job type:         Unbounded   \nOperation:        ${operation}\n`;
 const BY_QEMU = 'qemu-monitor-command g {"execute":"system_powerdown"}';
 
-/** A guest that ends `takes` ms after the first press of its button; until `from` libvirt is silent. */
+/** A guest that shuts down `takes` ms after the first power button press. libvirt hangs until `from`. */
 function heeding(takes: number, from = 0): Script {
   let pressed = Number.POSITIVE_INFINITY;
   return {
@@ -30,26 +30,26 @@ function heeding(takes: number, from = 0): Script {
   };
 }
 
-describe('a libvirt that is silent at first', () => {
-  it('costs the guest nothing of its time', async () => {
+describe('a libvirt that does not respond at first', () => {
+  it('does not shorten the shutdown timeout', async () => {
     const { agent, operation, calls, during, now } = play(heeding(100_000, 15_000));
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
     expect(now()).toBeGreaterThan(115_000);
     expect(calls).not.toContain('destroy g');
   });
 
-  it('is no reason to destroy what no_kill protects', async () => {
+  it('does not cause a guest with no_kill to be destroyed', async () => {
     const script = { ...heeding(1e9, 15_000) };
     const { agent, operation, calls, during } = play(script, { no_kill: 'yes', shutdown_timeout: '20s' });
     expect(await during(agent.stop(operation))).toMatchObject({
       ok: false,
-      reason: `the guest is ${RUNS} after 20 s, and no_kill forbids to destroy it`,
+      reason: `the guest is ${RUNS} after 20 s, and no_kill prevents destroying it`,
     });
     expect(calls).toContain('shutdown g --mode acpi');
     expect(calls).not.toContain('destroy g');
   });
 
-  it('and does not take the press either: the time begins when it does', async () => {
+  it('delays the shutdown timeout until it accepts the power button press', async () => {
     let silent = false;
     const script = heeding(100_000);
     const { agent, operation, calls, during } = play(
@@ -80,8 +80,8 @@ function answer(script: Script, verb: string, now: number, line: string) {
   return typeof first === 'function' ? first(now, line) : first;
 }
 
-describe('a job of libvirt', () => {
-  it('that carries the guest away is ended before anything else', async () => {
+describe('a libvirt job', () => {
+  it('that migrates the guest is canceled first', async () => {
     let job = jobOf('Outgoing migration');
     const { agent, operation, calls, during } = play({
       ...heeding(1_000),
@@ -99,7 +99,7 @@ describe('a job of libvirt', () => {
     expect(calls.indexOf('domjobabort g')).toBeLessThan(first);
   });
 
-  it('that is kept after its cancellation does not hold up the power button', async () => {
+  it('that remains after its cancellation does not delay the power button', async () => {
     const script = heeding(1_000);
     const { agent, operation, calls, during } = play({
       ...script,
@@ -115,7 +115,7 @@ describe('a job of libvirt', () => {
   it.each([
     jobOf('Snapshot'),
     { error: 'Operation not supported: migration statistics are available only on the source host' },
-  ])('is no QEMU that hangs: %j', async (job) => {
+  ])('is not mistaken for a hung QEMU: %j', async (job) => {
     const script = heeding(1_000);
     const { agent, operation, calls, during } = play({
       ...script,
@@ -126,28 +126,31 @@ describe('a job of libvirt', () => {
     expect(calls).not.toContain('destroy g');
   });
 
-  it.each([[NO_JOB], [LATE]])('is none where QEMU does not take the press: %j', async (job) => {
-    let ended = false;
-    const { agent, operation, during, now } = play({
-      domstate: [() => (ended ? 'shut off (destroyed)' : RUNS)],
-      domjobinfo: [job],
-      shutdown: [LATE],
-      destroy: [
-        () => {
-          ended = true;
-          return '';
-        },
-      ],
-    });
-    expect(await during(agent.stop(operation))).toEqual({ ok: true });
-    expect(now()).toBeLessThan(35_000);
-  });
+  it.each([[NO_JOB], [LATE]])(
+    'is not assumed if QEMU does not accept the power button press: %j',
+    async (job) => {
+      let ended = false;
+      const { agent, operation, during, now } = play({
+        domstate: [() => (ended ? 'shut off (destroyed)' : RUNS)],
+        domjobinfo: [job],
+        shutdown: [LATE],
+        destroy: [
+          () => {
+            ended = true;
+            return '';
+          },
+        ],
+      });
+      expect(await during(agent.stop(operation))).toEqual({ ok: true });
+      expect(now()).toBeLessThan(35_000);
+    },
+  );
 });
 
 describe('a migration in its post-copy phase', () => {
   const HERE = 'paused (post-copy)';
 
-  it('is waited for at its source', async () => {
+  it('is awaited on the source', async () => {
     const { agent, operation, calls, during } = play({
       domstate: [(now) => (now < 60_000 ? HERE : 'shut off (migrated)')],
     });
@@ -155,25 +158,25 @@ describe('a migration in its post-copy phase', () => {
     expect(calls.filter((call) => !call.startsWith('domstate'))).toEqual([]);
   });
 
-  it('is never ended there', async () => {
+  it('is never aborted on the source', async () => {
     const { agent, operation, calls, during } = play({ domstate: [HERE] });
     expect(await during(agent.stop(operation))).toMatchObject({
       ok: false,
       timedOut: true,
-      reason: expect.stringMatching(/^the guest goes on at the target of its migration/),
+      reason: expect.stringMatching(/^the guest is running on the migration target/),
     });
     expect(await during(agent.start(operation))).toMatchObject({ ok: false });
     expect(calls.filter((call) => !call.startsWith('domstate'))).toEqual([]);
   });
 });
 
-describe('a start that was given up', () => {
-  it('and waits for its turn in libvirt is found and ended', async () => {
+describe('an abandoned start', () => {
+  it('that is still queued in libvirt is detected, and the guest is stopped', async () => {
     let state = OFF;
     const { agent, operation, calls, during } = play({
       domstate: [() => state],
       domjobinfo: [NO_JOB],
-      // What waited before the first press begins when that is answered.
+      // The queued start runs as soon as the first press returns.
       shutdown: [
         () => {
           state = RUNS;
@@ -191,7 +194,7 @@ describe('a start that was given up', () => {
     expect(calls.filter((call) => call.startsWith('shutdown')).length).toBeGreaterThanOrEqual(2);
   });
 
-  it('has been refused, too, when libvirt refuses what came after it', async () => {
+  it('is no longer pending once libvirt rejects a later request', async () => {
     const { agent, operation, calls, during } = play({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
     expect(calls.filter((call) => call.startsWith('shutdown'))).toHaveLength(1);

@@ -1,6 +1,6 @@
 /**
- * Guests under Xen, with the answers that libvirt 9.0 gave for them: a migration can't be cancelled, and a guest that
- * arrives or reboots is called off.
+ * Xen guests, with replies recorded from libvirt 9.0. A migration cannot be canceled, and a guest that is arriving
+ * or rebooting is reported as off.
  */
 import { describe, expect, it } from 'vitest';
 import { LATE, play, type Reply, type Script, SILENCE } from './play.ts';
@@ -13,7 +13,7 @@ const JOB =
 const NOT_RUNNING = { error: 'Requested operation is not valid: domain is not running' };
 const TARGET = { nodeName: 'n2', addresses: ['10.78.0.2'] };
 
-/** A Xen host; `until`: when libvirt is done with its job on the guest, and in what state that is then. */
+/** A Xen host. The libvirt job on the guest finishes at `until`, and leaves the guest in the state `then`. */
 function xen(script: Script, until = 0, then = RUNS, before = then, timeout = 60_000) {
   const at = (early: string, late: string) => (now: number) => (now < until ? early : late);
   const common: Script = {
@@ -34,22 +34,22 @@ describe('a migration', () => {
     const { migration } = world.agent;
     return world.during(
       migration?.migrate({ ...world.operation, resource }, TARGET, () => {}) ??
-        Promise.reject(new Error('it can not migrate')),
+        Promise.reject(new Error('the agent cannot migrate')),
     );
   };
 
-  it('that takes longer than it may is waited for, not given up', async () => {
+  it('that exceeds its timeout is awaited, not abandoned', async () => {
     const world = xen({ migrate: [LATE] }, 20_000, 'shut off (migrated)', RUNS, 30_000);
     expect(await migrate(world, { migrate_timeout: '6s' })).toMatchObject({
       ok: false,
       timedOut: true,
-      reason: expect.stringMatching(/it may still go on$/),
+      reason: expect.stringMatching(/the migration may still be in progress$/),
     });
     expect(world.now()).toBeGreaterThanOrEqual(30_000);
     expect(world.calls).not.toContain('domjobabort g');
   });
 
-  it('that is cancelled is waited for as well', async () => {
+  it('that is canceled is also awaited', async () => {
     const over = new AbortController();
     const world = xen({ migrate: [LATE] }, 20_000, 'shut off (migrated)', RUNS, 30_000);
     over.abort();
@@ -58,13 +58,15 @@ describe('a migration', () => {
       TARGET,
       () => {},
     );
-    expect(await world.during(result ?? Promise.reject(new Error('it can not migrate')))).toMatchObject({
-      ok: false,
-    });
+    expect(await world.during(result ?? Promise.reject(new Error('the agent cannot migrate')))).toMatchObject(
+      {
+        ok: false,
+      },
+    );
     expect(world.calls).not.toContain('domjobabort g');
   });
 
-  it('that nobody watches any more is over before a probe says where the guest is', async () => {
+  it('that is orphaned finishes before a probe reports where the guest is', async () => {
     const stayed = xen({}, 8_000, RUNS);
     const first = { ...stayed.operation, probe: true } as const;
     expect(await stayed.during(stayed.agent.monitor(first, 0))).toEqual({ status: 'running', reason: '' });
@@ -79,12 +81,12 @@ describe('a migration', () => {
     });
   });
 
-  it('keeps a start, and a stop, at the source until it is over', async () => {
+  it('blocks a start or a stop on the source until it finishes', async () => {
     const start = xen({}, 8_000, 'shut off (migrated)', RUNS);
     expect(await start.during(start.agent.start(start.operation))).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'the guest has just gone to another host',
+      reason: 'the guest has just migrated to another host',
     });
     const stop = xen({ shutdown: [NOT_RUNNING] }, 8_000, 'shut off (migrated)', RUNS);
     expect(await stop.during(stop.agent.stop(stop.operation))).toEqual({ ok: true });
@@ -94,7 +96,7 @@ describe('a migration', () => {
 
 describe.each([
   ['arrives', 'shut off (migrated)'],
-  ['has arrived and is not let go yet', 'paused (user)'],
+  ['has arrived and has not been resumed yet', 'paused (user)'],
   ['reboots', OFF],
 ])('a guest that %s (%s)', (_, state) => {
   it('is neither off nor running for a probe', async () => {
@@ -104,7 +106,7 @@ describe.each([
     });
   });
 
-  it('runs for a probe that sees it settle', async () => {
+  it('is running for a probe during which it settles', async () => {
     const { agent, operation, during } = xen({}, 12_000, RUNS, state);
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'running',
@@ -112,12 +114,12 @@ describe.each([
     });
   });
 
-  it('is no failure for a monitor', async () => {
+  it('does not fail a monitor', async () => {
     const { agent, operation, during } = xen({}, 12_000, RUNS, state);
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status: 'degraded' });
   });
 
-  it('is not let go, started or destroyed by a start', async () => {
+  it('is not resumed, started or destroyed by a start', async () => {
     const { agent, operation, during, calls } = xen({}, 12_000, RUNS, state);
     expect(await during(agent.start(operation))).toEqual({ ok: true });
     expect(calls.filter((call) => /^(resume|start|destroy)/.test(call))).toEqual([]);
@@ -141,7 +143,7 @@ describe.each([
   });
 });
 
-describe('memory for a guest that comes', () => {
+describe('memory for an incoming guest', () => {
   const XL = (line: string): string =>
     `total_memory           : 1023\nfree_memory            : 498\nxen_commandline        : ${line}\n`;
   const DEFINITION = (mebi: number): string =>
@@ -152,20 +154,23 @@ describe('memory for a guest that comes', () => {
       dumpxml: [DEFINITION(mebi)],
       xl: [xl],
     });
-    return during(agent.migration?.prepare(operation) ?? Promise.reject(new Error('it can not migrate')));
+    return during(
+      agent.migration?.prepare(operation) ?? Promise.reject(new Error('the agent cannot migrate')),
+    );
   };
 
-  it('is that of Xen, not that of the host', async () => {
+  it('is the free memory of Xen, not of dom0', async () => {
     const fixed = XL('console=com1 dom0_mem=512M,max:512M noreboot=0');
     expect(await prepare(400, fixed)).toEqual({ ok: true });
     expect(await prepare(500, fixed)).toEqual({
       ok: false,
       timedOut: false,
-      reason: 'too little memory: the guest needs 500 MiB, and 498 MiB are free, 40 of which Xen keeps',
+      reason:
+        'not enough memory: the guest needs 500 MiB, but only 498 MiB are free, of which 40 MiB are reserved for Xen',
     });
   });
 
-  it('is for libvirt to find where the host gives its own away, and where nobody can tell', async () => {
+  it('is left for libvirt to check if dom0 balloons or the amount is unknown', async () => {
     expect(await prepare(600, XL('placeholder'))).toEqual({ ok: true });
     expect(await prepare(600, { error: 'no xl' })).toEqual({ ok: true });
   });
@@ -175,10 +180,10 @@ describe('a guest that has arrived', () => {
   const migration = (world: ReturnType<typeof xen>) =>
     world.during(
       world.agent.migration?.migrate(world.operation, TARGET, () => {}) ??
-        Promise.reject(new Error('it can not migrate')),
+        Promise.reject(new Error('the agent cannot migrate')),
     );
 
-  it('stands still there until its source is rid of it', async () => {
+  it('stays paused until the source has released it', async () => {
     const world = xen({ domstate: [RUNS, 'shut off (migrated)'] });
     expect(await migration(world)).toEqual({ ok: true });
     const [migrate, resume] = world.calls.filter((call) => /^(migrate|resume)/.test(call));
@@ -186,30 +191,30 @@ describe('a guest that has arrived', () => {
     expect(resume).toBe('resume g');
   });
 
-  it('and whose libvirt does not let it go is told', async () => {
+  it('is reported if the target libvirt does not resume it', async () => {
     const world = xen({ domstate: [RUNS, 'shut off (migrated)'], resume: [LATE] });
     expect(await migration(world)).toMatchObject({
       ok: false,
-      reason: expect.stringMatching(/^the guest is paused on n2, whose libvirt does not answer/),
+      reason: expect.stringMatching(/^the guest is paused on n2, where libvirt does not respond/),
     });
   });
 
-  it('is let go by the next daemon of its source', async () => {
+  it('is resumed by the next daemon on the source', async () => {
     const { agent, operation, during, calls } = xen({ domstate: ['shut off (migrated)'] });
     const probe = { ...operation, probe: true, leftFor: TARGET };
     expect(await during(agent.monitor(probe, 0))).toMatchObject({ status: 'not-running' });
     expect(calls).toContain('resume g');
   });
 
-  it('is nothing that a person should let go on', async () => {
+  it('is not reported as a guest that an operator should resume', async () => {
     const { agent, operation, during } = xen({ domstate: ['paused (user)'] });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'unknown',
-      reason: 'the guest is paused (user): it may be the copy of a migration',
+      reason: 'the guest is paused (user) and may be a copy left by a migration',
     });
   });
 
-  it('may be older than its disk when its source is gone: it boots', async () => {
+  it('is rebooted if its source is gone, because it may be older than its disk', async () => {
     const { agent, operation, during, calls } = xen({
       domstate: ['paused (user)', 'paused (user)', 'shut off (destroyed)', 'shut off (destroyed)', RUNS],
     });
@@ -225,11 +230,11 @@ Domain-0                                     0   512     1     r-----     104.3
 g                                            3   128     1     ${state}       4.6\n`;
 
   it.each([
-    ['is found there although libvirt does not know it', { error: "failed to get domain 'g'" }, '-b----'],
-    ['is found there although libvirt calls it off', OFF, '------'],
+    ['is found there although it is not defined in libvirt', { error: "failed to get domain 'g'" }, '-b----'],
+    ['is found there although libvirt reports it as off', OFF, '------'],
   ])('a guest %s', async (_, domstate, state) => {
     const { agent, operation, during } = xen({ domstate: [domstate], xl: [list(state)] });
-    const reason = expect.stringMatching(/but Xen has one of its name \(xl list\)$/);
+    const reason = expect.stringMatching(/but Xen has a domain with its name \(see xl list\)$/);
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'unknown',
       reason,
@@ -238,7 +243,7 @@ g                                            3   128     1     ${state}       4.
     expect(await during(agent.start(operation))).toEqual({ ok: false, timedOut: false, reason });
   });
 
-  it('has a guest that a migration left halted, and libvirt calls it running', async () => {
+  it('shows a guest as halted after a migration although libvirt reports it as running', async () => {
     const { agent, operation, during } = xen({ domstate: [RUNS], xl: [list('---s--')] });
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status: 'failed' });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({ status: 'failed' });
@@ -252,7 +257,7 @@ g                                            3   128     1     ${state}       4.
     });
   });
 
-  it('does not answer, like libvirt: no reason for a monitor to stop the guest, nor for a probe to call it off', async () => {
+  it('and libvirt do not respond: a monitor does not fail, and a probe does not report the guest as off', async () => {
     const { agent, operation, during } = xen({ domstate: [SILENCE], xl: [LATE] });
     expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'degraded' });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({
@@ -260,21 +265,21 @@ g                                            3   128     1     ${state}       4.
     });
   });
 
-  it('does not answer: nobody can tell that the guest is off', async () => {
+  it('does not respond: the guest cannot be confirmed off', async () => {
     const { agent, operation, during } = xen({ domstate: [OFF], xl: [LATE] });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'unknown',
-      reason: expect.stringContaining('xl list fails'),
+      reason: expect.stringContaining('xl list failed'),
     });
   });
 });
 
-describe('a guest whose migration was refused before Xen stopped it: libvirt calls it paused for good', () => {
+describe('a guest that libvirt permanently reports as paused after a rejected migration', () => {
   const XL = (state: string): string =>
     `Name                                        ID   Mem VCPUs\tState\tTime(s)
 g                                            3   128     1     ${state}       4.6\n`;
 
-  /** As libvirt 9.0 and Xen 4.17 behave: a resume is refused unless Xen has paused the guest. */
+  /** In libvirt 9.0 with Xen 4.17, a resume is rejected unless Xen has paused the guest. */
   function refused() {
     let isPaused = false;
     let isRight = false;
@@ -298,26 +303,28 @@ g                                            3   128     1     ${state}       4.
     });
   }
 
-  it('is called running again when Picket gives the migration up', async () => {
+  it('is reported as running again when Picket abandons the migration', async () => {
     const world = refused();
     const { migration } = world.agent;
     const result = migration?.migrate(world.operation, TARGET, () => {});
-    expect(await world.during(result ?? Promise.reject(new Error('it can not migrate')))).toMatchObject({
-      ok: false,
-      timedOut: false,
-    });
+    expect(await world.during(result ?? Promise.reject(new Error('the agent cannot migrate')))).toMatchObject(
+      {
+        ok: false,
+        timedOut: false,
+      },
+    );
     expect(await world.during(world.agent.monitor(world.operation, 0))).toEqual({
       status: 'running',
       reason: '',
     });
   });
 
-  it('runs for a monitor, which says what puts libvirt right, and for a probe, which does that', async () => {
+  it('is running for a monitor, which suggests the fix, and for a probe, which applies it', async () => {
     const { agent, operation, during } = refused();
     expect(await during(agent.monitor(operation, 0))).toEqual({
       status: 'degraded',
       reason:
-        'the guest runs, and libvirt calls it paused (migrating): xl pause g, then virsh resume g, puts that right',
+        'the guest is running, but libvirt reports it as paused (migrating). To correct this, run xl pause g, then virsh resume g',
     });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toEqual({
       status: 'running',
@@ -336,13 +343,13 @@ g                                            3   128     1     ${state}       4.
   });
 });
 
-describe('a copy whose source has died, and on which libvirt is at work for ever', () => {
+describe('a migration copy with a stuck libvirt job after its source died', () => {
   function left(fields: Script = {}): ReturnType<typeof xen> {
     let defined = 0;
     return xen(
       {
         domstate: ['shut off (migrated)'],
-        // Only a guest that libvirt knows anew is free of the job.
+        // The job only disappears when the guest is defined again.
         domjobinfo: [() => (defined === 2 ? NO_JOB : JOB)],
         define: [
           () => {
@@ -360,7 +367,7 @@ describe('a copy whose source has died, and on which libvirt is at work for ever
     );
   }
 
-  it('is ended by a stop', async () => {
+  it('is destroyed by a stop', async () => {
     const { agent, operation, during, calls } = left();
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
     expect(calls.filter((call) => /^(xl destroy|define|undefine)/.test(call))).toEqual([
@@ -371,7 +378,7 @@ describe('a copy whose source has died, and on which libvirt is at work for ever
     ]);
   });
 
-  it('is ended by a start, and the guest boots', async () => {
+  it('is destroyed by a start, and the guest boots', async () => {
     let started = false;
     const { agent, operation, during } = left({
       domstate: [() => (started ? RUNS : 'shut off (migrated)')],

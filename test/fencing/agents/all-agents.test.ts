@@ -1,4 +1,4 @@
-/** Every agent of Debian's fence-agents, as installed: what it says of itself is read, and its attributes are known. */
+/** The metadata of every installed agent in Debian's fence-agents is parsed, and its attributes are recognized. */
 import { readdirSync } from 'node:fs';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { agents as registry } from '#src/agents/registry.ts';
@@ -11,14 +11,14 @@ import { type AgentMetadata, parameterNames } from '#src/fencing/agents/metadata
 import { installHint } from '#src/fencing/agents/packages.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 
-// 86 programs that load Python; a busy machine may take its time.
+// The 86 agents each load Python, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 const AT_A_TIME = 4;
-/** Operated by hand, and without metadata. */
-const BY_HAND = 'fence_ack_manual';
+/** This agent is interactive and has no metadata. */
+const INTERACTIVE = 'fence_ack_manual';
 
-/** Of pacemaker, which may be installed as well. */
+/** These belong to Pacemaker, which may also be installed. */
 const NOT_OF_THE_PACKAGE = new Set(['fence_watchdog', 'fence_legacy']);
 const names = readdirSync('/usr/sbin').filter(
   (name) => name.startsWith('fence_') && !NOT_OF_THE_PACKAGE.has(name),
@@ -42,14 +42,14 @@ function metadataOf(name: string): AgentMetadata {
   return description.metadata;
 }
 
-test('each says what it is, but for the one that asks an operator', () => {
+test('every agent provides metadata, except the interactive one', () => {
   const silent = names.filter((name) => described.get(name)?.kind !== 'described');
-  expect(silent).toEqual([BY_HAND]);
-  expect(described.get(BY_HAND)).toMatchObject({ kind: 'silent' });
+  expect(silent).toEqual([INTERACTIVE]);
+  expect(described.get(INTERACTIVE)).toMatchObject({ kind: 'silent' });
 });
 
-test('what each can do is known: here are all that can not prove a fence', () => {
-  const all = names.filter((name) => name !== BY_HAND).map(metadataOf);
+test('only the listed agents cannot verify a fence', () => {
+  const all = names.filter((name) => name !== INTERACTIVE).map(metadataOf);
   const lacking = (action: string) =>
     all.filter(({ actions }) => !actions.has(action)).map(({ name }) => name);
   expect(lacking('off')).toEqual(['fence_rcd_serial']);
@@ -92,12 +92,12 @@ test.each([
   ['cisco_ucs', 'ip ipaddr login passwd port plug ssl suborg'],
   ['rhevm', 'ip ipaddr login passwd port plug ssl use_cookies'],
   ['scsi', 'devices key aptpl logfile'],
-])('fence_%s knows the names that files give: %s', (name, attributes) => {
+])('fence_%s supports the attributes used in existing files: %s', (name, attributes) => {
   const known = parameterNames(metadataOf(`fence_${name}`));
   expect(attributes.split(' ').filter((attribute) => known.namesOf(attribute) === undefined)).toEqual([]);
 });
 
-test('old and new names are one thing, wherever both are known', () => {
+test('old and new attribute names are aliases wherever both are supported', () => {
   const PAIRS = [
     ...[
       ['ipaddr', 'ip'],
@@ -112,7 +112,7 @@ test('old and new names are one thing, wherever both are known', () => {
     ],
   ] as const;
   const different = names
-    .filter((name) => name !== BY_HAND)
+    .filter((name) => name !== INTERACTIVE)
     .flatMap((name) => {
       const known = parameterNames(metadataOf(name));
       return PAIRS.filter(
@@ -124,7 +124,7 @@ test('old and new names are one thing, wherever both are known', () => {
   expect(different).toEqual([]);
 });
 
-test('none is told to be installed from nowhere', () => {
+test('every agent has an installation hint', () => {
   const unknown = names.filter((name) => !installHint(name).startsWith('apt-get install fence-agents'));
   expect(unknown).toEqual([]);
 });
@@ -152,8 +152,8 @@ ${devices.join('\n')}
 
 const SAMPLES: Readonly<Record<string, string>> = { boolean: '1', integer: '7', second: '7', string: 'x' };
 
-test('given what it says it needs, under its old names, no agent complains', async () => {
-  const all = names.filter((name) => name !== BY_HAND);
+test('no agent reports a problem if its required attributes are given under their old names', async () => {
+  const all = names.filter((name) => name !== INTERACTIVE);
   const problems = await check(all, (metadata) => {
     const known = parameterNames(metadata);
     const needed = [...known.current.filter(({ required }) => required).map(({ name }) => name)];
@@ -172,7 +172,7 @@ test('given what it says it needs, under its old names, no agent complains', asy
   expect(problems.filter(({ severity }) => severity === 'error').map(({ message }) => message)).toEqual([]);
 });
 
-test('an agent that is given nothing says what it needs', async () => {
+test('an agent without attributes reports the required ones', async () => {
   const asked = ['ipmilan', 'ilo', 'ilo4', 'idrac', 'apc', 'apc_snmp', 'virsh', 'redfish', 'wti', 'drac5'];
   const problems = await check(
     asked.map((name) => `fence_${name}`),
@@ -181,7 +181,7 @@ test('an agent that is given nothing says what it needs', async () => {
   const errors = problems.filter(({ severity }) => severity === 'error').map(({ message }) => message);
   for (const name of asked) {
     expect(errors).toContain(
-      `fencedevice "fence_${name}": fence_${name} needs "ip" (or "ipaddr"), which is missing`,
+      `fencedevice "fence_${name}": fence_${name} requires the attribute "ip" (or "ipaddr")`,
     );
   }
 });

@@ -1,4 +1,4 @@
-/** What `picket check` says of fence devices, with the agents of Debian's fence-agents as they are. */
+/** How `picket check` validates fence devices, with the real agents of Debian's fence-agents. */
 import { access } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
@@ -10,14 +10,14 @@ import { checkFenceDelay } from '#src/fencing/delay-check.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let folder: AgentFolder;
+let directory: AgentFolder;
 beforeAll(async () => {
-  folder = await agentFolder();
+  directory = await agentFolder();
 });
-afterAll(() => folder.remove());
+afterAll(() => directory.remove());
 
 /** Line 1 is `<fencedevices>` with device d, line 2 the node that uses it. */
 function cluster(fencedevice: string, device = '', daemon = ''): string {
@@ -62,39 +62,39 @@ test.each([
   ],
   ['fence_vmware_soap', 'ipaddr="1.2.3.4" login="u" passwd="p" ssl="1"', 'port="n1"'],
   ['fence_bladecenter', 'ipaddr="1.2.3.4" login="u" passwd="p"', 'blade="1"'],
-])('files of today and of RHEL 5 and 6 are taken as they are: %s %s', async (agent, fencedevice, device) => {
+])('current, RHEL 5 and RHEL 6 files are accepted unchanged: %s %s', async (agent, fencedevice, device) => {
   const lines = await said(cluster(`agent="${agent}" ${fencedevice}`, device), () => Promise.resolve(true));
   expect(lines).toEqual([]);
 });
 
 test.each([
   [
-    'a slip in a name',
+    'a typo in a name',
     cluster(`${BMC} lanpls="1"`),
-    'warning: fencedevice "d": fence_ipmilan knows no attribute "lanpls" (did you mean "lanplus"?)',
+    'warning: fencedevice "d": fence_ipmilan does not support the attribute "lanpls" (did you mean "lanplus"?)',
   ],
   [
     'a name of other times',
     cluster('agent="fence_ilo" ip="1.2.3.4" hostname="ilo1" login="u" passwd="p"'),
-    'warning: fencedevice "d": fence_ilo knows no attribute "hostname" (did you mean "ip"?)',
+    'warning: fencedevice "d": fence_ilo does not support the attribute "hostname" (did you mean "ip"?)',
   ],
   [
     'what was meant for Pacemaker',
     cluster(`${BMC} pcmk_host_list="n1"`),
-    'warning: fencedevice "d": fence_ipmilan knows no attribute "pcmk_host_list" (it is for Pacemaker; remove it)',
+    'warning: fencedevice "d": fence_ipmilan does not support the attribute "pcmk_host_list" (this attribute is specific to Pacemaker; remove it)',
   ],
   [
-    'two names of one thing',
+    'two aliases of one attribute',
     cluster(`${BMC} ipaddr="10.9.0.2"`),
-    'warning: fencedevice "d": "ip" and "ipaddr" are two names of one thing (what "ipaddr" says counts, as it comes last; keep one of them)',
+    'warning: fencedevice "d": "ip" and "ipaddr" are aliases of the same attribute ("ipaddr" comes last and takes precedence; remove one of them)',
   ],
   [
-    'a flag that is none',
+    'an invalid flag',
     cluster(`${BMC} lanplus="maybe"`),
-    'warning: fencedevice "d": lanplus must be 1 or 0, not "maybe" (fence_ipmilan ignores anything else)',
+    'warning: fencedevice "d": lanplus must be 1 or 0, not "maybe" (fence_ipmilan ignores other values)',
   ],
   [
-    'a number that is none',
+    'an invalid number',
     cluster(`${BMC} power_wait="4s"`),
     'error: fencedevice "d": power_wait must be a whole number of seconds, not "4s"',
   ],
@@ -109,34 +109,34 @@ test.each([
     'error: fencedevice "d": method must be onoff or cycle, not "" (remove it)',
   ],
   [
-    'a password in quotes, which the agents take off',
+    'a password in quotes, which the agents strip',
     cluster('agent="fence_ipmilan" ip="10.9.0.1" username="u" passwd="&quot;a b&quot;"'),
-    'warning: fencedevice "d": passwd stands in quotes, which fence_ipmilan leaves out (remove them; if they belong to the value, write them twice, or let a program print it: passwd_script="/etc/picket/...")',
+    'warning: fencedevice "d": passwd is enclosed in quotes, which fence_ipmilan strips (remove them or, if they are part of the value, double them, or read the value from a program: passwd_script="/etc/picket/...")',
   ],
   [
-    'a blank at the end, which the agents take off',
+    'trailing whitespace, which the agents strip',
     cluster('agent="fence_ipmilan" ip="10.9.0.1" username="u" passwd="a "'),
-    'warning: fencedevice "d": passwd ends with a blank, which fence_ipmilan leaves out (remove it; if it belongs to the value, put that into quotes: &quot;...&quot;)',
+    'warning: fencedevice "d": passwd has trailing whitespace, which fence_ipmilan strips (remove it or, if it is part of the value, quote the value: &quot;...&quot;)',
   ],
   [
-    'a word out of a list',
+    'an invalid choice',
     cluster(`${BMC} privlvl="root"`),
     'error: fencedevice "d": privlvl must be callback, user, operator or administrator, not "root"',
   ],
   [
     'a missing address',
     cluster('agent="fence_ipmilan" username="u" passwd="p"'),
-    'error: fencedevice "d": fence_ipmilan needs "ip" (or "ipaddr"), which is missing',
+    'error: fencedevice "d": fence_ipmilan requires the attribute "ip" (or "ipaddr")',
   ],
   [
     'a missing plug, at the device of the node',
     cluster(APC),
-    'error: device "d" of node "10.0.0.1": fence_apc needs "plug" (or "port"), which is missing (which outlet, blade or guest is node "10.0.0.1"?)',
+    'error: device "d" of node "10.0.0.1": fence_apc requires the attribute "plug" (or "port") (specify the outlet, blade or guest of node "10.0.0.1")',
   ],
   [
-    'a missing password, in the words of the agent',
+    'a missing password, as reported by the agent',
     cluster('agent="fence_apc" ip="10.9.0.1" username="u"', 'plug="1"'),
-    'error: device "d" of node "10.0.0.1": fence_apc does not take what it is given: You have to enter password, password script or identity file [exit code 1]',
+    'error: device "d" of node "10.0.0.1": fence_apc rejected its attributes (You have to enter password, password script or identity file [exit code 1])',
   ],
   [
     'a key that is not on this host',
@@ -144,22 +144,22 @@ test.each([
       'agent="fence_virsh" ip="10.9.0.1" username="u" ssh="1" identity_file="/nowhere/key"',
       'plug="n1"',
     ),
-    'warning: device "d" of node "10.0.0.1": fence_virsh does not take what it is given: Identity file /nowhere/key does not exist [exit code 1]',
+    'warning: device "d" of node "10.0.0.1": fence_virsh rejected its attributes (Identity file /nowhere/key does not exist [exit code 1])',
   ],
   [
-    'a wait of its own before each shot',
+    'a delay before each fence',
     cluster(`${BMC} delay="15"`),
-    'warning: fencedevice "d": delay="15" holds up every fence by 15 s (which of two nodes shoots first is for fence_delay of <fence_daemon>; remove it)',
+    'warning: fencedevice "d": delay="15" delays every fence by 15 s (remove it; fence_delay in <fence_daemon> controls the fence race between two nodes)',
   ],
   [
     'an agent that only reboots',
     cluster('agent="fence_rcd_serial" serial_port="/dev/ttyS0"'),
-    'warning: fencedevice "d": fence_rcd_serial can only reboot: whether the node really went off can\'t be proven, and its word is taken (prefer an agent that knows off and status)',
+    'warning: fencedevice "d": fence_rcd_serial can only reboot, so Picket must trust it without verifying that the node powered off (prefer an agent that supports off and status)',
   ],
   [
     'an agent that reads no status',
     cluster('agent="fence_kdump"'),
-    'warning: fencedevice "d": fence_kdump can\'t read the power: that the node is off can\'t be proven, and its word is taken (prefer an agent that knows status)',
+    'warning: fencedevice "d": fence_kdump cannot read the power state, so Picket must trust it without verifying that the node is off (prefer an agent that supports status)',
   ],
   [
     'an agent of another package',
@@ -167,33 +167,33 @@ test.each([
     'warning: fencedevice "d": fence_sanlock is not installed on this host (apt-get install fence-sanlock)',
   ],
   [
-    'an agent that is no more',
+    'an agent that no longer exists',
     cluster('agent="fence_egenera"'),
-    'warning: fencedevice "d": fence_egenera is not installed on this host (fence-agents has dropped it: copy it from the old host, and name its absolute path)',
+    'warning: fencedevice "d": fence_egenera is not installed on this host (fence-agents no longer includes this agent; copy it from the old host and specify its absolute path)',
   ],
   [
-    'an agent that is called otherwise now',
+    'an agent that has been renamed',
     cluster('agent="fence_zvm"'),
-    'warning: fencedevice "d": fence_zvm is not installed on this host (fence-agents has dropped it: fence_zvmip does its job)',
+    'warning: fencedevice "d": fence_zvm is not installed on this host (fence-agents no longer includes this agent; use fence_zvmip instead)',
   ],
   [
-    'a slip in the name of the agent',
+    'a typo in the name of the agent',
     cluster('agent="fence_ipmlan"'),
     'warning: fencedevice "d": fence_ipmlan is not installed on this host (did you mean "fence_ipmilan"?)',
   ],
-])('%s is told, with the way out', async (_, text, expected) => {
+])('%s is reported with a remedy', async (_, text, expected) => {
   expect(await said(text)).toEqual([expected]);
 });
 
-test('what can switch nothing off was named by the reader of the file, and is not asked', async () => {
+test('an agent that cannot fence is reported by the parser, and is not run', async () => {
   const text = cluster('agent="fence_pcmk"');
   expect(await said(text)).toEqual([]);
   expect(formatProblems(loadConfig(text, 'f', agents).problems).join('\n')).toMatch(
-    /: fence_pcmk hands each order to Pacemaker, which does not run here: no fence would ever succeed \(/,
+    /: fence_pcmk forwards requests to Pacemaker, which does not run here, so fencing would always fail \(/,
   );
 });
 
-test('places are those of the attribute, line and column', async () => {
+test('problems point to the line and column of the attribute', async () => {
   const text = cluster(`${BMC} lanpls="1"`);
   const { fencePlaces } = loadConfig(text, 'f', agents);
   const problems = createProblems('f');
@@ -207,26 +207,26 @@ test('places are those of the attribute, line and column', async () => {
   ]);
 });
 
-test('what the device says wins over the fencedevice under either name, and is no problem', async () => {
+test('a device attribute overrides the fencedevice under either name, without a warning', async () => {
   const text = cluster(`${APC} port="1" plug="2"`, 'port="7"');
   const { fencePlaces } = loadConfig(text, 'f', agents);
   const given = Object.entries(fencePlaces?.uses[0]?.device.attributes ?? {});
-  // The agents' library takes the last of two names.
+  // The fence-agents library uses the last of two aliases.
   expect(given.filter(([name]) => name === 'port' || name === 'plug').at(-1)).toEqual(['port', '7']);
   expect(await said(cluster(`${APC} port="1"`, 'plug="7"'))).toEqual([]);
 });
 
-test('fence_ipmi needs ipmitool only for what it does not do itself', async () => {
+test('fence_ipmi requires ipmitool only for features that it does not implement', async () => {
   const lacks = (): Promise<boolean> => Promise.resolve(false);
   const bmc = 'agent="fence_ipmi" ip="1.2.3.4" login="u" passwd="p"';
   expect(await said(cluster(bmc), lacks)).toEqual([]);
   expect((await said(cluster(`${bmc} cipher="8"`), lacks)).join()).toContain('apt-get install ipmitool');
 });
 
-test('a program that the agent calls and that lacks here is named with its package', async () => {
+test('a missing program that the agent requires is reported with its package', async () => {
   const lacks = (): Promise<boolean> => Promise.resolve(false);
   expect(await said(cluster(BMC), lacks)).toEqual([
-    'warning: fencedevice "d": fence_ipmilan needs /usr/bin/ipmitool, which is not on this host (apt-get install ipmitool)',
+    'warning: fencedevice "d": fence_ipmilan requires /usr/bin/ipmitool, which is not installed on this host (apt-get install ipmitool)',
   ]);
   expect((await said(cluster(`${APC} ssh="1"`, 'plug="1"'), lacks)).join()).toContain('openssh-client');
   expect((await said(cluster(APC, 'plug="1"'), lacks)).join()).toContain('apt-get install telnet');
@@ -235,25 +235,25 @@ test('a program that the agent calls and that lacks here is named with its packa
 });
 
 test('no program is started only because a file names it as an agent', async () => {
-  const tool = await folder.script('tool', `touch '${folder.path}/was-run'`);
+  const tool = await directory.script('tool', `touch '${directory.path}/was-run'`);
   expect(await said(cluster(`agent="${tool}"`))).toEqual([
-    `warning: fencedevice "d": ${tool} is not asked what it can do, since its name does not begin with fence_ (it must know off and status; try it by hand: picket fence NODE)`,
+    `warning: fencedevice "d": ${tool} was not checked because its name does not begin with fence_ (it must support off and status; test it manually with picket fence NODE)`,
   ]);
-  expect(await folder.read('../was-run')).toBe('');
-  await expect(access(`${folder.path}/was-run`)).rejects.toThrow();
+  expect(await directory.read('../was-run')).toBe('');
+  await expect(access(`${directory.path}/was-run`)).rejects.toThrow();
 });
 
-test('an agent of one´s own without metadata is used as it is, and said so', async () => {
-  const own = await folder.script('fence_own', 'exit 1');
+test('a custom agent without metadata is accepted with a warning', async () => {
+  const own = await directory.script('fence_own', 'exit 1');
   expect(await said(cluster(`agent="${own}" colour="blue"`))).toEqual([
-    `warning: fencedevice "d": ${own} gives no metadata: its attributes can't be checked (it gave no reason [exit code 1]) (it is taken to know off, on and status)`,
+    `warning: fencedevice "d": cannot check the attributes because ${own} provides no metadata (no error message [exit code 1]) (Picket assumes that it supports off, on and status)`,
   ]);
 });
 
-test('an agent of one´s own with metadata is checked by it', async () => {
-  const own = await folder.outlets('fence_mine');
+test('a custom agent is checked against its metadata', async () => {
+  const own = await directory.outlets('fence_mine');
   expect(await said(cluster(`agent="${own}"`, 'prt="3"'))).toEqual([
-    `warning: device "d" of node "10.0.0.1": ${own} knows no attribute "prt" (did you mean "port"?)`,
+    `warning: device "d" of node "10.0.0.1": ${own} does not support the attribute "prt" (did you mean "port"?)`,
   ]);
 });
 
@@ -273,9 +273,9 @@ function delaySaid(daemon: string, rest = (text: string): string => text): reado
   return formatProblems(problems.list).map((line) => line.replace(/^f:\d+:\d+: /, ''));
 }
 
-test('a fence_delay in which a shot need not land is told, with what auto would wait', () => {
+test('a fence_delay that is too short is reported, with the delay that auto would use', () => {
   const words = (given: string): string =>
-    `warning: fence_delay="${given}": when the nodes lose each other, both may shoot and both be off: that is less than two keepalives and a power of which nobody knows how fast it goes, 7s ("auto" waits 8s, and less once a fence has shown how fast it goes)`;
+    `warning: fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum is 7s (two keepalives plus the assumed power-off time) ("auto" waits 8s, and less once a fence has measured the power-off time)`;
   expect(delaySaid('fence_delay="0"')).toEqual([words('0')]);
   expect(delaySaid('fence_delay="6.9s"')).toEqual([words('6.9s')]);
   expect(delaySaid('fence_delay="7s"')).toEqual([]);
@@ -283,22 +283,22 @@ test('a fence_delay in which a shot need not land is told, with what auto would 
   expect(delaySaid('')).toEqual([]);
 });
 
-test('where there is no race of two, any fence_delay will do', () => {
+test('any fence_delay is accepted if there is no two-node fence race', () => {
   const three = (text: string): string =>
     text.replace('</clusternodes>', '<clusternode name="10.0.0.3" nodeid="3"/></clusternodes>');
   expect(delaySaid('fence_delay="0"', three)).toEqual([]);
 });
 
-test('a device of <unfence> has to turn on, and nothing else', async () => {
+test('a device in <unfence> only has to support the on action', async () => {
   const text = (agent: string): string =>
     cluster(BMC)
       .replace('</fencedevices>', `<fencedevice name="san" agent="${agent}"/></fencedevices>`)
       .replace('</fence>', '</fence><unfence><device name="san" port="1"/></unfence>');
-  const able = await folder.outlets('fence_gives', ['on', 'metadata']);
+  const able = await directory.outlets('fence_gives', ['on', 'metadata']);
   expect(await said(text(able))).toEqual([]);
-  const unable = await folder.outlets('fence_takes', ['off', 'status', 'metadata']);
+  const unable = await directory.outlets('fence_takes', ['off', 'status', 'metadata']);
   expect(await said(text(unable))).toEqual([
-    `warning: fencedevice "san": ${unable} can't turn on: it gives a node nothing back`,
+    `warning: fencedevice "san": ${unable} does not support the on action, so it cannot unfence a node`,
   ]);
 });
 

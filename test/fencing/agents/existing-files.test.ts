@@ -1,4 +1,4 @@
-/** Fence devices of existing cluster.conf files work unchanged: what reaches the agents, and what real ones make of it. */
+/** Fence devices in existing cluster.conf files work unchanged, both in the agent input and with real agents. */
 import { readFileSync } from 'node:fs';
 import { chmod, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -15,18 +15,18 @@ import { CONTROLLER_PASSWORD, CONTROLLER_USER, selfSigned } from '#test/fencing/
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
 import { device, method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 const RHEL5 = 'test/config/files/rhel5-ilo.conf';
 const RHEL6 = 'test/config/files/rhel6-fence-agents.conf';
 
 let bmc: Bmc;
-let folder: AgentFolder;
+let directory: AgentFolder;
 beforeAll(async () => {
-  [bmc, folder] = await Promise.all([startBmc(), agentFolder()]);
+  [bmc, directory] = await Promise.all([startBmc(), agentFolder()]);
 });
-afterAll(() => Promise.all([bmc.stop(), folder.remove()]));
+afterAll(() => Promise.all([bmc.stop(), directory.remove()]));
 
 function uses(file: string) {
   const { config, problems, fencePlaces } = loadConfig(readFileSync(file, 'utf8'), file, registry);
@@ -35,7 +35,7 @@ function uses(file: string) {
   return fencePlaces.uses;
 }
 
-/** What the agent of the first device of this name reads, as words. */
+/** The input for the agent of the first device with this name, separated by spaces. */
 function input(file: string, name: string): string {
   const use = uses(file).find((each) => each.device.name === name);
   if (use === undefined) throw new Error(`no device ${name}`);
@@ -71,7 +71,7 @@ test.each([
   ],
   ['apc-snmp', 'community=private ipaddr=10.2.9.9 snmp_version=1 ipport=1161 port=7 nodename=n1 action=off'],
   ['own', 'host=10.2.9.12 outlet=6 nodename=n6 action=off'],
-])('of a file of RHEL 6, %s reads: %s', (name, expected) => {
+])('from a RHEL 6 file, %s receives: %s', (name, expected) => {
   expect(input(RHEL6, name)).toBe(expected);
 });
 
@@ -83,11 +83,11 @@ test.each([
     'cmc',
     'ipaddr=10.1.9.21 login=root passwd=s3cret secure=1 drac_version=DRAC CMC plug=server-4 nodename=mail-b action=off',
   ],
-])('of a file of RHEL 5, %s reads, with the names that its agent has dropped: %s', (name, expected) => {
+])('from a RHEL 5 file, %s receives replacements for obsolete names: %s', (name, expected) => {
   expect(input(RHEL5, name)).toBe(expected);
 });
 
-test('a dropped name does not replace the present one, and is another agent´s own affair', () => {
+test('an obsolete name does not override the current one, and is not translated for other agents', () => {
   const both = device({ agent: 'fence_ilo', attributes: { hostname: 'a', ipaddr: 'b' } });
   expect(agentInput(both, 'off', 'n')).toMatchObject({
     text: 'hostname=a\nipaddr=b\nnodename=n\naction=off\n',
@@ -96,14 +96,14 @@ test('a dropped name does not replace the present one, and is another agent´s o
   expect(agentInput(own, 'off', 'n')).toMatchObject({ text: 'hostname=a\nnodename=n\naction=off\n' });
 });
 
-test.each([RHEL5, RHEL6])('the agents of today find nothing wrong in %s', async (file) => {
+test.each([RHEL5, RHEL6])('current agents accept %s', async (file) => {
   const problems = createProblems('f');
   const ports = { ...realPorts(), exists: () => Promise.resolve(true) };
   await checkAgents(uses(file), ports, problems);
   const expected = [
-    /fence_virsh does not take what it is given: Identity file \/root\/.ssh\/id_fence does not exist/,
+    /fence_virsh rejected its attributes \(Identity file \/root\/.ssh\/id_fence does not exist/,
     /fence_xvm is not installed on this host/,
-    /\/usr\/local\/sbin\/fence-relay is not asked/,
+    /\/usr\/local\/sbin\/fence-relay was not checked/,
   ];
   const others = problems.list
     .map(({ message }) => message)
@@ -111,7 +111,7 @@ test.each([RHEL5, RHEL6])('the agents of today find nothing wrong in %s', async 
   expect(others).toEqual([]);
 });
 
-/** As a file of RHEL 6 has it. */
+/** A device with RHEL 6 attribute names. */
 function oldStyle(agent: string, attributes: Readonly<Record<string, string>> = {}): FenceDevice {
   const ipport = bmc.fence().attributes['ipport'] ?? '';
   const login = { ipaddr: '127.0.0.1', ipport, login: 'admin', passwd: BMC_PASSWORD };
@@ -134,9 +134,9 @@ test.each(['ipmilan', 'ipmilanplus', 'ilo3', 'ilo4', 'ilo5', 'idrac', 'imm'].map
   },
 );
 
-test('a passwd_script is asked for the password', async () => {
+test('the password is read from passwd_script', async () => {
   await bmc.setPower(true);
-  const script = `${folder.path}/password.sh`;
+  const script = `${directory.path}/password.sh`;
   await writeFile(script, `#!/bin/sh\necho '${BMC_PASSWORD}'\n`);
   await chmod(script, 0o700);
   const { passwd: _, ...rest } = oldStyle('fence_ipmilan').attributes;
@@ -146,7 +146,7 @@ test('a passwd_script is asked for the password', async () => {
   expect(await callAgent(realPorts(), asked, 'status', 'n')).toMatchObject({ kind: 'failed' });
 });
 
-test('an iLO as files of RHEL 5 name it, by hostname, is switched', async () => {
+test('an iLO with the RHEL 5 hostname attribute is powered off and on', async () => {
   const ilo = await startRibcl(await selfSigned());
   try {
     const attributes = {
@@ -167,10 +167,10 @@ test('an iLO as files of RHEL 5 name it, by hostname, is switched', async () => 
   }
 });
 
-test('any executable is an agent: a script of four lines, without metadata', async () => {
-  const state = `${folder.path}/light`;
+test('any executable can be an agent, even a four-line script without metadata', async () => {
+  const state = `${directory.path}/light`;
   await writeFile(state, 'on');
-  const script = await folder.script(
+  const script = await directory.script(
     'switch-node',
     `while IFS='=' read -r key value; do eval "in_$key=\\$value"; done
 case $in_action in
@@ -184,7 +184,7 @@ esac`,
     realPorts(),
   );
   expect(await first('confirmed')).toMatchObject({ verified: true, alreadyOff: false });
-  expect(await folder.read('light')).toBe('off');
+  expect(await directory.read('light')).toBe('off');
   expect(await job.powerOn()).toBe(true);
-  expect(await folder.read('light')).toBe('on');
+  expect(await directory.read('light')).toBe('on');
 });

@@ -5,14 +5,14 @@ import { device } from '#test/fencing/support/world.ts';
 const of = (attributes: Readonly<Record<string, string>>) =>
   agentInput(device({ agent: 'fence_x', attributes }), 'status', 'node2');
 
-test('an agent is given the attributes, the node and last the action', () => {
+test('an agent receives the attributes, the node name, and finally the action', () => {
   expect(of({ ip: '10.0.0.1', passwd: ' a=b #c ' })).toEqual({
     kind: 'input',
     text: 'ip=10.0.0.1\npasswd= a=b #c \nnodename=node2\naction=status\n',
   });
 });
 
-test('no other spelling of the action in the file can turn a status reading into a shot', () => {
+test('no alias of the action attribute can turn a status reading into a power-off command', () => {
   expect(of({ option: 'off', operation: 'off', action: 'off' })).toEqual({
     kind: 'input',
     text: 'nodename=node2\naction=status\n',
@@ -30,10 +30,10 @@ test.each([
   ['a name with a line break', { 'x\naction': 'on' }],
   ['a name with an equals sign', { 'action=on\nx': '1' }],
   ['a name that makes a comment', { '#x': '1' }],
-])('%s in an attribute is refused instead of given to the agent', (_, attributes) => {
+])('%s in an attribute is rejected instead of passed to the agent', (_, attributes) => {
   expect(of(attributes)).toMatchObject({ kind: 'unfit' });
 });
 
-test('the refusal does not show the value', () => {
+test('the error does not show the value', () => {
   expect(JSON.stringify(of({ passwd: 'hush\nhush' }))).not.toContain('hush');
 });

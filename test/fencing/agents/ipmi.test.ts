@@ -1,4 +1,4 @@
-/** The real fence_ipmilan and ipmitool against a BMC's real conversation on loopback. */
+/** The real fence_ipmilan and ipmitool, with a simulated BMC on loopback. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -6,7 +6,7 @@ import { agentFolder } from '#test/fencing/support/agents.ts';
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 let bmc: Bmc;
@@ -15,7 +15,7 @@ beforeEach(async () => {
 });
 afterEach(() => bmc.stop());
 
-test('a node is turned off, proven off, and turned on again when that is asked for', async () => {
+test('a node is powered off, confirmed off, and powered on again on request', async () => {
   const { first, job } = watchFence(request({ methods: [method('ipmi', bmc.fence())] }), realPorts());
   expect(await first('confirmed')).toMatchObject({
     method: 'ipmi',
@@ -29,13 +29,13 @@ test('a node is turned off, proven off, and turned on again when that is asked f
   expect(await bmc.power()).toBe('on');
 });
 
-test('a wrong password fences nobody, says so without showing it, and is tried again with the corrected one', async () => {
+test('a wrong password fails without being shown, and the fence is retried with the corrected password', async () => {
   const ports = realPorts();
   const wrong = bmc.fence({ password: 'wr0ng-Pa55' });
   const { first, job, seen } = watchFence(request({ methods: [method('ipmi', wrong)] }), ports);
   const failed = await first('attempt-failed');
   expect(failed).toMatchObject({ device: 'ipmi-node2', round: 1 });
-  expect(failed.reason).toMatch(/wrong user name or password.*status can't be read either/);
+  expect(failed.reason).toMatch(/wrong user name or password.*status cannot be read either/);
   expect(failed.retryAt).not.toBeNull();
   expect(job.state).toMatchObject({ what: 'backing-off', lastError: failed.reason });
   expect(await bmc.power()).toBe('on');
@@ -49,7 +49,7 @@ test('a wrong password fences nobody, says so without showing it, and is tried a
   expect(everything).not.toContain(BMC_PASSWORD);
 });
 
-test('a node that is off already gets no order', async () => {
+test('no command is sent to a node that is already off', async () => {
   await bmc.setPower(false);
   const { first } = watchFence(
     request({ methods: [method('ipmi', bmc.fence())], precheck: 'first' }),
@@ -59,7 +59,7 @@ test('a node that is off already gets no order', async () => {
   expect(await bmc.orders()).toEqual([]);
 });
 
-test('a BMC that acknowledges the order and does nothing has not fenced', async () => {
+test('the fence fails if the BMC acknowledges the command and does nothing', async () => {
   await bmc.setStuck(true);
   const { first, job, seen } = watchFence(request({ methods: [method('ipmi', bmc.fence())] }), realPorts());
   expect((await first('attempt-failed')).reason).toMatch(/power stayed on.*status still reads on/);
@@ -70,7 +70,7 @@ test('a BMC that acknowledges the order and does nothing has not fenced', async 
   await job.cancel();
 });
 
-test('a device check tells the power, and what is wrong with a device, without touching the node', async () => {
+test('a device check reports the power state or the fault, without affecting the node', async () => {
   const ports = realPorts();
   const catalog = createAgentCatalog(ports);
   expect(await checkDevice({ ...ports, catalog }, bmc.fence(), 'node2')).toMatchObject({

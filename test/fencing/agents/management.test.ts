@@ -1,4 +1,4 @@
-/** The real fence_redfish and fence_ilo, through the whole fencer, against controllers that speak their protocols. */
+/** The real fence_redfish and fence_ilo, run by the fencer against simulated management controllers. */
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { ProcessId } from '#src/host/ports.ts';
@@ -7,7 +7,7 @@ import { startRedfish } from '#test/fencing/support/redfish.ts';
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 30_000 });
 
 let tls: Certificate;
@@ -25,9 +25,9 @@ describe.each([
     off: 'ForceOff',
     on: 'On',
     denied:
-      'the controller does not show its systems: most often a wrong user name or password [exit code 1]',
+      'the controller did not list its systems, usually because of a wrong user name or password [exit code 1]',
     gone: /^127\.0\.0\.1 port \d+: Connection refused \[exit code 1\]$/,
-    distrusted: /its certificate is not trusted \(ssl_insecure="1"/,
+    distrusted: /its certificate is not trusted \(set ssl_insecure="1"/,
   },
   {
     title: 'iLO 2 (RIBCL)',
@@ -36,8 +36,8 @@ describe.each([
     off: BUTTON,
     on: BUTTON,
     denied:
-      'Unable to connect/login to fencing device (wrong user name or password, or the device does not answer) [exit code 1]',
-    gone: /^Unable to connect\/login to fencing device \(.*the device does not answer\)/,
+      'Unable to connect/login to fencing device (wrong user name or password, or the device does not respond) [exit code 1]',
+    gone: /^Unable to connect\/login to fencing device \(.*the device does not respond\)/,
     distrusted: /^Unable to connect\/login to fencing device/,
   },
 ])('$title', ({ agent, start, off, on, denied, gone, distrusted }) => {
@@ -53,7 +53,7 @@ describe.each([
     };
 
   test.concurrent(
-    'a node is turned off, proven off, and turned on again',
+    'a node is powered off, confirmed off, and powered on again',
     withController(async ({ machine, fence }) => {
       const { first, job } = watchFence(request({ methods: [method('bmc', fence())] }), realPorts());
       expect(await first('confirmed')).toMatchObject({ verified: true, alreadyOff: false, powerOn: true });
@@ -64,16 +64,14 @@ describe.each([
   );
 
   test.concurrent(
-    'a wrong password fences nobody, is called what it is, and is shown to nobody',
+    'a wrong password fails, is reported as such, and is never shown',
     withController(async ({ machine, fence }) => {
       const ports = realPorts();
       const { first, job, seen } = watchFence(
         request({ methods: [method('bmc', fence({ password: 'wr0ng-Pa55' }))] }),
         ports,
       );
-      expect((await first('attempt-failed')).reason).toBe(
-        `${denied}; afterwards status can't be read either`,
-      );
+      expect((await first('attempt-failed')).reason).toBe(`${denied}; status cannot be read either`);
       expect(machine).toMatchObject({ power: 'on', orders: [] });
       expect(machine.refusals).toBeGreaterThan(0);
       job.replaceMethods([method('bmc', fence())]);
@@ -83,7 +81,7 @@ describe.each([
     }),
   );
 
-  test.concurrent.each(['refuses', 'lies'] as const)('a controller that %s has not fenced', (mood) =>
+  test.concurrent.each(['refuses', 'lies'] as const)('the fence fails with a controller that %s', (mood) =>
     withController(async ({ machine, fence }) => {
       machine.mood = mood;
       const { first, seen } = watchFence(request({ methods: [method('bmc', fence())] }), realPorts());
@@ -98,7 +96,7 @@ describe.each([
   );
 
   test.concurrent(
-    'one that accepts and never answers is given up at the deadline, and nothing stays behind',
+    'a controller that never responds is abandoned at the deadline, and no process remains',
     withController(async ({ machine, fence, connections }) => {
       machine.mood = 'silent';
       const ports = realPorts();
@@ -107,18 +105,18 @@ describe.each([
         ...ports,
         agentStarted: (process) => void started.push(process),
       });
-      expect((await first('attempt-failed')).reason).toContain(`no answer from ${agent} within 1.5 s`);
+      expect((await first('attempt-failed')).reason).toContain(`${agent} timed out after 1.5 s`);
       await job.cancel();
       expect(started.length).toBeGreaterThan(0);
       expect(started.filter((process) => ports.commands.alive(process))).toEqual([]);
-      // What the agent started (gnutls-cli has a session of its own) would hold its connection.
+      // A surviving child of the agent would keep its connection open, and gnutls-cli runs in its own session.
       await vi.waitFor(() => expect(connections()).toBe(0), { timeout: 10_000 });
       expect(machine).toMatchObject({ power: 'on', orders: [] });
     }),
   );
 
   test.concurrent(
-    'a device check tells the power, and what is wrong, without an order',
+    'a device check reports the power state or the fault, without a power command',
     withController(async ({ machine, fence, stop }) => {
       const ports = realPorts();
       expect(await checkDevice(ports, fence(), 'node2')).toMatchObject({ ok: true, power: 'on' });

@@ -33,12 +33,12 @@ test.each<[string, string, string | RegExp]>([
   [
     'that the agent broke down, and on what',
     'ERROR: something before\nTraceback (most recent call last):\n  File "x", line 1\nValueError: no\nbuffer: xyz\n',
-    'the agent itself broke down: ValueError: no',
+    'the agent crashed: ValueError: no',
   ],
   [
     'what a Redfish controller means that shows no systems',
     "Traceback (most recent call last):\n  File \"/usr/sbin/fence_redfish\", line 105\n    for member in data[u'Members']:\nKeyError: 'Members'\n",
-    'the controller does not show its systems: most often a wrong user name or password',
+    'the controller did not list its systems, usually because of a wrong user name or password',
   ],
   [
     'who refuses a connection, without the libraries in between',
@@ -46,24 +46,24 @@ test.each<[string, string, string | RegExp]>([
     'bmc2 port 443: Connection refused',
   ],
   [
-    'a name that nobody knows',
+    'an unknown host name',
     "HTTPSConnectionPool(host='bmc2', port=443): Max retries exceeded (Caused by NewConnectionError('<x>: [Errno -2] Name or service not known'))\n",
     'bmc2 port 443: Name or service not known',
   ],
   [
-    'a certificate that nobody confirms, with the way out',
+    'an untrusted certificate, with the remedy',
     "HTTPSConnectionPool(host='bmc2', port=443): Max retries exceeded with url: /redfish/v1 (Caused by SSLError(SSLCertVerificationError(1, '[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: self-signed certificate (_ssl.c:992)')))\n",
-    'bmc2 port 443: its certificate is not trusted (ssl_insecure="1" accepts the one that a controller makes for itself)',
+    'bmc2 port 443: its certificate is not trusted (set ssl_insecure="1" to accept a self-signed certificate)',
   ],
   [
-    'that a switched outlet does not answer',
+    'that a switched outlet does not respond',
     "ERROR: Returned 1: Timeout: No Response from 10.20.51.11\r\n\n\nERROR: Please use '-h' for usage\n",
-    'Returned 1: Timeout: No Response from 10.20.51.11 (no answer: check address and cable, and the community or the user)',
+    'Returned 1: Timeout: No Response from 10.20.51.11 (no answer; check the address, the cable, and the community or user)',
   ],
   [
     'that a program lacks',
     'ERROR: The command was not found or was not executable: /usr/bin/gnutls-cli.\n',
-    'The command was not found or was not executable: /usr/bin/gnutls-cli. (a program that the agent calls is not installed: picket check names its package)',
+    'The command was not found or was not executable: /usr/bin/gnutls-cli. (a program that the agent requires is not installed; picket check shows its package)',
   ],
   [
     'no debug lines',
@@ -71,16 +71,16 @@ test.each<[string, string, string | RegExp]>([
     '',
   ],
   ['no control characters', 'bad\u001b[31m news\u0007\n', 'bad[31m news'],
-])('an administrator is told %s', (_, stderr, expected) => {
+])('the message reports %s', (_, stderr, expected) => {
   if (typeof expected === 'string') expect(words(stderr)).toBe(expected);
   else expect(words(stderr)).toMatch(expected);
 });
 
-test('standard output speaks when standard error is silent', () => {
+test('standard output is used if standard error is empty', () => {
   expect(words(NOISE, 'device busy\n')).toBe('device busy');
 });
 
-test('secrets are cut out before a long line is shortened', () => {
+test('secrets are redacted before a long line is truncated', () => {
   const shown = words(`${'x'.repeat(297)}hunter2-and-more\n`, '', { passwd: 'hunter2-and-more' });
   expect(shown).not.toContain('hun');
   expect(shown.length).toBeLessThanOrEqual(300);

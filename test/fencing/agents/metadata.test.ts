@@ -7,7 +7,7 @@ import { agentFolder } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
 test('actions and parameters are read', () => {
@@ -26,9 +26,9 @@ test.each([
   '<html><action name="off"/></html>',
   '<resource-agent name="x"/>',
   '<!DOCTYPE a [<!ENTITY b "c">]><resource-agent name="&b;"/>',
-])('what is no metadata says nothing: %j', (text) => expect(parseMetadata(text)).toBeUndefined());
+])('invalid metadata is rejected: %j', (text) => expect(parseMetadata(text)).toBeUndefined());
 
-test('the installed agents say what they can', async () => {
+test('the installed agents report their actions', async () => {
   const catalog = createAgentCatalog(realPorts());
   const [ipmi, kdump] = await Promise.all([
     catalog.metadata('fence_ipmilan'),
@@ -41,7 +41,7 @@ test('the installed agents say what they can', async () => {
   expect(kdump?.actions.has('status')).toBe(false);
 });
 
-test('an agent is asked once, and one without metadata says nothing', async () => {
+test('an agent is queried once, and one without metadata returns nothing', async () => {
   const agents = await agentFolder();
   try {
     const once = await agents.script(
@@ -60,7 +60,7 @@ test('an agent is asked once, and one without metadata says nothing', async () =
   }
 });
 
-test('one that answers late is waited for in the background, and known to the next who asks', async () => {
+test('a slow query continues in the background, and the next caller gets its result', async () => {
   const timeline = createTimeline();
   const clock = createClock(timeline, 0, { over: false });
   const said = '<resource-agent name="fence_x"><actions><action name="off"/></actions></resource-agent>';

@@ -1,10 +1,10 @@
-/** The real fence_apc_snmp against a power strip that speaks SNMP. */
+/** The real fence_apc_snmp, with a simulated SNMP PDU. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { type Pdu, startPdu } from '#test/fencing/support/pdu.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 let pdu: Pdu;
@@ -13,7 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => pdu.stop());
 
-test('both outlets of a node are turned off, proven off, and turned on again; no other is touched', async () => {
+test('only the two outlets of a node are powered off, confirmed off, and powered on again', async () => {
   const twoSupplies = method('pdu', pdu.fence(3), pdu.fence(4));
   const { first, job } = watchFence(request({ methods: [twoSupplies] }), realPorts());
   expect(await first('confirmed')).toMatchObject({ verified: true, alreadyOff: false });
@@ -22,7 +22,7 @@ test('both outlets of a node are turned off, proven off, and turned on again; no
   expect(await Promise.all([3, 4].map(pdu.outlet))).toEqual(['on', 'on']);
 });
 
-test('a community that may only read fences nobody', async () => {
+test('the fence fails with a read-only community', async () => {
   const { first, job } = watchFence(
     request({ methods: [method('pdu', pdu.fence(3, { community: 'public' }))] }),
     realPorts(),
@@ -34,13 +34,13 @@ test('a community that may only read fences nobody', async () => {
   await job.cancel();
 });
 
-test('a community that nobody knows is told', async () => {
+test('an unknown community is reported', async () => {
   const result = await checkDevice(realPorts(), pdu.fence(3, { community: 'geheim' }), 'node2');
   expect(result).toMatchObject({ ok: false, reason: expect.stringMatching(/No Response.*community/) });
   expect(JSON.stringify(result)).not.toContain('geheim');
 });
 
-test('an outlet that the strip does not have is told over SNMP 1', async () => {
+test('a nonexistent outlet is reported with SNMP 1', async () => {
   expect(await checkDevice(realPorts(), pdu.fence(12), 'node2')).toMatchObject({
     ok: false,
     reason: expect.stringMatching(/^Failed object: .*the device has no such outlet/),

@@ -50,7 +50,7 @@ test.each<[string, AgentAction, CommandOutcome, string]>([
   ],
   ['2 while it prints on is not off', 'status', exited(2, 'Chassis power = On\n'), 'garbage'],
   ['0 while it prints off is not on', 'status', exited(0, 'Status: OFF\n'), 'garbage'],
-  ['any other code of status is no reading', 'status', exited(77), 'garbage'],
+  ['77 from status is not a reading', 'status', exited(77), 'garbage'],
   ['127 of status is no reading', 'status', exited(127, '', 'python3: not found'), 'garbage'],
   ['0 of off is a success', 'off', exited(0, 'Success: Powered OFF\n'), 'ok'],
   ['2 of off is a failure', 'off', exited(2), 'refused'],
@@ -73,7 +73,7 @@ test.each<[string, AgentAction, CommandOutcome, string]>([
   expect(short(readOutcome(outcome, device({ agent: 'fence_x' }), action))).toBe(expected);
 });
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentFolder;
@@ -84,7 +84,7 @@ afterAll(() => agents.remove());
 
 const SECRET = 'geh31m! $(x)';
 
-test('a password reaches the agent over standard input, and nothing else: not argv, environment, log or reason', async () => {
+test('a password is only passed on standard input, and is not in argv, the environment, the log or the reason', async () => {
   const agent = await agents.script(
     'spy',
     `cat >'${agents.path}/stdin'; tr '\\0' '\\n' </proc/$$/cmdline >'${agents.path}/argv'; env >'${agents.path}/env'
@@ -113,7 +113,7 @@ test('a password reaches the agent over standard input, and nothing else: not ar
   expect(ports.log.lines).toHaveLength(1);
 });
 
-test('an agent that hangs is cut off at its deadline, with children that ignore TERM', async () => {
+test('an agent that hangs is killed at its deadline, including children that ignore SIGTERM', async () => {
   const agent = await agents.script(
     'hang',
     `trap '' TERM; (trap '' TERM; echo $$ >/dev/null; exec sleep 600) & echo $! >'${agents.path}/child'; echo 'waiting for the device' >&2; wait; sleep 600`,
@@ -121,16 +121,16 @@ test('an agent that hangs is cut off at its deadline, with children that ignore 
   const answer = await callAgent(realPorts(), device({ agent, timeout: 300 }), 'off', 'node2');
   expect(answer).toMatchObject({ kind: 'failed', failure: 'timeout' });
   expect(answer.kind === 'failed' && answer.reason).toBe(
-    `no answer from ${agent} within 300 ms: waiting for the device`,
+    `${agent} timed out after 300 ms: waiting for the device`,
   );
   const child = Number(await agents.read('child'));
   expect(child).toBeGreaterThan(0);
-  // Gone, or dead and not yet reaped by whoever inherited it.
+  // The child is either gone or a zombie that its new parent has not reaped yet.
   const stat = await readFile(`/proc/${child}/stat`, 'utf8').catch(() => 'gone');
   expect(stat).toMatch(/^gone$|\) [ZX] /);
 });
 
-test('an agent that is not installed is named, with the place that was searched', async () => {
+test('a missing agent is reported with the search path', async () => {
   const answer = await callAgent(realPorts(), device({ agent: 'fence_no_such_thing' }), 'status', 'node2');
   expect(answer).toMatchObject({
     kind: 'failed',
@@ -139,7 +139,7 @@ test('an agent that is not installed is named, with the place that was searched'
   });
 });
 
-test('an agent is never looked for in the working directory', async () => {
+test('the working directory is never searched for an agent', async () => {
   expect(await callAgent(realPorts(), device({ agent: './fence_x' }), 'status', 'node2')).toMatchObject({
     failure: 'missing',
   });
@@ -153,14 +153,14 @@ test('a file that cannot be executed is missing, not off', async () => {
   });
 });
 
-test('an agent with a mistake in it does not report off', async () => {
+test('an agent that crashes does not report off', async () => {
   const agent = await agents.script('mistake', 'if then (');
   expect(await callAgent(realPorts(), device({ agent }), 'status', 'node2')).toMatchObject({
     failure: 'garbage',
   });
 });
 
-test('a call that is called off ends the agent', async () => {
+test('canceling a call kills the agent', async () => {
   const agent = await agents.script('slow', 'sleep 600');
   const cancel = new AbortController();
   const ports = { ...realPorts(), agentStarted: () => cancel.abort() };

@@ -19,7 +19,7 @@ test.each(['passwd_script', 'identity_file', 'cmd_prompt', 'login', 'ipaddr', 'p
   (name) => expect(isSecretName(name)).toBe(false),
 );
 
-test('a text that quotes secrets comes out without them, the longer one first', () => {
+test('secrets are redacted from a text, longest first', () => {
   const attributes = { passwd: 'abc', snmp_priv_passwd: 'abcdef', login: 'admin', password: '' };
   expect(redact('admin: -P abcdef then abc, abc', attributes)).toBe('admin: -P *** then ***, ***');
 });

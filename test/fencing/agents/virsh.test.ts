@@ -4,7 +4,7 @@ import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { startVirshHost, type VirshHost } from '#test/fencing/support/virsh-host.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 let host: VirshHost;
@@ -13,7 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => host.stop());
 
-test('a guest is destroyed, proven off, and started again', async () => {
+test('a guest is destroyed, confirmed off, and started again', async () => {
   const { first, job } = watchFence(request({ methods: [method('virsh', host.fence())] }), realPorts());
   expect(await first('confirmed')).toMatchObject({ verified: true, alreadyOff: false });
   expect(await host.state()).toBe('shut off');
@@ -21,19 +21,19 @@ test('a guest is destroyed, proven off, and started again', async () => {
   expect(await host.state()).toBe('running');
 });
 
-test('a key that the host does not know fences nobody', async () => {
+test('the fence fails with an unauthorized key', async () => {
   const { first, job } = watchFence(
     request({ methods: [method('virsh', host.fence({ identity_file: host.strangersKey }))] }),
     realPorts(),
   );
   expect((await first('attempt-failed')).reason).toBe(
-    "Unable to connect/login to fencing device (wrong user name or password, or the device does not answer) [exit code 1]; afterwards status can't be read either",
+    'Unable to connect/login to fencing device (wrong user name or password, or the device does not respond) [exit code 1]; status cannot be read either',
   );
   expect(await host.state()).toBe('running');
   await job.cancel();
 });
 
-test('a guest that the host does not know is not taken for off', async () => {
+test('an unknown guest is not treated as off', async () => {
   expect(await checkDevice(realPorts(), host.fence({ port: 'node3' }), 'node3')).toMatchObject({
     ok: false,
     reason: expect.stringContaining('You have to enter existing name/UUID of virtual machine!'),

@@ -1,4 +1,4 @@
-/** Small fence agents in sh, written into a folder of their own, that speak the real protocol over real processes. */
+/** Small shell fence agents in a temporary directory, which use the real protocol. */
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,8 +8,8 @@ export interface AgentFolder {
   /** An agent with this body; returns its absolute path. */
   script(name: string, body: string): Promise<string>;
   /**
-   * An agent that switches outlets (attribute `port`; a file each, 1 or 0), knows these actions and notes every command.
-   * Attribute `behave`: `deny` exit 1, nothing done; `lie` exit 0, nothing done; `mumble` done, but exit 1.
+   * An agent that supports these actions, logs every command, and stores each outlet (`port`) as a file with 1 or 0.
+   * With `behave`, `deny` does nothing and exits 1, `lie` does nothing and exits 0, and `mumble` works but exits 1.
    */
   outlets(name: string, actions?: readonly string[]): Promise<string>;
   setPower(port: string, on: boolean): Promise<void>;

@@ -1,4 +1,4 @@
-/** A real BMC's conversation on loopback: OpenIPMI's ipmi_sim, with its own port and folder. */
+/** A simulated BMC on loopback: OpenIPMI's ipmi_sim, with its own port and directory. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -10,23 +10,23 @@ import type { Millis } from '#src/host/ports.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
 export interface Bmc {
-  /** fence_ipmilan for this BMC, with quick waits. */
+  /** fence_ipmilan for this BMC, with short timeouts. */
   readonly fence: (attributes?: Readonly<Record<string, string>>) => FenceDevice;
-  /** The built-in fence_ipmi for it. */
+  /** The built-in fence_ipmi for this BMC. */
   readonly ipmi: (attributes?: Readonly<Record<string, string>>, timeout?: Millis) => FenceDevice;
   readonly setPower: (on: boolean) => Promise<void>;
   readonly power: () => Promise<'on' | 'off'>;
-  /** Acknowledges every order and does nothing. */
+  /** A stuck BMC acknowledges every command and does nothing. */
   readonly setStuck: (stuck: boolean) => Promise<void>;
-  /** It carries an order out after so many seconds and answers nobody meanwhile. */
+  /** A slow BMC executes a command after this many seconds, and does not respond until then. */
   readonly setSlow: (seconds: number) => Promise<void>;
-  /** Orders that reached the chassis (`power 0` ...), readings not included. */
+  /** The commands that reached the chassis, such as `power 0`, excluding readings. */
   readonly orders: () => Promise<readonly string[]>;
   readonly stop: () => Promise<void>;
 }
 
 export const BMC_PASSWORD = 's3cret-Pa55';
-/** May look at the power and not switch it; the name is the password. */
+/** This user may read the power state but not change it. The password equals the name. */
 export const BMC_ONLOOKER = 'onlooker';
 
 const EMULATOR = `mc_setbmc 0x20
@@ -100,7 +100,7 @@ export async function startBmc(): Promise<Bmc> {
   };
 }
 
-/** Deadline 10 s: the first answers may be lost while the simulator starts. */
+/** Waits up to 10 s, because responses may be lost while the simulator starts. */
 async function answers(fence: FenceDevice): Promise<void> {
   const deadline = performance.now() + 10_000;
   for (;;) {

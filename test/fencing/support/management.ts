@@ -1,4 +1,4 @@
-/** What the management controllers of the tests have in common: a power switch, its moods, a certificate of their own. */
+/** Shared parts of the simulated management controllers: the power state, failure modes and a certificate. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import type { AddressInfo, Server, Socket } from 'node:net';
@@ -11,32 +11,32 @@ export const CONTROLLER_USER = 'picket';
 export const CONTROLLER_PASSWORD = 's3cret-Pa55 & <more>';
 
 /**
- * `obeys`; `refuses`: says no to every order; `lies`: takes every order and does nothing; `silent`: accepts connections
- * and never answers.
+ * `refuses` rejects every command, `lies` accepts every command and does nothing, and `silent` accepts connections
+ * and never responds.
  */
 export type Mood = 'obeys' | 'refuses' | 'lies' | 'silent';
 
-/** What stands behind a controller: the server and who may switch it. */
+/** The server that a controller manages. */
 export interface Machine {
   power: 'on' | 'off';
   mood: Mood;
-  /** Every order that came from somebody who may give it, in the words of the protocol. */
+  /** Every authorized command, as the protocol spells it. */
   readonly orders: string[];
-  /** How often somebody came with a wrong name or password. */
+  /** The number of logins with a wrong name or password. */
   refusals: number;
 }
 
 export interface Controller {
   readonly machine: Machine;
   readonly port: number;
-  /** The fence device that reaches it, with quick waits. */
+  /** The fence device for this controller, with short timeouts. */
   readonly fence: (attributes?: Readonly<Record<string, string>>, timeout?: number) => FenceDevice;
   /** Connections that are open now. */
   readonly connections: () => number;
   readonly stop: () => Promise<void>;
 }
 
-/** Listens on a free port of loopback; what is still connected is cut when it stops. */
+/** Listens on a free loopback port. Stopping closes all remaining connections. */
 export async function listen(server: Server): Promise<Pick<Controller, 'port' | 'connections' | 'stop'>> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => {
@@ -62,16 +62,16 @@ export interface Certificate {
   readonly cert: string;
 }
 
-/** Self-signed, as controllers come from the factory. */
+/** Controllers ship with a self-signed certificate. */
 export async function selfSigned(): Promise<Certificate> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-tls-'));
-  const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
+  const directory = await mkdtemp(join(tmpdir(), 'picket-tls-'));
+  const [key, cert] = [join(directory, 'key.pem'), join(directory, 'cert.pem')];
   const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
   const subject = ['-days', '2', '-subj', '/CN=bmc2', '-addext', 'subjectAltName=IP:127.0.0.1'];
   try {
     await promisify(execFile)('openssl', [...request, ...subject, '-keyout', key, '-out', cert]);
     return { key: await readFile(key, 'utf8'), cert: await readFile(cert, 'utf8') };
   } finally {
-    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 10 });
   }
 }

@@ -1,4 +1,4 @@
-/** A switched power strip over real SNMP: net-snmp's snmpd, whose `pass` script holds the outlets of an APC rack PDU. */
+/** A switched PDU over real SNMP: net-snmp's snmpd, with a `pass` script that simulates an APC rack PDU. */
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { access, chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { device } from '#test/fencing/support/world.ts';
 
 export interface Pdu {
-  /** fence_apc_snmp for one outlet (1 to 8), with the names that files of RHEL 6 use. */
+  /** fence_apc_snmp for one outlet (1 to 8), with RHEL 6 attribute names. */
   readonly fence: (outlet: number, attributes?: Readonly<Record<string, string>>) => FenceDevice;
   readonly outlet: (outlet: number) => Promise<'on' | 'off'>;
   readonly stop: () => Promise<void>;
@@ -81,7 +81,7 @@ esac
 `;
 }
 
-/** Deadline 10 s. */
+/** Waits up to 10 s. */
 function listening(stdout: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
     let said = '';

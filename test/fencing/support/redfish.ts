@@ -1,4 +1,4 @@
-/** A management controller that speaks Redfish (DMTF DSP0266): one system, basic authentication, TLS. */
+/** A Redfish management controller (DMTF DSP0266) with one system, basic authentication and TLS. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import { device } from '#test/fencing/support/world.ts';
@@ -54,7 +54,7 @@ function answer(machine: Machine, { method, url = '', headers }: IncomingMessage
       { '@odata.id': path, RedfishVersion: '1.6.0', Systems: { '@odata.id': '/redfish/v1/Systems' } },
     ];
   }
-  // Everything but the root is for those who may log in (DSP0266, 13.2.2).
+  // Everything except the root requires authentication (DSP0266, 13.2.2).
   const known = Buffer.from(`${CONTROLLER_USER}:${CONTROLLER_PASSWORD}`).toString('base64');
   if (headers.authorization !== `Basic ${known}`) {
     machine.refusals += 1;

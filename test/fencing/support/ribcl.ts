@@ -1,4 +1,4 @@
-/** An iLO 2 as fence_ilo knows it: RIBCL 2.22 over TLS, one response after each command, credentials in every LOGIN. */
+/** An iLO 2 for fence_ilo: RIBCL 2.22 over TLS, with one response per command and credentials in every LOGIN. */
 import { createServer, type TLSSocket } from 'node:tls';
 import { device } from '#test/fencing/support/world.ts';
 import {
@@ -15,11 +15,11 @@ const SYNTAX = ['0x0001', 'Syntax error: Line #0: syntax error near ">"'] as con
 const NO_RIGHT = ['0x0023', 'User does NOT have correct privilege for action.'] as const;
 const FINE = ['0x0000', 'No error'] as const;
 
-/** What a connection has said so far that counts for what follows. */
+/** The state of a connection. */
 interface Session {
-  /** Inside LOGIN: whether its name and password are right. */
+  /** Inside LOGIN, whether the name and password are correct. */
   login: 'none' | 'wrong' | 'right';
-  /** Inside SERVER_INFO: whether orders are allowed. */
+  /** Inside SERVER_INFO, whether commands are allowed. */
   writing: boolean;
 }
 
@@ -64,7 +64,7 @@ function converse(machine: Machine, socket: TLSSocket): void {
   });
 }
 
-/** The answer to one tag; undefined where an iLO waits for more. */
+/** The response to one tag, or undefined if an iLO would wait for more input. */
 function obey(machine: Machine, session: Session, tag: string): string | undefined {
   const name = /^<([?/]?\w+)/.exec(tag)?.[1] ?? '';
   switch (name) {
@@ -109,7 +109,7 @@ function obey(machine: Machine, session: Session, tag: string): string | undefin
   }
 }
 
-/** The button toggles, held or pressed; held, it also turns off what hangs. */
+/** Pressing or holding the button toggles the power. Holding it also powers off a hung host. */
 function press(machine: Machine, { writing }: Session, tag: string): readonly [string, string] {
   if (!writing) return SYNTAX;
   machine.orders.push(tag.replaceAll(/[<>/]/g, '').trim());

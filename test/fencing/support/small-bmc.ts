@@ -1,4 +1,4 @@
-/** The small BMC within a test's own process, on loopback; it ends with the test. */
+/** Runs the small BMC on loopback in the test process, until the test finishes. */
 import { onTestFinished } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -10,9 +10,9 @@ import { device } from './world.ts';
 
 export interface TestBmc extends SmallBmc {
   readonly chassis: PlayedChassis;
-  /** The built-in fence_ipmi for it. */
+  /** The built-in fence_ipmi for this BMC. */
   ipmi(attributes?: Readonly<Record<string, string>>, timeout?: Millis): FenceDevice;
-  /** The real ipmitool as its administrator, with suite 17 unless the words say otherwise. */
+  /** Runs the real ipmitool as the administrator, with suite 17 unless the arguments override it. */
   ipmitool(words: string, password?: string): Promise<RunResult>;
 }
 

@@ -1,4 +1,4 @@
-/** The fence machine on a stage: actors that answer when the test says so, a clock that is wound by hand. */
+/** A harness for the fence machine, with a manual clock and actors that the test controls. */
 import { expect } from 'vitest';
 import { createActor, fromPromise } from 'xstate';
 import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
@@ -31,7 +31,7 @@ export const planFor = (name: string): MethodPlan => ({
 });
 export const FOUND: Look = { kind: 'found', plan: planFor('ipmi'), proof: { ...PROVEN, alreadyOff: true } };
 
-/** For the request: what it answers is what the test says. */
+/** Help from other members, whose result the test controls. */
 export const HELP: FenceHelp = {
   fence: () => new Promise(() => {}),
   powerOn: () => new Promise(() => {}),
@@ -65,7 +65,7 @@ interface Answers {
 }
 type Asked = { readonly name: keyof Answers; readonly method: string; readonly signal: AbortSignal };
 
-/** The machine with actors that answer when the test says so. */
+/** Creates the machine with actors that the test controls. */
 export function stage(over: Partial<FenceRequest>) {
   const clock: HandClock = handClock();
   const told: string[] = [];
@@ -94,9 +94,9 @@ export function stage(over: Partial<FenceRequest>) {
       help: actorFor('help', () => '') as never,
       settle: actorFor('settle', () => '') as never,
       letIn: actorFor('letIn', () => '') as never,
-      // It waits beside the pause: answered by `comesBack`.
+      // This runs during the pause, and `comesBack` resolves it.
       watch: fromPromise<void, never>(() => watched.promise) as never,
-      // It runs beside the delay: answered by `cutShort`.
+      // This runs during the delay, and `cutShort` resolves it.
       shortcut: fromPromise<string | undefined, never>(() => shortcut.promise) as never,
       permit: actorFor('permit', () => '') as never,
     },
@@ -124,7 +124,7 @@ export function stage(over: Partial<FenceRequest>) {
     step: () => stepOf(actor.getSnapshot()),
     context: () => actor.getSnapshot().context,
     last: () => asked.at(-1),
-    /** Answers the actor that was asked last. */
+    /** Resolves the most recently invoked actor. */
     answer: async <K extends keyof Answers>(name: K, answer: Answers[K]) => {
       expect(asked.at(-1)?.name).toBe(name);
       settle?.resolve(answer as never);

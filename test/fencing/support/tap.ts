@@ -1,17 +1,17 @@
-/** Stands between the built-in agent and the network: a test sees each datagram, and loses, holds or changes it. */
+/** Intercepts the datagrams of the built-in agent, so that a test can drop, delay or modify them. */
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Datagrams } from '#src/host/ports.ts';
 import { NO_PROGRAMS, realPorts } from './world.ts';
 
-/** Passes a datagram on by calling `pass`: never, later, twice, or with another. */
+/** Forwards a datagram by calling `pass`, which a filter may skip, delay, repeat or call with other data. */
 export type Filter = (packet: Buffer, pass: (packet: Buffer) => void) => void;
 
 export interface Tap {
-  /** Without any program, so without ipmitool. */
+  /** No programs are available, including ipmitool. */
   readonly ports: AgentPorts;
   toBmc: Filter;
   fromBmc: Filter;
-  /** Sockets that are open. */
+  /** The number of open sockets. */
   sockets: number;
 }
 
@@ -47,7 +47,7 @@ export function createTap(): Tap {
   return tap;
 }
 
-/** Treats the datagram with that number, from 1 on, by `filter`, and passes all others. */
+/** Applies `filter` to the datagram with this number (starting at 1), and forwards all others. */
 export function only(number: number, filter: Filter): Filter {
   let seen = 0;
   return (packet, pass) => (++seen === number ? filter : PASS)(packet, pass);

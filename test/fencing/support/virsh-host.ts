@@ -1,6 +1,6 @@
 /**
- * A virtualization host as fence_virsh sees it: a real sshd on loopback that lets one key in, and behind it a virsh
- * that knows one guest, `node2`. The virsh is a stand-in that keeps the guest's state in a file.
+ * A virtualization host for fence_virsh: a real sshd on loopback that accepts one key, and a fake virsh that stores
+ * the state of one guest, `node2`, in a file.
  */
 import { execFile, spawn } from 'node:child_process';
 import { access, chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -12,17 +12,17 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { device } from '#test/fencing/support/world.ts';
 
 export interface VirshHost {
-  /** fence_virsh for the guest, with the names that files of RHEL 6 use. */
+  /** fence_virsh for the guest, with RHEL 6 attribute names. */
   readonly fence: (attributes?: Readonly<Record<string, string>>) => FenceDevice;
   readonly state: () => Promise<string>;
   readonly setState: (state: 'running' | 'shut off') => Promise<void>;
-  /** Path of a key that may not log in. */
+  /** The path of an unauthorized key. */
   readonly strangersKey: string;
   readonly stop: () => Promise<void>;
 }
 
 const run = promisify(execFile);
-/** What fence_virsh asks ssh for, so that its prompt can be told from all else. */
+/** The ssh options that fence_virsh uses to make the prompt recognizable. */
 const PROMPT = String.raw`-t '/bin/bash -c "PS1=\\[EXPECT\\]# /bin/bash --noprofile --norc"'`;
 
 export async function startVirshHost(): Promise<VirshHost> {
@@ -60,7 +60,7 @@ export async function startVirshHost(): Promise<VirshHost> {
           port: 'node2',
           power_wait: '0',
           power_timeout: '3',
-          // The host's key is new in each test; an administrator has it in known_hosts.
+          // Each test has a new host key. In production, the key would be in known_hosts.
           ssh_options: `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ${PROMPT}`,
           ...attributes,
         },
@@ -77,7 +77,7 @@ export async function startVirshHost(): Promise<VirshHost> {
   };
 }
 
-/** With a home of its own: what the user's own shell files do there may take longer than a login may. */
+/** Uses a separate home directory, because the user's shell startup files could exceed the login timeout. */
 function configuration(dir: string, port: number): string {
   return `ListenAddress 127.0.0.1
 Port ${port}
@@ -109,7 +109,7 @@ esac
 `;
 }
 
-/** Deadline 10 s. */
+/** Waits up to 10 s. */
 function listening(stderr: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
     let said = '';

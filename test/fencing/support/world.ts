@@ -1,4 +1,4 @@
-/** What the fencing tests share: a log that can be read, devices, and waiting for progress. */
+/** Shared helpers for the fencing tests: a readable log, devices, and waiting for progress. */
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { FenceJob, FenceProgress, FenceRequest } from '#src/fencing/fence-types.ts';
 import { type FencerPorts, startFence } from '#src/fencing/fencer.ts';
@@ -63,7 +63,7 @@ export const NO_PROGRAMS: Commands = {
   run: () => Promise.resolve({ kind: 'not-started', reason: 'no such file' }),
 };
 
-/** Ports of the built-in agent, for tests whose agents are all programs. */
+/** Ports that only the built-in agent uses, for tests whose agents are all programs. */
 export const UNUSED_BY_PROGRAMS = { datagrams: createDatagrams(), random: createRandom() };
 
 type ProgressOf<T extends FenceProgress['type']> = Extract<FenceProgress, { type: T }>;
@@ -71,7 +71,7 @@ type ProgressOf<T extends FenceProgress['type']> = Extract<FenceProgress, { type
 export interface WatchedJob {
   readonly job: FenceJob;
   readonly seen: readonly FenceProgress[];
-  /** The first report of this type, past or future; rejects with everything seen when it does not come in time. */
+  /** The first past or future report of this type. On a timeout, it rejects with all reports received. */
   first<T extends FenceProgress['type']>(type: T, within?: Millis): Promise<ProgressOf<T>>;
 }
 

@@ -1,4 +1,4 @@
-/** Services that really run on this host: real agents, real programs, a folder of their own. */
+/** A test bed for local services, with real agents, real programs and a temporary directory. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { createProcessAgent } from '#src/agents/process.ts';
@@ -14,9 +14,9 @@ import { service } from '#test/resources/service-samples.ts';
 
 export interface LocalBed extends Bed {
   readonly events: readonly LocalEvent[];
-  /** A daemon's view of this host; a second one is the daemon after a crash of the first. */
+  /** Creates a daemon's local services. A second call simulates the daemon after a crash. */
   daemon(services: readonly ServiceConfig[], deps?: Partial<LocalDeps>): LocalServices;
-  /** A `process` resource that appends to `order` when it starts and when it ends. */
+  /** A `process` resource that appends to `order` when it starts and when it exits. */
   traced(name: string, ...children: readonly ResourceConfig[]): ResourceConfig;
   failures(): readonly LocalEvent[];
   /** Closes all daemons too. */
@@ -61,7 +61,7 @@ export function makeLocalBed(): LocalBed {
   };
 }
 
-/** Agents that remember nothing of an earlier daemon. */
+/** Agents without any state from an earlier daemon. */
 export function newRegistry(): AgentRegistry {
   return createRegistry([createProcessAgent(), createOcfAgent()]);
 }
@@ -89,7 +89,7 @@ export function every(interval: number): readonly ActionOverride[] {
   return [{ name: 'status', depth: '*', interval, timeout: undefined }];
 }
 
-/** The reason of a failure; fails the test when it was none. */
+/** Returns the reason for a failure, and fails the test on success. */
 export function reasonOf(result: TreeResult): string {
   if (result.ok) throw new Error('it was a success');
   return result.reason;

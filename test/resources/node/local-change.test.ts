@@ -1,4 +1,4 @@
-/** A service that runs with real programs follows a new configuration: what did not change keeps its process. */
+/** Applying a new configuration to a running service. Unchanged resources keep their processes. */
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { every, type LocalBed, makeLocalBed, program, reasonOf, web } from './local-bed.ts';
@@ -15,7 +15,7 @@ function order(): readonly string[] {
   return readFileSync(bed.path('order'), 'utf8').trim().split('\n');
 }
 
-test('only what changed stops and starts, children with their parent', async () => {
+test('only changed resources and their children are restarted', async () => {
   const [a, b, c] = [bed.traced('a'), bed.traced('b', bed.traced('b1')), bed.traced('c')];
   const local = bed.daemon([web(a, b, c)], { configId: 'one' });
   expect(await local.start(ID)).toEqual({ ok: true });
@@ -31,7 +31,7 @@ test('only what changed stops and starts, children with their parent', async () 
   expect(order().slice(10)).toEqual(['-d', '-b1', '-b', '-a']);
 });
 
-test('a service that does not run, or has nothing to do, is left as it is', async () => {
+test('a service that is stopped or unchanged is not touched', async () => {
   const local = bed.daemon([web(bed.traced('a'))], { configId: 'one' });
   local.reconfigure([web(bed.traced('b'))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
@@ -41,19 +41,19 @@ test('a service that does not run, or has nothing to do, is left as it is', asyn
   expect(order()).toEqual(['+b']);
 });
 
-test('what cannot start makes the whole service one that may run, and a stop of the whole mends it', async () => {
+test('a failed start leaves the whole service possibly running, until the whole service is stopped', async () => {
   const a = bed.traced('a');
   const local = bed.daemon([web(a)], { configId: 'one' });
   await local.start(ID);
   local.reconfigure([web(a, program('bad', { command: 'exit 1' }))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
-  expect(reasonOf(await local.change(ID, 'start-changed'))).toMatch(/start of process:bad failed/);
+  expect(reasonOf(await local.change(ID, 'start-changed'))).toMatch(/process:bad failed to start/);
   expect(local.localState(ID)).toBe('may-run');
   expect(await local.stop(ID)).toEqual({ ok: true });
   expect(order()).toEqual(['+a', '-a']);
 });
 
-test('it is monitored by the new configuration afterwards', async () => {
+test('the service is monitored with the new configuration afterward', async () => {
   const a = bed.traced('a');
   const local = bed.daemon([web(a)], { configId: 'one' });
   await local.start(ID);
@@ -67,7 +67,7 @@ test('it is monitored by the new configuration afterwards', async () => {
   await expect.poll(() => bed.failures().length, { timeout: 10_000 }).toBe(1);
 });
 
-test('the daemon after a crash stops it by the configuration it was started with', async () => {
+test('after a daemon crash, a service is stopped with the configuration it was started with', async () => {
   const old = web(bed.traced('a'), bed.traced('b'));
   const first = bed.daemon([old], { configId: 'one' });
   await first.start(ID);
@@ -83,7 +83,7 @@ test('the daemon after a crash stops it by the configuration it was started with
   expect(order().at(-1)).toBe('-a');
 });
 
-test('a removed service is stopped by what it was started with, also after a crash of the daemon', async () => {
+test('a removed service is stopped with its original configuration, even after a daemon crash', async () => {
   const old = web(bed.traced('a'));
   const first = bed.daemon([old], { configId: 'one' });
   await first.start(ID);
@@ -96,11 +96,11 @@ test('a removed service is stopped by what it was started with, also after a cra
   expect(second.localState(ID)).toBe('stopped');
 });
 
-test('what was found stopped after a crash of the daemon is known to be stopped also when it is removed', async () => {
+test('a service that was found stopped after a daemon crash is still confirmed stopped after its removal', async () => {
   const config = web(program('a'));
   const before = bed.daemon([config], { configId: 'one' });
   expect((await before.start(config.id)).ok).toBe(true);
-  // Its stop was on the way when the daemon died, and nobody noted that it succeeded.
+  // The daemon died during the stop, so its success was never recorded.
   const other = bed.daemon([config], { configId: 'one', journalDirectory: bed.path('other') });
   await other.stop(config.id);
   const after = bed.daemon([config], { configId: 'one' });

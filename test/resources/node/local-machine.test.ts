@@ -1,4 +1,4 @@
-/** Every phase of a local service with every step: only a proof leads to `stopped`. */
+/** Every combination of phase and step of a local service. Only a proof leads to `stopped`. */
 import { describe, expect, it } from 'vitest';
 import {
   advance,
@@ -7,7 +7,7 @@ import {
   reportedState,
 } from '#src/resources/node/local-machine.ts';
 
-/** A dash: the step means nothing there. */
+/** A dash marks a step that is ignored in that phase. */
 const TABLE = `
                   unknown   stopped   starting  running   broken    stopping  stuck     leaving   awaited
   start           starting  starting  -         starting  starting  -         starting  -         starting
@@ -41,7 +41,7 @@ describe('phases', () => {
   }
 });
 
-it('only what is proven is confirmed', () => {
+it('only proven states are confirmed', () => {
   expect(head.map((phase) => reportedState(phase as LocalPhase))).toEqual([
     'may-run',
     'stopped',

@@ -1,4 +1,4 @@
-/** A live migration as this node has its part in it: what may run here meanwhile, and what a stop or a restart makes of it. */
+/** The local side of a live migration: what may be running here, and the effect of a stop or a restart. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Agent, Migration } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
@@ -17,7 +17,7 @@ afterEach(() => bed.clearAll());
 
 const guest: ResourceConfig = { ...program('guest', {}, every(100)), type: 'guest', id: 'guest:guest' };
 
-/** `process`, which moves nothing: its `migrate` ends when it is let, or is cancelled. */
+/** A `process` agent with a fake `migrate`, which returns when the test releases or cancels it. */
 function host(more: Partial<Migration> = {}) {
   const processes = newRegistry().find('process');
   if (processes === undefined) throw new Error('no process agent');
@@ -52,7 +52,7 @@ function host(more: Partial<Migration> = {}) {
   return { calls, release, daemon: (): LocalServices => bed.daemon([web(guest)], { registry }) };
 }
 
-it('what is to come may run here from then on, whatever a look has shown, until it is to come no more', async () => {
+it('an incoming service may be running here, regardless of probes, until it is no longer expected', async () => {
   const { calls, daemon } = host();
   const local = daemon();
   await local.probe(WEB);
@@ -68,7 +68,7 @@ it('what is to come may run here from then on, whatever a look has shown, until 
   expect(local.localState(WEB)).toBe('stopped');
 });
 
-it('what has come is found, adopted and monitored', async () => {
+it('a service that has arrived is detected, adopted and monitored', async () => {
   const { daemon } = host();
   const [local, outside] = [daemon(), daemon()];
   await local.probe(WEB);
@@ -80,7 +80,7 @@ it('what has come is found, adopted and monitored', async () => {
   await until('it is missed', () => bed.failures().length > 0);
 });
 
-it('nothing is prepared where it runs already', async () => {
+it('nothing is prepared if the service is already running here', async () => {
   const { calls, daemon } = host();
   const local = daemon();
   await local.start(WEB);
@@ -89,19 +89,19 @@ it('nothing is prepared where it runs already', async () => {
   expect(local.localState(WEB)).toBe('running');
 });
 
-it('a refusal says why', async () => {
+it('a refusal includes its reason', async () => {
   const { daemon } = host({ prepare: async () => ({ ok: false, reason: 'no such CPU', timedOut: false }) });
   const local = daemon();
   await local.probe(WEB);
   expect(reasonOf(await local.prepare(WEB))).toBe('guest:guest: no such CPU');
 });
 
-it('what goes is not monitored meanwhile, and only a look tells afterwards whether it has gone', async () => {
+it('an outgoing service is not monitored, and only a probe confirms that it has left', async () => {
   const { calls, release, daemon } = host();
   const [local, outside] = [daemon(), daemon()];
   await local.start(WEB);
   const moved = local.migrate(WEB, TARGET);
-  await until('it is under way', () => calls.some((call) => call.startsWith('migrate')));
+  await until('the migration', () => calls.some((call) => call.startsWith('migrate')));
   expect(calls.at(-1)).toBe('migrate to node2 at 10.0.0.2');
   expect(bed.events.at(-1)).toMatchObject({
     type: 'migrating',
@@ -119,7 +119,7 @@ it('what goes is not monitored meanwhile, and only a look tells afterwards wheth
   expect(bed.failures()).toEqual([]);
 });
 
-it('what stayed is monitored again when it is adopted', async () => {
+it('a service that stayed is monitored again once it is adopted', async () => {
   const { daemon } = host({ migrate: async () => ({ ok: false, reason: 'no route', timedOut: false }) });
   const [local, outside] = [daemon(), daemon()];
   await local.start(WEB);
@@ -130,32 +130,32 @@ it('what stayed is monitored again when it is adopted', async () => {
   await until('it is missed', () => bed.failures().length > 0);
 });
 
-it('a stop breaks it off, and stops', async () => {
+it('a stop aborts the migration and stops the service', async () => {
   const { calls, daemon } = host();
   const local = daemon();
   await local.start(WEB);
   const moved = local.migrate(WEB, TARGET);
-  await until('it is under way', () => calls.some((call) => call.startsWith('migrate')));
+  await until('the migration', () => calls.some((call) => call.startsWith('migrate')));
   expect(await local.stop(WEB)).toEqual({ ok: true });
   expect(reasonOf(await moved)).toBe('guest:guest: aborted');
   expect(local.localState(WEB)).toBe('stopped');
 });
 
-it('nothing migrates from where it is not known to run', async () => {
+it('a service cannot migrate from a node where it is not known to be running', async () => {
   const { calls, daemon } = host();
   const local = daemon();
   await local.probe(WEB);
-  expect(reasonOf(await local.migrate(WEB, TARGET))).toContain('not known to run');
+  expect(reasonOf(await local.migrate(WEB, TARGET))).toContain('not known to be running');
   expect(calls).toEqual([]);
 });
 
-it('one that nobody waits for any more is broken off, and the look that waited behind it comes', async () => {
+it('an abandoned migration is aborted, and the queued probe runs', async () => {
   const { calls, daemon } = host();
   const local = daemon();
   local.breakOff(WEB);
   await local.start(WEB);
   const moved = local.migrate(WEB, TARGET);
-  await until('it is under way', () => calls.some((call) => call.startsWith('migrate')));
+  await until('the migration', () => calls.some((call) => call.startsWith('migrate')));
   const seen = local.probeAsOrdered(WEB);
   local.breakOff(WEB);
   expect(reasonOf(await moved)).toContain('aborted');

@@ -26,7 +26,7 @@ const kill = (name: string): void => {
   process.kill(recorded(name).pid, 'SIGKILL');
 };
 
-it('a program that dies is reported at once, once, with the reason', async () => {
+it('a program that dies is reported immediately, once, with the reason', async () => {
   const daemon = bed.daemon([web(program('one', {}, every(50)), program('two', {}, every(3_600_000)))]);
   await daemon.start(WEB);
   kill('two');
@@ -36,7 +36,7 @@ it('a program that dies is reported at once, once, with the reason', async () =>
       type: 'failed',
       service: WEB,
       resource: 'process:two',
-      reason: expect.stringMatching(/^not running: the program ended, signal SIGKILL$/),
+      reason: expect.stringMatching(/^not running: the program exited, signal SIGKILL$/),
     },
   ]);
   expect(daemon.localState(WEB)).toBe('may-run');
@@ -52,7 +52,7 @@ it('a check that fails is reported', async () => {
   rmSync(bed.path('ok'));
   await until('the report', () => bed.failures().length > 0);
   expect(bed.failures()).toMatchObject([
-    { resource: 'process:app', reason: 'failed: check ended with exit code 1' },
+    { resource: 'process:app', reason: 'failed: check exited with code 1' },
   ]);
 });
 
@@ -71,35 +71,37 @@ it('a service that was adopted is monitored without being started', async () => 
   await until('the report', () => bed.failures().length > 0);
 });
 
-it('an ordered stop is no failure, and an earlier look does not hold it up', async () => {
+it('a requested stop is not a failure, and a running monitor does not delay it', async () => {
   const check = `touch ${bed.path('looking')}; test ! -e ${bed.path('up')} || exec sleep 1000`;
   const daemon = bed.daemon([web(program('app', { check }, every(10)))]);
   await daemon.start(WEB);
   writeFileSync(bed.path('up'), '');
   rmSync(bed.path('looking'));
-  await until('a look that hangs', () => existsSync(bed.path('looking')));
+  await until('a monitor that hangs', () => existsSync(bed.path('looking')));
   expect(await daemon.stop(WEB)).toEqual({ ok: true });
   expect(bed.failures()).toEqual([]);
 });
 
-it('what runs, but not well, is news once; how far that has come is shown', async () => {
+it('a degraded resource is reported once, and its progress is shown', async () => {
   const own = createProcessAgent();
   let percent = 0;
   const syncs = async () =>
     ({
       status: 'degraded',
-      reason: 'it is being resynced',
+      reason: 'resync in progress',
       progress: { percent, words: `${percent++} %` },
     }) as const;
   const registry = createRegistry([{ ...own, monitor: syncs }]);
   const daemon = bed.daemon([web(program('disk', {}, every(10)))], { registry });
   await daemon.start(WEB);
-  await until('some progress', () => daemon.warnings().some(({ text }) => text.endsWith('resynced (5 %)')));
+  await until('some progress', () =>
+    daemon.warnings().some(({ text }) => text.endsWith('resync in progress (5 %)')),
+  );
   expect(bed.events.filter(({ type }) => type === 'degraded')).toHaveLength(1);
 });
 
 describe('a frozen service', () => {
-  it('is not monitored; thawed, it is looked at at once', async () => {
+  it('is not monitored, and is checked immediately when it is thawed', async () => {
     const counted = `echo >> ${bed.path('looks')}; true`;
     const daemon = bed.daemon([web(program('app', { check: counted }, every(10)))]);
     await daemon.start(WEB);
@@ -155,11 +157,11 @@ describe('timing', () => {
   };
   const action = { name: 'monitor', depth: 0 as number | '*', interval: undefined, timeout: undefined };
 
-  it('is the agent’s unless the file says otherwise', () => {
+  it('comes from the agent unless the configuration overrides it', () => {
     expect(effectiveTiming(agent, [])).toEqual(agent);
   });
 
-  it('start and stop take the timeout of the file', () => {
+  it('start and stop use the configured timeout', () => {
     const actions = [
       { ...action, name: 'start', timeout: 7 },
       { ...action, name: 'stop', timeout: 8 },
@@ -185,7 +187,7 @@ describe('timing', () => {
     });
   });
 
-  it('depth * concerns every monitor, and sets none going that never runs by itself', () => {
+  it('depth * applies to every monitor, but does not enable one that is disabled by default', () => {
     const all = [{ ...action, name: 'status', depth: '*' as const, interval: 5, timeout: 6 }];
     expect(effectiveTiming(agent, all).monitors).toEqual([
       { depth: 0, interval: 5, timeout: 6 },

@@ -1,4 +1,4 @@
-/** What a daemon does about the operations that its predecessor was carrying out when it was killed. */
+/** How a daemon handles the operations that were in progress when its predecessor was killed. */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createProcessAgent } from '#src/agents/process.ts';
@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => bed.clearAll());
 
-/** A program whose start goes on for as long as `slow` runs; `slow` leaves its pid in `pid`. */
+/** A program whose start lasts as long as `slow` runs. `slow` writes its PID to `pid`. */
 function slowly(slow: string): ResourceConfig {
   return program('app', { check: slow, start_timeout: '30s' });
 }
@@ -28,7 +28,7 @@ function journal() {
   return found;
 }
 
-/** The disk as a daemon leaves it that is killed at this instant; what it was doing goes on. */
+/** Copies the disk state as if the daemon were killed now. Its operations keep running. */
 function crash(): string {
   const folder = bed.path('crashed');
   mkdirSync(folder);
@@ -60,7 +60,7 @@ async function interruptedStart(
   };
 }
 
-it('ends the programs of an interrupted start before anyone looks', async () => {
+it('kills the programs of an interrupted start before any probe', async () => {
   const { folder, end } = await interruptedStart(hangs());
   const orphan = group('pid');
   const after = bed.daemon([web(slowly('true'))], { journalDirectory: folder });
@@ -69,7 +69,7 @@ it('ends the programs of an interrupted start before anyone looks', async () => 
   await end();
 });
 
-it('also finds what has left the process group and was never noted', async () => {
+it('also finds unrecorded processes that have left the process group', async () => {
   const daemon = `setsid sh -c 'echo $$ > ${bed.path('pid')}; trap "" TERM; for i in $(seq 600); do sleep 0.1; done' & wait`;
   const { folder, end } = await interruptedStart(daemon);
   const orphan = group('pid');
@@ -80,7 +80,7 @@ it('also finds what has left the process group and was never noted', async () =>
   await end();
 });
 
-it('leaves the program itself alone: it is found by its record', async () => {
+it('does not kill the service program itself, which is found through its record', async () => {
   const { folder, end } = await interruptedStart(hangs());
   const after = bed.daemon([web(program('app'))], { journalDirectory: folder });
   await after.recover();
@@ -96,7 +96,7 @@ it('forgets the operations of an earlier boot', async () => {
   await end();
 });
 
-it('an operation that came to its end is not in the journal, and what it started lives on', async () => {
+it('a completed operation is not in the journal, and the processes that it started keep running', async () => {
   const daemon = bed.daemon([web(program('app'))]);
   await daemon.start(WEB);
   await daemon.close();
@@ -109,32 +109,32 @@ it('an operation that came to its end is not in the journal, and what it started
   expect(journal()).toMatchObject({ operations: [], begun: [] });
 });
 
-it('agents hear of what a version without their notes has started, until it is known to be down', async () => {
+it('agents are notified of a service that an older version started, until it is confirmed stopped', async () => {
   const first = bed.daemon([web(program('app'))]);
   await first.start(WEB);
   await first.close();
   const { unnoted: _, ...earlier } = journal();
   writeFileSync(bed.path('operations.json'), JSON.stringify(earlier));
-  const told: unknown[] = [];
+  const reports: unknown[] = [];
   const real = createProcessAgent();
   const monitor: typeof real.monitor = (operation, depth) => {
-    told.push(operation.unnoted);
+    reports.push(operation.unnoted);
     return real.monitor(operation, depth);
   };
-  // What the second one writes, the third one reads.
+  // The third daemon reads what the second one writes.
   for (const stops of [false, true]) {
     const daemon = bed.daemon([web(program('app'))], { registry: createRegistry([{ ...real, monitor }]) });
     await daemon.recover();
     await daemon.probe(WEB);
-    expect(told).toEqual([true]);
+    expect(reports).toEqual([true]);
     if (stops) await daemon.stop(WEB);
     if (stops) await daemon.probe(WEB);
     await daemon.close();
-    expect(told.splice(0)).toEqual(stops ? [true, false] : [true]);
+    expect(reports.splice(0)).toEqual(stops ? [true, false] : [true]);
   }
 });
 
-it('warns of what this host has against a service, for as long as that is configured', async () => {
+it('warns about host problems with a service for as long as the service is configured', async () => {
   const objection = async () => "10.0.0.1 is this host's own address on lan";
   const registry = createRegistry([{ ...createProcessAgent(), objection }]);
   const daemon = bed.daemon([web(program('app'))], { registry });
@@ -145,7 +145,7 @@ it('warns of what this host has against a service, for as long as that is config
   expect(daemon.warnings()).toEqual([]);
 });
 
-it('a damaged journal is kept aside, and nothing counts as stopped for want of a program then', async () => {
+it('a damaged journal is moved aside, and a missing program then does not prove that a service is stopped', async () => {
   writeFileSync(bed.path('operations.json'), '{"version":1,"bo');
   const missing = { ...program('x'), type: 'ocf', id: 'ocf:x', attributes: { agent: 'NotInstalledHere' } };
   const daemon = bed.daemon([web(missing)]);
@@ -154,8 +154,8 @@ it('a damaged journal is kept aside, and nothing counts as stopped for want of a
   expect((await daemon.probe(WEB)).state).toBe('may-run');
 });
 
-it('a failed start whose agent even KILL did not end proves nothing stopped, until it has ended', async () => {
-  // A process that hangs in the kernel can't be made here; the kernel's word that the last group lives on can.
+it('after a failed start whose agent survives SIGKILL, nothing is confirmed stopped until the agent exits', async () => {
+  // A process that hangs in the kernel cannot be created here, so the test reports the last group as alive.
   let hanging = true;
   const groups: ProcessId[] = [];
   const commands = {
@@ -181,7 +181,7 @@ it('a failed start whose agent even KILL did not end proves nothing stopped, unt
   expect(daemon.localState(WEB)).toBe('may-run');
   expect(await daemon.stop(WEB)).toMatchObject({
     ok: false,
-    reason: expect.stringContaining('cannot be ended'),
+    reason: expect.stringContaining('cannot kill the processes'),
   });
   expect(daemon.localState(WEB)).toBe('may-run');
   hanging = false;

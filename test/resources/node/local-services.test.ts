@@ -1,4 +1,4 @@
-/** Starting and stopping services on this host: their order, their failures, and what may be said of them meanwhile. */
+/** Starting and stopping local services: ordering, failures, and the states that are reported. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -25,14 +25,14 @@ const dummy: ResourceConfig = {
   id: 'ocf:dummy',
   attributes: { agent: 'Dummy' },
 };
-/** Never healthy, so its start waits for its end, however slow the machine is. */
+/** The check never succeeds, so the start waits for the program to exit, however slow the machine is. */
 const broken = program('broken', { command: 'echo "cannot bind port 80"; exit 1', check: 'exit 1' });
 
 function stubborn(name: string): ResourceConfig {
   return { ...program(name), type: 'stubborn', id: `stubborn:${name}` };
 }
 
-/** A type whose stop fails until `obeys` says otherwise; all else is that of `process`. */
+/** A `process` agent whose stop fails until `obeys` returns true. */
 function withStubborn(obeys: (attempt: number) => boolean) {
   const base = newRegistry();
   const processes = base.find('process');
@@ -64,7 +64,7 @@ describe('order', () => {
     expect(daemon.localState(WEB)).toBe('stopped');
   });
 
-  it('works with OCF agents beside programs, and reports every step', async () => {
+  it('combines OCF agents with programs, and reports every step', async () => {
     const daemon = bed.daemon([web(program('app'), dummy)]);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
@@ -83,7 +83,7 @@ describe('order', () => {
     ]);
   });
 
-  it('a start that was repeated changes nothing', async () => {
+  it('a repeated start changes nothing', async () => {
     const daemon = bed.daemon([web(bed.traced('app'))]);
     await daemon.start(WEB);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
@@ -93,11 +93,12 @@ describe('order', () => {
 });
 
 describe('a start that fails', () => {
-  it('names the resource and the reason, ends there, and leaves a service that may run until it is stopped', async () => {
+  it('reports the resource and the reason, goes no further, and leaves the service possibly running', async () => {
     const daemon = bed.daemon([web(bed.traced('one'), broken, bed.traced('three'))]);
     expect(await daemon.start(WEB)).toEqual({
       ok: false,
-      reason: 'start of process:broken failed: the program ended at once, exit code 1: cannot bind port 80',
+      reason:
+        'process:broken failed to start: the program exited immediately, exit code 1: cannot bind port 80',
       dropped: false,
     });
     expect(bed.lines('order')).toEqual(['+one']);
@@ -107,7 +108,7 @@ describe('a start that fails', () => {
     expect(daemon.localState(WEB)).toBe('stopped');
   });
 
-  it('does nothing at all when a type has no agent here, and is proven stopped then', async () => {
+  it('does nothing if a type has no agent here, and the service is confirmed stopped', async () => {
     const guest = { ...program('guest'), type: 'vm', id: 'vm:guest' };
     const daemon = bed.daemon([web(bed.traced('disk'), guest)]);
     expect(await daemon.start(WEB)).toMatchObject({
@@ -119,7 +120,7 @@ describe('a start that fails', () => {
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
   });
 
-  it('says so when the service is not configured', async () => {
+  it('reports that the service is not configured', async () => {
     const daemon = bed.daemon([]);
     expect(await daemon.start('service:nope')).toMatchObject({ ok: false });
     expect(daemon.localState('service:other')).toBe('stopped');
@@ -127,7 +128,7 @@ describe('a start that fails', () => {
 });
 
 describe('a stop', () => {
-  it('interrupts a start and comes to an end without waiting for it', async () => {
+  it('interrupts a start and completes without waiting for it', async () => {
     const daemon = bed.daemon([
       web(program('first'), program('slow', { check: 'false', start_timeout: '1h' })),
     ]);
@@ -155,13 +156,13 @@ describe('a stop', () => {
     expect(bed.lines('order')).toEqual([]);
   });
 
-  it('that fails is reported with the resource, every other resource is stopped, and it may run', async () => {
+  it('that fails names the resource, stops all other resources, and leaves the service possibly running', async () => {
     const { registry, attempts } = withStubborn(() => false);
     const daemon = bed.daemon([web(bed.traced('disk'), stubborn('mount'), bed.traced('site'))], { registry });
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toEqual({
       ok: false,
-      reason: 'stop of stubborn:mount failed: device is busy (tried twice)',
+      reason: 'stubborn:mount failed to stop: device is busy (tried twice)',
       dropped: false,
     });
     expect(attempts()).toBe(2);
@@ -178,12 +179,12 @@ describe('a stop', () => {
     expect(daemon.localState(WEB)).toBe('stopped');
   });
 
-  it('after a failed stop, the next one that succeeds is proof again', async () => {
+  it('that succeeds after a failed stop confirms that the service is stopped', async () => {
     const { registry } = withStubborn((attempt) => attempt > 2);
     const daemon = bed.daemon([web(stubborn('mount'))], { registry });
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toMatchObject({ ok: false });
-    // It is found running, but a service that could not be stopped is not well.
+    // The service is found running, but it is not healthy because its stop failed.
     expect(await daemon.probe(WEB)).toEqual({
       state: 'may-run',
       reason: 'it runs, and its last stop failed',
@@ -205,7 +206,7 @@ describe('a stop', () => {
 });
 
 describe('a probe', () => {
-  it('tells stopped, running and mixed apart, and changes nothing', async () => {
+  it('distinguishes stopped, running and mixed states, and changes nothing', async () => {
     const config = web(program('one'), program('two'), dummy);
     const before = bed.daemon([config]);
     expect(before.localState(WEB)).toBe('may-run');
@@ -238,7 +239,7 @@ describe('a probe', () => {
     expect((await after.probe(WEB)).state).toBe('may-run');
   });
 
-  it('an ordered probe waits for the operation in progress', async () => {
+  it('a requested probe waits for the operation in progress', async () => {
     const daemon = bed.daemon([web(bed.traced('a'), bed.traced('b'))]);
     const start = daemon.start(WEB);
     expect(await daemon.probeAsOrdered(WEB)).toEqual({ state: 'running', reason: '' });
@@ -246,8 +247,8 @@ describe('a probe', () => {
   });
 });
 
-describe('many orders', () => {
-  it('drops what has not begun, and carries out what has', async () => {
+describe('many commands', () => {
+  it('drops queued commands, and completes those in progress', async () => {
     const services = ['a', 'b', 'c'].map((name) =>
       service({ id: `service:${name}`, name, resources: [bed.traced(name)] }),
     );
@@ -274,7 +275,7 @@ describe('many orders', () => {
     expect((await Promise.all(services.map(({ id }) => daemon.stop(id)))).every(({ ok }) => ok)).toBe(true);
   });
 
-  it('works on no more services at the same time than allowed', async () => {
+  it('respects the limit on concurrent services', async () => {
     const services = Array.from({ length: 10 }, (_, at) =>
       service({ id: `service:s${at}`, name: `s${at}`, resources: [program('p')] }),
     );
@@ -294,7 +295,7 @@ describe('many orders', () => {
 });
 
 describe('a new configuration', () => {
-  it('a running service is stopped by the configuration it was started with', async () => {
+  it('a running service is stopped with the configuration it was started with', async () => {
     const daemon = bed.daemon([web(bed.traced('old'))]);
     await daemon.start(WEB);
     daemon.reconfigure([web(bed.traced('new'))]);
@@ -304,7 +305,7 @@ describe('a new configuration', () => {
     expect(bed.lines('order')).toEqual(['+old', '-old', '+new']);
   });
 
-  it('a service that is gone from it can still be stopped', async () => {
+  it('a removed service can still be stopped', async () => {
     const daemon = bed.daemon([web(bed.traced('app'))]);
     await daemon.start(WEB);
     daemon.reconfigure([]);
@@ -316,19 +317,19 @@ describe('a new configuration', () => {
 
 describe('a disk that hangs', () => {
   const files = { ...ports.files, writeDurably: () => new Promise<void>(() => {}) };
-  // The journal's deadline comes at once; nothing else of these orders needs longer than this.
+  // The journal times out immediately. No other step of these commands needs that long.
   const clock = {
     ...ports.clock,
     after: (delay: number, fn: () => void) => ports.clock.after(delay === 10_000 ? 0 : delay, fn),
   };
 
-  it('holds up neither the answer to a start nor a stop', async () => {
+  it('blocks neither the result of a start nor a stop', async () => {
     const before = bed.daemon([web(bed.traced('app'))]);
     await before.start(WEB);
     await before.close();
     const daemon = bed.daemon([web(bed.traced('app'))], { ports: { ...ports, files, clock } });
     expect(reasonOf(await daemon.start(WEB))).toBe(
-      'cannot note the operation on disk: no answer from the disk within 10 s',
+      'cannot write the operation journal: the write timed out after 10 s',
     );
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
     expect(bed.lines('order')).toEqual(['+app', '-app']);
@@ -350,17 +351,17 @@ describe.runIf(process.getuid?.() === 0)('a full disk', () => {
     try {
       writeFileSync(`${disk}/filler`, Buffer.alloc(65_536));
     } catch {
-      // Full now.
+      // The disk is now full.
     }
   }
 
-  it('refuses a start in words, carries out a stop, and goes on when there is room again', async () => {
+  it('rejects a start with a reason, executes a stop, and recovers when space is available', async () => {
     const daemon = bed.daemon([web(bed.traced('app'))], { journalDirectory: disk });
     await daemon.probe(WEB);
     fill();
     expect(await daemon.start(WEB)).toMatchObject({
       ok: false,
-      reason: expect.stringMatching(/^cannot note the operation on disk: .*no space/),
+      reason: expect.stringMatching(/^cannot write the operation journal: .*no space/),
     });
     expect(daemon.localState(WEB)).toBe('stopped');
     expect(bed.lines('order')).toEqual([]);

@@ -64,7 +64,7 @@ describe('a start', () => {
   it('starts nothing if an active resource cannot be stopped', async () => {
     const local = await daemon(web(script('disk'), script('server', '[ $1 != stop ] || exit 1')));
     startManually('server');
-    expect(reasonOf(await local.start(WEB))).toContain('stop of script:server failed');
+    expect(reasonOf(await local.start(WEB))).toContain('script:server failed to stop');
     expect(bed.lines('order')).toEqual([]);
     await local.stop(WEB);
     expect(await local.probe(WEB)).toMatchObject({ state: 'may-run', partlyRuns: true });
@@ -120,7 +120,7 @@ describe('the probe of a service that does not run here', () => {
     expect(await local.findStrays(WEB)).toEqual([]);
   });
 
-  it('leaves a resource alone that another service on this node uses', async () => {
+  it('does not touch a resource that another service on this node uses', async () => {
     const shared = script('shared');
     const local = await daemon(
       web(shared),
@@ -132,7 +132,7 @@ describe('the probe of a service that does not run here', () => {
     expect(bed.lines('order')).not.toContain('-shared');
   });
 
-  it('leaves a unit alone that another service on this node runs under another name', async () => {
+  it('does not touch a unit that another service on this node runs under another name', async () => {
     // The two scripts stand for one unit, like two `samba` resources.
     const [mine, other] = [script('smbd'), script('alias', `exec ${bed.path('smbd')} $1`)];
     const registry = createRegistry([{ ...createScriptAgent(), unitOf: () => 'smbd.service' }]);

@@ -1,9 +1,9 @@
-/** Orders for the instances of other nodes are answered without a look; all others pass, with all that they say. */
+/** Commands for the instances of other nodes return without a probe. All others are forwarded unchanged. */
 import { expect, test } from 'vitest';
 import { withoutOthersInstances } from '#src/cluster/node-services.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 
-test('a look for a guest that leaves passes on where it goes', async () => {
+test('a probe for an outgoing guest forwards the migration target', async () => {
   const asked: unknown[] = [];
   const running = { state: 'running', reason: '' } as const;
   const local = {

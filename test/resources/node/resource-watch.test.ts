@@ -1,4 +1,4 @@
-/** Looks at one resource: which depth when, in virtual time. */
+/** The schedule of monitor depths for one resource, in virtual time. */
 import { expect, it } from 'vitest';
 import type { AgentTiming, MonitorResult } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
@@ -10,7 +10,7 @@ import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { resource } from '#test/resources/service-samples.ts';
 
 const RUNS: MonitorResult = { status: 'running', reason: '' };
-/** Depths and intervals as rgmanager's agents have them. */
+/** The depths and intervals of rgmanager's agents. */
 const TIMING: AgentTiming = {
   startTimeout: 20_000,
   stopTimeout: 20_000,
@@ -21,7 +21,7 @@ const TIMING: AgentTiming = {
   ],
 };
 
-/** What was looked at, `second:depth`, in so many seconds; a look takes no time. */
+/** Returns the monitors that ran in this period, as `second:depth`. A monitor takes no time. */
 async function looks(
   seconds: number,
   from: Partial<Watched> = {},
@@ -30,7 +30,7 @@ async function looks(
   const timeline = createTimeline();
   const clock = createClock(timeline, 0, { over: false });
   const seen: string[] = [];
-  const told: string[] = [];
+  const reports: string[] = [];
   let happened: () => void = () => {};
   const runner = {
     timing: async () => options.timing ?? TIMING,
@@ -50,27 +50,27 @@ async function looks(
       service: 'service:web',
       resource: resource('ip:a'),
       first: 'interval',
-      degraded: (reason) => reason !== '' && told.push(`degraded ${reason}`),
-      failed: (reason) => told.push(`failed ${reason}`),
+      degraded: (reason) => reason !== '' && reports.push(`degraded ${reason}`),
+      failed: (reason) => reports.push(`failed ${reason}`),
       ...from,
     },
   );
   await timeline.run(seconds * 1000, () => {});
   return {
     seen,
-    told,
+    told: reports,
     watch,
     happened: () => happened(),
     run: (s: number) => timeline.run(s * 1000, () => {}),
   };
 }
 
-it('of the depths that are due the deepest is used, and the others count as done with it', async () => {
+it('the deepest monitor that is due runs, and replaces the shallower ones', async () => {
   const { seen } = await looks(65);
   expect(seen).toEqual(['10:0/5', '20:0/5', '30:10/6', '40:0/5', '50:0/5', '60:20/7']);
 });
 
-it('every depth has the interval and the timeout that the file gives it', async () => {
+it('every depth uses its configured interval and timeout', async () => {
   const timing = effectiveTiming(TIMING, [
     { name: 'status', depth: '*', interval: 20_000, timeout: undefined },
     { name: 'status', depth: 20, interval: 0, timeout: undefined },
@@ -80,15 +80,20 @@ it('every depth has the interval and the timeout that the file gives it', async 
   expect(seen).toEqual(['20:0/5', '40:10/3', '60:0/5', '80:10/3']);
 });
 
-it('a result counts once: what failed and runs again at the next look is well', async () => {
+it('a result is used once, so a resource that passes its next monitor is healthy', async () => {
   const failing: MonitorResult = { status: 'degraded', reason: 'slow' };
-  const { told, seen } = await looks(45, {}, { result: (look) => (look === 1 ? failing : RUNS) });
-  expect(told).toEqual(['degraded slow']);
+  const { told: reports, seen } = await looks(45, {}, { result: (look) => (look === 1 ? failing : RUNS) });
+  expect(reports).toEqual(['degraded slow']);
   expect(seen).toHaveLength(4);
 });
 
-it('a failure ends the looks; a look can also be had at once, and when something happened', async () => {
-  const { seen, told, happened, run } = await looks(
+it('a failure ends monitoring, and a request or an event triggers an immediate monitor', async () => {
+  const {
+    seen,
+    told: reports,
+    happened,
+    run,
+  } = await looks(
     1,
     { first: 'now' },
     { result: (look) => (look === 3 ? { status: 'not-running', reason: 'gone' } : RUNS) },
@@ -99,5 +104,5 @@ it('a failure ends the looks; a look can also be had at once, and when something
   expect(seen).toEqual(['0:0/5', '1:0/5']);
   await run(120);
   expect(seen).toEqual(['0:0/5', '1:0/5', '11:0/5']);
-  expect(told).toEqual(['failed not running: gone']);
+  expect(reports).toEqual(['failed not running: gone']);
 });

@@ -1,6 +1,6 @@
 /**
- * The table of states and commands, as clusvcadm prints it. `ok`: carried out, or recorded. `waits`: the command has to wait
- * for its turn, and gets AGAIN only if that does not come. Where rgmanager had another answer, the row says which.
+ * The result of each command in each state, as clusvcadm prints it. `ok` means executed or recorded. `waits` means
+ * queued, with AGAIN only after a timeout. Comments mark the rows that differ from rgmanager.
  */
 import { describe, expect, test } from 'vitest';
 import { resultText } from '#src/apps/cli/result-texts.ts';
@@ -45,18 +45,18 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   stopped: ['ok', 'ok', 'ok', 'ok', 'ok', 'ok', 'ok', INVAL],
   starting: [RUN, 'ok', 'ok', 'waits', 'waits', 'waits', 'ok', 'waits'],
   started: [RUN, 'ok', 'ok', 'ok', 'ok', 'ok', 'ok', RUN],
-  // rgmanager never had it.
+  // rgmanager did not have this state.
   checking: ['waits', 'ok', 'ok', 'waits', 'waits', 'waits', 'ok', 'waits'],
-  // enable: rgmanager said that it runs already.
+  // For enable, rgmanager reported that the service was already running.
   stopping: ['waits', 'ok', 'ok', 'waits', 'waits', 'waits', 'ok', 'waits'],
   failed: [ABORT, 'ok', FAIL, FAIL, FAIL, 'waits', 'ok', INVAL],
-  // rgmanager's `recoverable`. enable: started a second time; stop, restart, relocate: Failure.
+  // In rgmanager's `recoverable`, enable started a second copy, and stop, restart and relocate failed.
   'recovering, being stopped': ['waits', 'ok', 'ok', 'waits', 'waits', 'waits', 'ok', 'waits'],
-  // rgmanager's `recovering`. enable: "Success" for nothing; freeze and convalesce: try again.
+  // In rgmanager's `recovering`, enable succeeded without effect, and freeze and convalesce returned "try again".
   'recovering, without a node': ['ok', 'ok', 'ok', 'ok', 'ok', 'ok', 'ok', INVAL],
   disabled: ['ok', 'ok', 'ok', INVAL, INVAL, 'ok', 'ok', INVAL],
   uninitialized: ['ok', 'ok', INVAL, INVAL, INVAL, 'ok', 'ok', INVAL],
-  // rgmanager never had it: two copies run. It answers like `failed`.
+  // rgmanager had no state for two running copies. The results are those of `failed`.
   error: [ABORT, 'ok', FAIL, FAIL, FAIL, 'waits', 'ok', INVAL],
 };
 
@@ -67,14 +67,14 @@ function answer(state: ServiceEntry, command: OperatorEvent): string {
   return refused.code === 'AGAIN' ? 'waits' : `${text} ${exit}`;
 }
 
-describe('what clusvcadm answers for a service that is', () => {
+describe('the clusvcadm result for a service that is', () => {
   test.each(Object.keys(STATES))('%s', (name) => {
     const state = STATES[name] as ServiceEntry;
     const answers = COMMANDS.map((command) => [command.type, answer(state, command)]);
     expect(answers).toEqual(COMMANDS.map(({ type }, at) => [type, TABLE[name]?.[at]]));
   });
 
-  test.each(Object.keys(STATES))('%s, and frozen: nothing but freeze and thaw', (name) => {
+  test.each(Object.keys(STATES))('%s and frozen: only freeze and thaw are accepted', (name) => {
     const state = { ...(STATES[name] as ServiceEntry), frozen: true };
     const allowed = COMMANDS.filter((command) => answer(state, command) === 'ok').map(({ type }) => type);
     expect(allowed).toEqual(['freeze', 'thaw']);
@@ -82,12 +82,12 @@ describe('what clusvcadm answers for a service that is', () => {
   });
 });
 
-test('every refusal says what to do, on one line', () => {
+test('every refusal gives the remedy on one line', () => {
   for (const state of Object.values(STATES)) {
     for (const command of COMMANDS) {
       const message = refusal('service:web', state, command)?.message;
       if (message === undefined) continue;
-      expect(message).toMatch(/^service:web .{10,}$/);
+      expect(message).toMatch(/^(?:all resources of )?service:web .{10,}$/);
     }
   }
 });
@@ -97,6 +97,6 @@ test.each([
   ['DEPEND', 'Operation violates dependency rule', 249],
   ['DOMAIN', 'Service not runnable', 241],
   ['NODE', 'Target node dead / nonexistent', 244],
-] as const)('%s is told in the words and by the exit code of rgmanager', (code, text, exit) => {
+] as const)('%s has the same message and exit code as in rgmanager', (code, text, exit) => {
   expect(resultText(code)).toEqual({ text, exit });
 });

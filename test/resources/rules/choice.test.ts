@@ -1,4 +1,4 @@
-/** What decided for a node, as the ledger keeps it for whoever asks later. */
+/** The reason for choosing a node, as recorded in the ledger. */
 import { expect, test } from 'vitest';
 import { choiceOf } from '#src/resources/rules/choice.ts';
 import { prefers } from '#test/cluster/support/cluster.ts';
@@ -6,17 +6,17 @@ import { bench, type ServicesPlan } from '#test/cluster/support/services.ts';
 
 const DOMAINS = [prefers('home', 2, 1)];
 
-/** In each plan, the service `it` is about is the last one. */
+/** The last service of each plan, `it`, is the one under test. */
 const PLANS: readonly (readonly [rule: string, plan: ServicesPlan])[] = [
   [
-    'first in its failover domain: priority 1',
+    'preferred node in the failover domain (priority 1)',
     { nodes: 2, services: [{ name: 'it', domain: 'home' }], domains: DOMAINS },
   ],
-  ['the least load', { nodes: 2, services: [{ name: 'a' }, { name: 'it' }] }],
-  ['all were equal, and it comes first', { nodes: 2, services: [{ name: 'it' }] }],
-  ['no other node could take it', { nodes: 2, services: [{ name: 'it' }], missing: [2] }],
+  ['least loaded node', { nodes: 2, services: [{ name: 'a' }, { name: 'it' }] }],
+  ['lowest node ID among equal nodes', { nodes: 2, services: [{ name: 'it' }] }],
+  ['only eligible node', { nodes: 2, services: [{ name: 'it' }], missing: [2] }],
   [
-    'no other node could take it',
+    'only eligible node',
     {
       nodes: 2,
       services: [
@@ -26,7 +26,7 @@ const PLANS: readonly (readonly [rule: string, plan: ServicesPlan])[] = [
     },
   ],
   [
-    'no other service was there',
+    'node without other services',
     {
       nodes: 2,
       services: [

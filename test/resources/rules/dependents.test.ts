@@ -1,4 +1,4 @@
-/** In which order services that depend on each other stop, and who has to make way. */
+/** The stop order of dependent services, and which dependents must be stopped. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -28,7 +28,7 @@ const instance = (node: number, more: Partial<Named> = {}): Named => ({
   ...more,
 });
 
-describe('what has to make way', () => {
+describe('a dependent must be stopped', () => {
   const all = services({ name: 'disk' }, { name: 'guest', depend: ['service:disk'] });
   const why = (disk: ServiceEntry, guest: ServiceEntry): string | undefined => {
     const index = createServiceIndex(all, ({ name }) => (name === 'disk' ? disk : guest));
@@ -42,7 +42,7 @@ describe('what has to make way', () => {
     ['is only starting', entry('starting')],
     ['runs on another node', entry('started', { owner: 2 })],
     ['could not be stopped', entry('failed')],
-  ])('is what runs, starts or would start again on a node where that %s', (_, disk) => {
+  ])('if it runs, starts or would restart on a node where its dependency %s', (_, disk) => {
     expect(why(disk, entry('started'))).toContain('service:disk');
     expect(why(disk, entry('starting'))).toContain('service:disk');
     expect(why(disk, entry('recovering', { after: 'restart' }))).toContain('service:disk');
@@ -51,15 +51,15 @@ describe('what has to make way', () => {
   it.each([
     ['that runs there', entry('started'), entry('started')],
     ['that is being looked at there', entry('checking'), entry('started')],
-    ['that only a person can clear up', entry('error', { owner: 2 }), entry('started')],
+    ['that only an operator can clean up', entry('error', { owner: 2 }), entry('started')],
     ['while it is frozen itself', entry('stopped'), entry('started', { frozen: true })],
     ['when it is being stopped anyway', entry('stopped'), entry('stopping', { after: 'disable' })],
     ['when it runs nowhere', entry('stopped'), entry('stopped')],
-  ])('is nothing beside one %s', (_, disk, guest) => {
+  ])('but not with a dependency %s', (_, disk, guest) => {
     expect(why(disk, guest)).toBeUndefined();
   });
 
-  it('is nothing that depends on it only for its start', () => {
+  it('but not if it has only a start dependency', () => {
     const soft = services({ name: 'disk' }, { name: 'guest', depend: ['service:disk'], dependMode: 'soft' });
     const index = createServiceIndex(soft, ({ name }) =>
       name === 'disk' ? entry('stopped') : entry('started'),
@@ -67,7 +67,7 @@ describe('what has to make way', () => {
     expect(dependencyStopReason(index, soft[1] as ServiceConfig)).toBeUndefined();
   });
 
-  it('is judged by the instance on its own node', () => {
+  it('based on the instance on its own node', () => {
     const base = services(instance(1), instance(2), { name: 'guest', depend: ['service:base'] });
     const guest = base[2] as ServiceConfig;
     const at = (owner: number): string | undefined => {
@@ -79,7 +79,7 @@ describe('what has to make way', () => {
     };
     expect(at(1)).toBeUndefined();
     expect(at(2)).toContain('service:base@n2');
-    expect(at(3)).toContain('has no instance there');
+    expect(at(3)).toContain('has no instance on that node');
   });
 });
 
@@ -94,7 +94,7 @@ describe('a stop waits', () => {
     return stopsFirst(index, 'service:disk', 1, mayRun);
   };
 
-  it('for what depends on it there, with what would help where a person is needed', () => {
+  it('for dependents on the same node, with a remedy if an operator is needed', () => {
     expect(waits(entry('stopping', { after: 'relocate' }))).toEqual(['service:guest']);
     expect(waits(entry('started', { frozen: true }))).toEqual([
       'service:guest (frozen: picket thaw service:guest)',
@@ -102,11 +102,11 @@ describe('a stop waits', () => {
     expect(waits(entry('failed'))[0]).toContain('failed: clean up');
   });
 
-  it('for nothing that is elsewhere, or nowhere, for sure', () => {
+  it('not for dependents that are known to be elsewhere or stopped', () => {
     expect(waits(entry('started', { owner: 2 }))).toEqual([]);
     expect(waits(entry('stopped'))).toEqual([]);
     expect(waits(entry('stopped'), (id) => id === 'service:guest')).toEqual([
-      'service:guest (may run there)',
+      'service:guest (may be running)',
     ]);
   });
 });
@@ -127,11 +127,11 @@ describe('the order of stopping a whole node', () => {
     ]);
   });
 
-  it('never has a service before one that depends on it, whatever depends on what', () => {
+  it('never stops a service before its dependents, for any dependency graph', () => {
     const graph = fc.array(fc.array(fc.nat(30), { maxLength: 3 }), { minLength: 1, maxLength: 25 });
     fc.assert(
       fc.property(graph, fc.boolean(), (edges, withInstances) => {
-        // An edge to an earlier one only: circles are refused by the reader.
+        // Edges only point to earlier services, because the parser rejects cycles.
         const all = services(
           ...(withInstances ? [instance(1), instance(2)] : []),
           ...edges.map((targets, at) => ({
@@ -156,7 +156,7 @@ describe('the order of stopping a whole node', () => {
   });
 });
 
-it('services start by priority, those that want a node of their own first among equals', () => {
+it('services start by priority, with exclusive services first among equals', () => {
   const all = services(
     { name: 'a' },
     { name: 'b', priority: 2 },
@@ -166,7 +166,7 @@ it('services start by priority, those that want a node of their own first among 
   expect(inStartOrder(all).map(({ name }) => name)).toEqual(['b', 'c', 'alone', 'a']);
 });
 
-describe('what is frozen above a service', () => {
+describe('a frozen dependent', () => {
   const all = services(
     { name: 'disk' },
     { name: 'pool', depend: ['service:disk'] },
@@ -178,11 +178,11 @@ describe('what is frozen above a service', () => {
       'service:disk',
     );
 
-  it('is found on the same node, also by way of others, and named with the way out', () => {
+  it('is found on the same node, even indirectly, and reported with the remedy', () => {
     expect(above(entry('started', { frozen: true }))).toContain('picket thaw service:guest');
   });
 
-  it('is nothing when nothing there is frozen', () => {
+  it('is not reported if nothing on that node is frozen', () => {
     expect(above(entry('started'))).toBeUndefined();
     expect(above(entry('started', { frozen: true, owner: 2 }))).toBeUndefined();
   });

@@ -47,18 +47,18 @@ function scene(what: Scene = {}): FailbackInput {
 }
 
 describe('failback', () => {
-  it('moves the service to the better node, and says why', () => {
+  it('moves the service to the better node, and gives the reason', () => {
     expect(failbackMove(scene())).toEqual({
       node: 1,
-      why: 'failback to n1: priority 1 in failover domain pref',
+      why: 'failback to n1 (priority 1 in failover domain pref)',
     });
   });
 
-  it('moves what can migrate also where auto_failback is live', () => {
+  it('also moves a migratable service if auto_failback is live', () => {
     expect(failbackMove(scene({ autoFailback: 'live', live: true }))?.node).toBe(1);
   });
 
-  it('leaves a service where an operator moved it, until the better node comes again', () => {
+  it('leaves a service where an operator moved it, until the better node rejoins', () => {
     const moved = { targetBy: 'operator', since: NOW - 60_000 } as const;
     expect(failbackMove(scene({ entry: moved, memberFor: 300 }))).toBeUndefined();
     expect(nextFailbackAt(scene({ entry: moved, memberFor: 300 }))).toBeUndefined();
@@ -92,12 +92,12 @@ describe('failback', () => {
   const stays: readonly (readonly [string, Scene])[] = [
     ['auto_failback is off', { autoFailback: 'off' }],
     ['auto_failback is live, as a relocation costs downtime', { autoFailback: 'live' }],
-    ['the domain says nofailback', { domain: { nofailback: true } }],
+    ['the domain has nofailback', { domain: { nofailback: true } }],
     ['the service has no domain', { domain: { name: 'another' } }],
     ['the service is frozen', { entry: { frozen: true } }],
     ['the service is not simply running', { entry: { state: 'recovering', after: 'restart' } }],
     ['the better node is not ready', { node1: { notReady: 'no agent for type vm on this version' } }],
-    ['the better node is no member', { node1: { member: false } }],
+    ['the better node is not a member', { node1: { member: false } }],
     ['the service failed there lately', { entry: { failedOn: [{ node: 1, at: NOW - 300_000, why: 'x' }] } }],
   ];
   it.each(stays)('leaves the service where it is when %s', (_, what) => {

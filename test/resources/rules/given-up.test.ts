@@ -1,4 +1,4 @@
-/** An agent that does not come to its end: what it may still do is waited for before anything is called stopped. */
+/** After an agent times out, nothing is reported as stopped until the agent has actually finished. */
 import { expect, it } from 'vitest';
 import type { Agent } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
@@ -13,7 +13,7 @@ import { NOW } from '#test/resources/service-samples.ts';
 const WEB = 'service:web';
 const guest = { ...RESOURCE_DEFAULTS, type: 'guest', name: 'guest', id: 'guest:guest' };
 
-it('a stop begins when the start that was given up has ended, and fails while it goes on', async () => {
+it('a stop begins when the timed-out start has finished, and fails while that start is still running', async () => {
   const calls: string[] = [];
   const { promise: end, resolve: let_ } = Promise.withResolvers<void>();
   const agent: Agent = {
@@ -34,7 +34,7 @@ it('a stop begins when the start that was given up has ended, and fails while it
   const timeline = createTimeline();
   const clock = createClock(timeline, NOW, { over: false });
   const bed = makeLocalBed();
-  // A real disk would take long by this clock.
+  // A real disk would be too slow for this clock.
   const files = { ...ports.files, writeDurably: async () => {} };
   const registry = createRegistry([agent]);
   const local = bed.daemon([web(guest)], { registry, ports: { ...ports, clock, files } });
@@ -47,9 +47,9 @@ it('a stop begins when the start that was given up has ended, and fails while it
     });
     return result;
   }
-  expect(reasonOf(await come(local.start(WEB)))).toContain('did not come to an end');
+  expect(reasonOf(await come(local.start(WEB)))).toContain('the agent timed out');
   expect(calls).toEqual(['start', 'told to end']);
-  expect(reasonOf(await come(local.stop(WEB)))).toContain('has not come to its end');
+  expect(reasonOf(await come(local.stop(WEB)))).toContain('an operation that timed out is still running');
   expect(local.localState(WEB)).toBe('may-run');
   const stopped = local.stop(WEB);
   let_();

@@ -1,4 +1,4 @@
-/** Where a service goes, and what people are told about it. */
+/** Service placement and its explanation. */
 import { describe, expect, it } from 'vitest';
 import type { FailoverDomain } from '#src/config/model.ts';
 import { nextRetryAt } from '#src/resources/rules/failed-starts.ts';
@@ -76,7 +76,7 @@ describe('the best node', () => {
     ]);
   });
 
-  it('is the one an operator asked for, if it can', () => {
+  it('is the one that an operator requested, if it is eligible', () => {
     const asked = entry('stopped', { target: 3 });
     expect(names({ entry: asked, domains: [domain({}, [1, 1])] })).toEqual(['n3', 'n1', 'n2']);
     expect(names({ entry: asked, domains: [domain({ restricted: true }, [1, 1])] })).toEqual([
@@ -86,11 +86,11 @@ describe('the best node', () => {
     ]);
   });
 
-  it('is any other than the one to be left, which stays as a way out', () => {
+  it('is any node other than the source of a relocation, which remains a last resort', () => {
     expect(names({ avoid: 1, domains: [domain({}, [1, 1])] })).toEqual(['n2', 'n3', 'n1']);
   });
 
-  it('is none when nobody can', () => {
+  it('is undefined if no node is eligible', () => {
     const ranks = rank(place({ nodes: [node(1, { member: false }), node(2, { notReady: 'standby' })] }));
     expect(best(ranks)).toBe(0);
     expect(best([])).toBe(0);
@@ -99,14 +99,14 @@ describe('the best node', () => {
 });
 
 describe('a node where the service failed', () => {
-  it('is passed over for a minute, then used when no other can do', () => {
+  it('is skipped for a minute, and then used if no other node is eligible', () => {
     expect(names({ entry: failedOn([1, 40]) })).toEqual(['n2', 'n3', '(n1)']);
     const alone = [node(1), node(2, { member: false })];
     expect(names({ nodes: alone, entry: failedOn([1, 59]) })).toEqual(['(n2)', '(n1)']);
     expect(names({ nodes: alone, entry: failedOn([1, 61]) })).toEqual(['n1', '(n2)']);
   });
 
-  it('comes after all others until the failure timeout is over, then counts as good as new', () => {
+  it('ranks last until the failure timeout expires, and then has no penalty', () => {
     expect(names({ entry: failedOn([1, 61]) })).toEqual(['n2', 'n3', 'n1']);
     expect(names({ entry: failedOn([1, 601]) })).toEqual(['n1', 'n2', 'n3']);
     expect(names({ entry: failedOn([1, 61]), failureTimeout: 60_000 })).toEqual(['n1', 'n2', 'n3']);
@@ -120,19 +120,19 @@ describe('a node where the service failed', () => {
     expect([1, 2, 3, 4, 5].map(pauseAfter)).toEqual([60, 120, 240, 480, 600]);
   });
 
-  it('gives the earliest moment to look again, and none when nothing is waited for', () => {
+  it('reports the earliest time to retry, or none if nothing is pending', () => {
     expect(nextRetryAt(failedOn([1, 10], [2, 40]), NOW)).toBe(NOW + 20_000);
     expect(nextRetryAt(failedOn([1, 61]), NOW)).toBeUndefined();
     expect(nextRetryAt(entry('stopped'), NOW)).toBeUndefined();
   });
 
-  it('is not lost for long when the clock is set back', () => {
+  it('is not excluded for long if the clock is set back', () => {
     expect(names({ nodes: [node(1)], entry: failedOn([1, -3600]) })).toEqual(['n1']);
   });
 });
 
 describe('the explanation', () => {
-  it('says for each node in one line why it can or cannot take the service', () => {
+  it('has one line per node on why it can or cannot run the service', () => {
     const ranks = rank(
       place({
         nodes: [
@@ -147,7 +147,7 @@ describe('the explanation', () => {
       }),
     );
     expect(explain(ranks)).toEqual([
-      'n1: eligible, priority 1 in failover domain pref, owns it, 1 service',
+      'n1: eligible, priority 1 in failover domain pref, current owner, 1 service',
       'n2: not eligible: lost: being fenced',
       'n5: not eligible: not a member',
       'n4: not eligible: not in restricted failover domain pref',
@@ -155,10 +155,10 @@ describe('the explanation', () => {
     ]);
   });
 
-  it('names what speaks against a node that would do', () => {
+  it('lists the disadvantages of an eligible node', () => {
     const input = place({ entry: failedOn([1, 300]), nodes: [node(1)], avoid: 1 });
     expect(explain(rank(input))).toEqual([
-      'n1: eligible, last resort: failed here 5 min ago: start: exit code 1, to be left, 0 services',
+      'n1: eligible, last resort: failed here 5 min ago: start: exit code 1, source of the relocation, 0 services',
     ]);
   });
 });

@@ -1,4 +1,4 @@
-/** What follows when a running service fails, policy by policy: rgmanager's table. */
+/** The effect of each recovery policy when a running service fails, as in rgmanager. */
 import { describe, expect, it } from 'vitest';
 import type { Recovery } from '#src/config/model.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -12,10 +12,10 @@ const startFailed: ServiceEvent = { type: 'start-failed', node: 1, reason: 'exit
 
 interface Row {
   readonly recovery: Recovery;
-  /** Earlier restarts that count; max_restarts is 2. */
+  /** The number of unexpired earlier restarts. max_restarts is 2. */
   readonly restarts: number;
   readonly after: readonly ServiceEvent[];
-  /** State and owner, and the restarts that count from then on. */
+  /** The resulting state, owner and restart count. */
   readonly becomes: readonly [state: string, owner: number, restarts: number];
   readonly orders: readonly string[];
 }
@@ -64,7 +64,7 @@ const ROWS: readonly Row[] = [
     orders: ['stop on 1'],
   },
   { recovery: 'disable', restarts: 0, after: [stopped], becomes: ['disabled', 0, 0], orders: ['stop on 1'] },
-  // A restart that does not work out is followed by another node, under restart-disable too.
+  // After a failed restart, another node is tried, even under restart-disable.
   ...(['restart', 'restart-disable'] as const).map(
     (recovery): Row => ({
       recovery,
@@ -74,7 +74,7 @@ const ROWS: readonly Row[] = [
       orders: ['stop on 1', 'start on 1', 'stop on 1'],
     }),
   ),
-  // A stop that fails ends it under every policy.
+  // A failed stop ends the recovery under every policy.
   ...(['restart', 'restart-disable', 'relocate', 'disable'] as const).map(
     (recovery): Row => ({
       recovery,
@@ -100,7 +100,7 @@ describe('recovery', () => {
     },
   );
 
-  it('counts restarts on through a change of the configuration', () => {
+  it('keeps the restart count when the configuration changes', () => {
     const before = service({ maxRestarts: 2, restartExpireTime: 600_000 });
     const once = play(entry('started'), [died, stopped, started], before).entry;
     expect(once.restarts).toHaveLength(1);
@@ -110,7 +110,7 @@ describe('recovery', () => {
     );
   });
 
-  it('counts restarts on when the service changes its node', () => {
+  it('keeps the restart count when the service moves to another node', () => {
     const config = service({ maxRestarts: 2, restartExpireTime: 600_000 });
     const once = play(entry('started'), [died, stopped, started], config).entry;
     const moved = play(once, [
@@ -121,11 +121,11 @@ describe('recovery', () => {
   });
 });
 
-describe('what of a running service is down', () => {
+describe('a stopped part of a running service', () => {
   const partial = [{ resource: 'ip:a', state: 'stopped', why: 'it failed' }] as const;
   const parts: ServiceEvent = { type: 'parts', node: 1, partial };
 
-  it('is recorded on its owner’s word and changes nothing else', () => {
+  it('is recorded as the owner reports it, and changes nothing else', () => {
     const { entry: now, said } = play(entry('started'), [parts]);
     expect(now).toMatchObject({ state: 'started', owner: 1, since: NOW, partial });
     expect(said).toEqual([]);
@@ -133,7 +133,7 @@ describe('what of a running service is down', () => {
     expect(play(entry('started'), [{ ...parts, node: 2 }]).accepted).toBe(false);
   });
 
-  it('is forgotten with the stop of the service, and kept while it is only being checked', () => {
+  it('is cleared when the service stops, and kept while the service is being checked', () => {
     const before = entry('started', { partial });
     const checked = play(before, [{ type: 'reported', node: 1, state: 'may-run' }]).entry;
     expect(checked).toMatchObject({ state: 'checking', partial });
@@ -141,7 +141,7 @@ describe('what of a running service is down', () => {
       expect(play(before, [event]).entry).not.toHaveProperty('partial');
   });
 
-  it('can be started again by an operator: in no other state, and only if something is down', () => {
+  it('can be restarted by an operator, but only in this state and only if a part is down', () => {
     const asked = (from: Parameters<typeof entry>): string =>
       play(entry(...from), [{ type: 'convalesce' }]).refusal?.code ?? 'ok';
     expect(asked(['started', { partial }])).toBe('ok');
@@ -157,7 +157,12 @@ describe('what of a running service is down', () => {
 it('a service that may run outside the cluster is not free when its node is fenced', () => {
   const fenced: ServiceEvent = { type: 'owner-fenced', node: 1, why: 'fenced by node2' };
   const running = entry('started', { owner: 1 });
-  const outside: ServiceEvent = { type: 'stop-failed', node: 1, reason: 'moved away by hand', outside: true };
+  const outside: ServiceEvent = {
+    type: 'stop-failed',
+    node: 1,
+    reason: 'moved away manually',
+    outside: true,
+  };
   expect(play(running, [died, stopFailed, fenced]).entry.state).toBe('stopped');
   expect(play(running, [died, outside, fenced]).entry).toMatchObject({ state: 'error', owner: 1 });
 });

@@ -1,6 +1,6 @@
 /**
- * The service machine as a whole: every state with every event, and every reachable entry in a cluster of two or three
- * nodes. What must hold always is checked after each step: never two owners, no start of what is failed or disabled.
+ * Walks the service machine through every state and event, and every reachable entry with two or three nodes. After
+ * each step, it checks that there is at most one owner and that no failed or disabled service starts.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -61,7 +61,7 @@ function eventsOf(nodes: readonly number[]): readonly ServiceEvent[] {
   ];
 }
 
-/** What only the node that has it in hand can make happen. */
+/** Events that only the owner can cause. */
 const FROM_AN_OWNER = [
   'started',
   'start-failed',
@@ -75,7 +75,7 @@ const FROM_AN_OWNER = [
   'found-elsewhere',
 ] as const;
 
-/** Events that say nothing to a service in a state: stale answers, and facts that change nothing there. */
+/** Events that each state ignores: stale responses, and facts that change nothing. */
 const IGNORED: Readonly<Record<ServiceState, readonly ServiceEvent['type'][]>> = {
   uninitialized: ['start', ...FROM_AN_OWNER],
   stopped: FROM_AN_OWNER,
@@ -91,7 +91,7 @@ const IGNORED: Readonly<Record<ServiceState, readonly ServiceEvent['type'][]>> =
     'changed',
     'migrated',
   ],
-  // What only one of the two nodes says is no answer to who of them runs it.
+  // A report from only one of the two nodes does not establish where the service runs.
   migrating: [
     'found-elsewhere',
     'start',
@@ -129,13 +129,13 @@ const IGNORED: Readonly<Record<ServiceState, readonly ServiceEvent['type'][]>> =
     'changed',
     'migrated',
   ],
-  // Only an operator ends an error.
+  // Only an operator can clear an error.
   error: ['start', ...FROM_AN_OWNER, 'reported', 'changed'],
 };
 
 const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'operator: migrate' } as const;
 
-/** All entries of a state that differ in what decides. */
+/** All entries of a state that differ in a field that affects transitions. */
 function variants(state: ServiceState): readonly ServiceEntry[] {
   const afters: readonly (AfterStop | undefined)[] =
     state === 'stopping' || state === 'recovering'
@@ -156,7 +156,7 @@ describe('every event in every state', () => {
   const types = [...new Set(eventsOf([1, 2]).map(({ type }) => type))];
   const pairs = STATES.flatMap((state) => types.map((type) => [state, type] as const));
 
-  it.each(pairs)('%s: %s is acted on, refused with words, or known to mean nothing', (state, type) => {
+  it.each(pairs)('%s: %s is handled, refused with a message, or listed as ignored', (state, type) => {
     const results = variants(state).flatMap((from) =>
       eventsOf([1, 2, 3])
         .filter((event) => event.type === type)
@@ -167,13 +167,13 @@ describe('every event in every state', () => {
   });
 });
 
-/** An entry, and the nodes on which by all orders and facts so far a copy may be active. */
+/** An entry, and the nodes on which a copy may be active given all commands and facts so far. */
 interface World {
   readonly entry: ServiceEntry;
   readonly mayRun: ReadonlySet<number>;
 }
 
-/** Takes one step and checks everything that must hold; throws with the story of the step when it does not. */
+/** Takes one step and checks all invariants. On a violation, it throws with a description of the step. */
 function checkedStep(world: World, event: ServiceEvent, config = service(), now = NOW): World {
   const before = world.entry;
   const result = step(before, event, { now, service: config });
@@ -184,16 +184,22 @@ function checkedStep(world: World, event: ServiceEvent, config = service(), now 
     contradiction(result.entry),
     ...starts.map(({ node }) => [...mayRun].some((other) => other !== node) && `second copy on ${node}`),
     starts.length > 0 && result.entry.owner !== starts[0]?.node && 'a start without owning it',
-    starts.length > 0 && before.owner !== 0 && before.owner !== starts[0]?.node && 'a start beside the owner',
+    starts.length > 0 &&
+      before.owner !== 0 &&
+      before.owner !== starts[0]?.node &&
+      'a start on a node other than the owner',
     starts.length > 0 && before.state === 'failed' && 'a start of a failed service',
     starts.length > 0 && before.state === 'disabled' && 'a start of a disabled service',
     starts.length > 0 && before.state === 'error' && 'a start in error',
     starts.length > 0 && before.frozen && 'a start of a frozen service',
     event.type === 'start' && result.accepted !== wantsStart(before) && 'wantsStart and start disagree',
-    before.state === 'disabled' && wantsStart(result.entry) && event.type !== 'enable' && 'enabled by nobody',
+    before.state === 'disabled' &&
+      wantsStart(result.entry) &&
+      event.type !== 'enable' &&
+      'enabled without a command',
     !result.accepted && result.orders.length > 0 && 'orders without acceptance',
     !result.accepted && result.entry !== before && 'a change without acceptance',
-    result.orders.length > 1 && 'two orders at once',
+    result.orders.length > 1 && 'two commands in one step',
     result.entry.owner === 0 && mayRun.size > 0 && 'an owner forgotten without proof',
     result.entry.state !== 'error' &&
       mayRunOn(before).some((node) => mayRun.has(node) && !mayRunOn(result.entry).includes(node)) &&
@@ -206,19 +212,19 @@ function checkedStep(world: World, event: ServiceEvent, config = service(), now 
   return { entry: result.entry, mayRun };
 }
 
-/** What an event that was taken in proves about the nodes, seen from outside the machine. */
+/** Applies what an accepted event proves about the nodes, independently of the machine. */
 function learn(mayRun: Set<number>, before: ServiceEntry, event: ServiceEvent, result: StepResult): void {
   if (!result.accepted) return;
   switch (event.type) {
     case 'stopped':
-      // The coordinator has had both stopped.
+      // The coordinator has stopped both copies.
       for (const node of mayRunOn(before)) mayRun.delete(node);
       return;
     case 'owner-fenced':
       mayRun.delete(event.node);
       return;
     case 'found-elsewhere':
-      // It is not on the node where it was to be started or stopped: that start was never ordered, or the node was looked at.
+      // The service is not on its assigned node, because the start was never sent or the node was probed.
       mayRun.clear();
       mayRun.add(event.node);
       return;
@@ -233,7 +239,7 @@ function learn(mayRun: Set<number>, before: ServiceEntry, event: ServiceEvent, r
     case 'reported':
     case 'probed':
       if (event.state === 'stopped') mayRun.delete(event.node);
-      // A second node that may run it is for the coordinator to keep in mind: an entry holds one owner.
+      // An entry holds one owner, so the coordinator must track any second node that may run the service.
       else if (event.state === 'running' || before.owner === 0) mayRun.add(event.node);
       return;
     case 'conflict':
@@ -256,7 +262,7 @@ function key({
 
 describe('every reachable entry of a service on two nodes', () => {
   it.each(['restart', 'relocate', 'disable', 'restart-disable'] as const)(
-    'is safe under recovery="%s": no second copy, no owner forgotten, nothing started that must not be',
+    'is safe under recovery="%s": no second copy, no forgotten owner and no forbidden start',
     (recovery) => {
       const config = service({ recovery, maxRestarts: 1 });
       const events = eventsOf([1, 2]);
@@ -283,7 +289,7 @@ describe('every reachable entry of a service on two nodes', () => {
   );
 });
 
-describe('any course of events', () => {
+describe('any sequence of events', () => {
   const config = service({ maxRestarts: 2, restartExpireTime: 20_000 });
   const course = fc.array(
     fc.record({ event: fc.constantFrom(...eventsOf([1, 2, 3])), pause: fc.integer({ min: 0, max: 15_000 }) }),
@@ -306,7 +312,7 @@ describe('any course of events', () => {
     );
   });
 
-  it('goes on the same from an entry that was written to disk and read by another coordinator', () => {
+  it('behaves the same after another coordinator reads the entry from disk', () => {
     fc.assert(
       fc.property(course, (steps) => {
         let kept = entry('stopped');

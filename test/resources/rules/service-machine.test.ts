@@ -1,4 +1,4 @@
-/** The life of a service, event by event: what an administrator sees and what the nodes are told to do. */
+/** The life cycle of a service: the state that an administrator sees, and the commands sent to the nodes. */
 import { describe, expect, it } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { contradiction, newEntry, wantsStart } from '#src/resources/rules/service-record.ts';
@@ -36,7 +36,7 @@ const relocate = (target = 0): ServiceEvent => ({ type: 'relocate', target });
 const changed: ServiceEvent = { type: 'changed', why: 'node 2 joined' };
 
 describe('starting', () => {
-  it('orders the start from the chosen node and tells why it runs there', () => {
+  it('sends the start to the chosen node and records the reason', () => {
     const { entry: now, said } = play(entry('stopped'), [start(2), started(2)]);
     expect(said).toEqual(['start on 2']);
     expect(now).toMatchObject({ state: 'started', owner: 2, since: NOW + 2000, why: 'started on node 2' });
@@ -51,7 +51,7 @@ describe('starting', () => {
     expect(wantsStart(now)).toBe(true);
   });
 
-  it('follows what somebody moved without Picket; what was to stop is stopped there', () => {
+  it('follows a service that was moved outside Picket, and stops it there if a stop was pending', () => {
     const elsewhere: ServiceEvent = { type: 'found-elsewhere', node: 2 };
     const running = entry('started', { owner: 1 });
     const followed = play(running, [died(1), elsewhere]);
@@ -62,7 +62,7 @@ describe('starting', () => {
     expect(ended.entry).toMatchObject({ state: 'disabled', owner: 0 });
   });
 
-  it('forgets the failures of a node once it has started there, and only of that node', () => {
+  it('clears the failures of a node, and only that node, once the service has started there', () => {
     const events = [
       start(1),
       startFailed(1),
@@ -91,7 +91,7 @@ describe('starting', () => {
     expect(play(entry('starting'), [stop, stopped(1)]).entry).toMatchObject({ state: 'stopped', held: true });
   });
 
-  it('takes no notice of an answer from a node that was not asked', () => {
+  it('ignores a response from a node that received no command', () => {
     expect(play(entry('starting'), [started(2)])).toMatchObject({
       accepted: false,
       entry: { state: 'starting' },
@@ -125,12 +125,12 @@ describe('a resource that fails', () => {
     expect(play(young, [died(1)], config).entry.after).toBe('relocate');
   });
 
-  it('counts every restart for ever when restart_expire_time is 0', () => {
+  it('never expires restarts if restart_expire_time is 0', () => {
     const old = entry('started', { restarts: [NOW - 1e9] });
     expect(play(old, [died(1)], service({ maxRestarts: 1 })).entry.after).toBe('relocate');
   });
 
-  it('is disabled under restart-disable when the restarts are used up, and at once under disable', () => {
+  it('is disabled after the last restart under restart-disable, and immediately under disable', () => {
     const config = service({ recovery: 'restart-disable', maxRestarts: 1 });
     const used = entry('started', { restarts: [NOW] });
     expect(play(used, [died(1), stopped(1)], config).entry).toMatchObject({ state: 'disabled', owner: 0 });
@@ -138,7 +138,7 @@ describe('a resource that fails', () => {
     expect(play(entry('started'), [died(1), stopped(1)], never).entry.state).toBe('disabled');
   });
 
-  it('moves at once under relocate', () => {
+  it('moves immediately under relocate', () => {
     const config = service({ recovery: 'relocate' });
     const { entry: now, said } = play(entry('started'), [died(1), stopped(1)], config);
     expect(said).toEqual(['stop on 1']);
@@ -151,7 +151,7 @@ describe('a resource that fails', () => {
     expect(now).toMatchObject({ state: 'stopped', owner: 0, failedOn: [{ node: 1 }] });
   });
 
-  it('is left alone while the service is frozen', () => {
+  it('is not recovered while the service is frozen', () => {
     const frozen = entry('started', { frozen: true });
     expect(play(frozen, [died(1)])).toMatchObject({ accepted: false, orders: [], entry: frozen });
   });
@@ -171,7 +171,7 @@ describe('a failed stop', () => {
     expect(now.why).toContain('stop failed on node 1: timed out');
   });
 
-  it('ends when the node has been fenced, and what was asked for goes on', () => {
+  it('is resolved by fencing the node, and the requested operation continues', () => {
     const failed = play(entry('started'), [relocate(2), stopFailed(1)]).entry;
     expect(play(failed, [fenced(1)]).entry).toMatchObject({ state: 'stopped', owner: 0, target: 2 });
     const disabling = play(entry('started'), [disable, stopFailed(1)]).entry;
@@ -179,7 +179,7 @@ describe('a failed stop', () => {
     expect(play(disabling, [fenced(2)]).accepted).toBe(false);
   });
 
-  it('ends when an operator disables it, and the record says who confirmed', () => {
+  it('is resolved when an operator disables the service, and the record names the operator', () => {
     const { entry: now } = play(entry('failed', { why: 'stop failed' }), [disable]);
     expect(now).toMatchObject({ state: 'disabled', owner: 0, lastOwner: 1 });
     expect(now.why).toBe('operator: disable (was: stop failed)');
@@ -202,28 +202,26 @@ describe('a fenced owner', () => {
     },
   );
 
-  it('leaves a frozen service stopped until it is thawed, and says so', () => {
+  it('leaves a frozen service stopped until it is thawed, and reports this', () => {
     const { entry: now } = play(entry('started', { frozen: true }), [fenced(1)]);
     expect(now).toMatchObject({ state: 'stopped', owner: 0, frozen: true });
-    expect(now.why).toBe(
-      'node 1 was fenced; frozen: not started anywhere until thawed (picket thaw service:web)',
-    );
+    expect(now.why).toBe('node 1 was fenced; frozen: stays stopped until thawed (picket thaw service:web)');
     expect(play(now, [start(2)]).accepted).toBe(false);
     expect(play(now, [thaw, start(2)]).said).toEqual(['start on 2']);
   });
 
-  it('does not undo an operator who was stopping or disabling the service', () => {
+  it('does not undo a stop or disable by an operator', () => {
     expect(play(entry('started'), [disable, fenced(1)]).entry.state).toBe('disabled');
     expect(play(entry('started'), [stop, fenced(1)]).entry).toMatchObject({ state: 'stopped', held: true });
   });
 
-  it('means nothing to a service on another node', () => {
+  it('does not affect a service on another node', () => {
     expect(play(entry('started'), [fenced(2)]).accepted).toBe(false);
   });
 });
 
 describe('reports in a new view', () => {
-  it('make a service started where it is found running, whatever the ledger had', () => {
+  it('mark a service as started where it is found running, regardless of the ledger', () => {
     expect(play(entry('stopped'), [reported(2, 'running')]).entry).toMatchObject({
       state: 'started',
       owner: 2,
@@ -245,7 +243,7 @@ describe('reports in a new view', () => {
     });
   });
 
-  it('have a doubtful node looked at, and nothing is assumed stopped', () => {
+  it('trigger a probe of an uncertain node, and nothing is assumed stopped', () => {
     const doubtful = play(entry('started'), [reported(1, 'may-run')]);
     expect(doubtful).toMatchObject({ entry: { state: 'checking', owner: 1 }, said: ['probe on 1'] });
     expect(play(doubtful.entry, [settled(1, 'running')]).entry.state).toBe('started');
@@ -256,21 +254,21 @@ describe('reports in a new view', () => {
     expect(play(unclear.entry, [stopFailed(1)]).entry.state).toBe('failed');
   });
 
-  it('give a lost stop order again, and take a report of stopped for its answer', () => {
+  it('resend a lost stop command, and accept a report of stopped as its result', () => {
     const stopping = entry('stopping', { after: 'relocate', target: 2 });
     expect(play(stopping, [reported(1, 'running')]).said).toEqual(['stop on 1']);
     expect(play(stopping, [reported(1, 'may-run')]).said).toEqual(['stop on 1']);
     expect(play(stopping, [reported(1, 'stopped')]).entry).toMatchObject({ state: 'stopped', target: 2 });
   });
 
-  it('have a disabled service stopped again where it is found', () => {
+  it('stop a disabled service again where it is found', () => {
     const found = play(entry('disabled'), [reported(2, 'running'), stopped(2)]);
     expect(found).toMatchObject({ entry: { state: 'disabled', owner: 0 }, said: ['stop on 2'] });
     const doubtful = play(entry('disabled'), [reported(2, 'may-run'), settled(2, 'running'), stopped(2)]);
     expect(doubtful).toMatchObject({ entry: { state: 'disabled' }, said: ['probe on 2', 'stop on 2'] });
   });
 
-  it('leave a disabled service alone that somebody runs by hand while it is frozen, until it is thawed', () => {
+  it('leave a frozen, disabled service that was started manually running until it is thawed', () => {
     const found = play(entry('disabled', { frozen: true }), [reported(2, 'running')]);
     expect(found).toMatchObject({ entry: { state: 'started', owner: 2, frozen: true }, said: [] });
     const later = play(found.entry, [thaw, stopped(2)]);
@@ -280,7 +278,7 @@ describe('reports in a new view', () => {
   it('raise an alarm when it runs in two places, and nothing more is started', () => {
     const twice = play(entry('started'), [{ type: 'conflict', nodes: [1, 2] }]);
     expect(twice.entry).toMatchObject({ state: 'error', owner: 1 });
-    expect(twice.entry.why).toContain('active on node 1 and node 2');
+    expect(twice.entry.why).toContain('running on both node 1 and node 2');
     expect(
       play(twice.entry, [start(3), changed, fenced(1), stopped(1), reported(2, 'running')]).said,
     ).toEqual([]);
@@ -288,7 +286,7 @@ describe('reports in a new view', () => {
     expect(play(twice.entry, [disable]).entry).toMatchObject({ state: 'disabled', owner: 0 });
   });
 
-  it('have another node that may run it looked at and stopped, without touching the owner', () => {
+  it('probe and stop another node that may run the service, without affecting the owner', () => {
     const other = play(entry('started'), [reported(2, 'may-run'), settled(2, 'may-run')]);
     expect(other).toMatchObject({
       entry: { state: 'started', owner: 1 },
@@ -320,15 +318,15 @@ describe('operators', () => {
     });
   });
 
-  it('relocate it: stopped there first, then wanted on the other node', () => {
+  it('relocate it by stopping it first and then placing it on the target', () => {
     const moved = play(entry('started'), [relocate(2), stopped(1)]);
     expect(moved).toMatchObject({ entry: { state: 'stopped', owner: 0, target: 2 }, said: ['stop on 1'] });
-    // Until it runs there, the wish stays: a new coordinator has to know it.
+    // The target stays recorded until the service runs there, because a new coordinator needs it.
     expect(play(moved.entry, [start(2)]).entry).toMatchObject({ owner: 2, target: 2 });
     expect(play(moved.entry, [start(2), started(2)]).entry).toMatchObject({ owner: 2, target: 0 });
   });
 
-  it('can change a stop under way into a disable, but not a disable into a stop', () => {
+  it('can change a stop in progress into a disable, but not a disable into a stop', () => {
     expect(play(entry('stopping', { after: 'relocate' }), [disable, stopped(1)])).toMatchObject({
       entry: { state: 'disabled' },
       said: [],
@@ -340,7 +338,7 @@ describe('operators', () => {
     });
   });
 
-  it('make another try at a node that failed by enabling it', () => {
+  it('retry a node where the service failed by enabling the service', () => {
     const failed = entry('stopped', { failedOn: [{ node: 1, at: NOW, why: 'x' }], restarts: [NOW] });
     expect(play(failed, [enable()]).entry).toMatchObject({ failedOn: [], restarts: [] });
     expect(play(failed, [changed]).entry).toMatchObject({ failedOn: [], restarts: [NOW] });
@@ -367,7 +365,7 @@ describe('operators', () => {
     expect(result.refusal?.message).toContain('service:web');
   });
 
-  it.each([enable(), disable, stop, restart, relocate(2)])('get no %o past a freeze', (event) => {
+  it.each([enable(), disable, stop, restart, relocate(2)])('cannot apply %o to a frozen service', (event) => {
     expect(play(entry('started', { frozen: true }), [event]).refusal).toEqual({
       code: 'FROZEN',
       message: 'service:web is frozen: thaw it first (picket thaw service:web)',
@@ -391,14 +389,14 @@ describe('the record of a service', () => {
     expect(wantsStart(off)).toBe(false);
   });
 
-  it('that contradicts itself is an error, not a licence to start', () => {
+  it('that is inconsistent is an error and does not allow a start', () => {
     const odd = entry('stopped', { owner: 2 });
-    expect(contradiction(odd)).toBe('recorded as stopped, yet owned by node 2');
+    expect(contradiction(odd)).toBe('recorded as stopped, but owned by node 2');
     expect(play(odd, [start(1)])).toMatchObject({ entry: { state: 'error', owner: 2 }, orders: [] });
     expect(play(entry('started', { owner: 0 }), [died(0)]).entry.state).toBe('error');
   });
 
-  it('names nodes the way the caller does', async () => {
+  it('uses the node names from the caller', async () => {
     const { step } = await import('#src/resources/rules/service-machine.ts');
     const by = { now: NOW, service: service(), nodeName: (id: number) => `alpha${id}` };
     expect(step(entry('starting'), started(1), by).entry.why).toBe('started on alpha1');

@@ -1,4 +1,4 @@
-/** A service between two nodes: what is ordered, what counts as an answer, and who may run it until both have answered. */
+/** A migrating service: the commands, the valid responses, and where it may run until both nodes have responded. */
 import { describe, expect, it } from 'vitest';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -21,7 +21,7 @@ const fenced = (node: number): ServiceEvent => ({
 const between = entry('migrating', { migration: TO_2 });
 
 describe('a migration', () => {
-  it('counts for both nodes, and is ordered from the owner', () => {
+  it('occupies both nodes, and its command goes to the owner', () => {
     const { entry: now, orders } = play(entry('started'), [migrate(2)]);
     expect(now).toMatchObject({ state: 'migrating', owner: 1, migration: { to: 2, by: 'operator' } });
     expect(mayRunOn(now)).toEqual([1, 2]);
@@ -35,14 +35,14 @@ describe('a migration', () => {
     expect(Object.keys(moved)).not.toContain('notTo');
   });
 
-  it('that failed is told, and speaks against moving there, not against starting there', () => {
+  it('that failed is reported, and prevents moving to that node but not starting there', () => {
     const { entry: now, said } = play(between, [ended('stayed', 'no route to host')]);
     expect(now).toMatchObject({ state: 'started', owner: 1, failedOn: [], notTo: [{ node: 2 }] });
-    expect(now.why).toBe('still on node 1: the migration to node 2 failed: no route to host');
+    expect(now.why).toBe('still on node 1; migration to node 2 failed: no route to host');
     expect(said).toEqual([]);
   });
 
-  it('that the target refused stops nothing, also where a failed one is to fall back', () => {
+  it('that the target refused stops nothing, even with fallback', () => {
     const resources = [{ ...resource('vm:g'), attributes: { migrate: 'fallback' } }];
     const when = (outcome: MigrationOutcome) =>
       play(between, [ended(outcome, 'it says why')], service({ resources }));
@@ -51,7 +51,7 @@ describe('a migration', () => {
     expect(when('stayed').entry.state).toBe('stopping');
   });
 
-  it('that nobody is to blame for speaks against nothing', () => {
+  it('that failed through no fault of a node excludes no node', () => {
     expect(play(between, [ended('interrupted', 'the coordinator changed')]).entry.notTo).toBeUndefined();
   });
 
@@ -65,14 +65,14 @@ describe('a migration', () => {
     expect(said).toEqual(orders);
   });
 
-  it('that is unclear is ended on both sides before anything starts', () => {
+  it('with an unknown result is stopped on both nodes before anything starts', () => {
     const { entry: now, orders } = play(between, [ended('unclear', 'no answer')]);
     expect(orders).toEqual([{ type: 'stop', node: 1, to: 2 }]);
     expect(mayRunOn(now)).toEqual([1, 2]);
     expect(mayRunOn(play(now, [{ type: 'stopped', node: 1 }]).entry)).toEqual([]);
   });
 
-  it('of a frozen service is only asked about again', () => {
+  it('of a frozen service is only probed again', () => {
     const frozen = { ...between, frozen: true };
     expect(play(frozen, [ended('unclear', 'no answer')])).toMatchObject({
       entry: { state: 'migrating', frozen: true },
@@ -87,7 +87,7 @@ describe('a migration', () => {
   it.each([
     { ...ended('moved'), node: 2 },
     { ...ended('moved'), to: 3 },
-  ] as ServiceEvent[])('of other nodes is no answer', (event) => {
+  ] as ServiceEvent[])('ignores responses from other nodes', (event) => {
     expect(play(between, [event]).accepted).toBe(false);
   });
 
@@ -96,11 +96,11 @@ describe('a migration', () => {
     ['reported running', { type: 'reported', node: 2, state: 'running' }],
     ['reported in doubt', { type: 'reported', node: 1, state: 'may-run' }],
     ['failed', { type: 'resource-failed', node: 1, reason: 'died' }],
-  ] as const)('says nothing by one node alone: %s', (_, event) => {
+  ] as const)('is not resolved by a report from one node: %s', (_, event) => {
     expect(play(between, [event])).toMatchObject({ entry: between, orders: [] });
   });
 
-  it('that a third node runs is an error', () => {
+  it('is an error if a third node runs the service', () => {
     expect(play(between, [{ type: 'reported', node: 3, state: 'running' }]).entry.state).toBe('error');
   });
 });
@@ -109,14 +109,14 @@ describe('one side dies', () => {
   it.each([
     [1, 2],
     [2, 1],
-  ])('node %i is fenced: only node %i is left, and asked', (dead, left) => {
+  ])('node %i is fenced: only node %i remains, and is probed', (dead, left) => {
     const { entry: now, orders } = play(between, [fenced(dead)]);
     expect(now).toMatchObject({ state: 'checking', owner: left });
     expect(now.migration).toBeUndefined();
     expect(orders).toEqual([{ type: 'probe', node: left }]);
   });
 
-  it('a corpse on the target is ended before anything starts', () => {
+  it('a leftover copy on the target is stopped before anything starts', () => {
     const { entry: now, said } = play(between, [
       fenced(1),
       { type: 'probed', node: 2, state: 'may-run', reason: 'paused (migrating)' },
@@ -126,7 +126,7 @@ describe('one side dies', () => {
     expect(now).toMatchObject({ state: 'stopped', owner: 0 });
   });
 
-  it('both: it is free when both are fenced, in any order', () => {
+  it('the service is free once both nodes are fenced, in any order', () => {
     for (const [first, second] of [
       [1, 2],
       [2, 1],
@@ -137,14 +137,14 @@ describe('one side dies', () => {
     }
   });
 
-  it('a new boot of the source has nothing to do with it; one of the target may still be sent something', () => {
+  it('a reboot clears the source, but a rebooted target may still receive the guest', () => {
     const { entry: now, said } = play(between, [{ type: 'reported', node: 1, state: 'stopped' }]);
     expect(now).toMatchObject({ state: 'checking', owner: 2 });
     expect(said).toEqual(['probe on 2']);
     expect(play(between, [{ type: 'reported', node: 2, state: 'stopped' }]).accepted).toBe(false);
   });
 
-  it('while it is being stopped on both: the other is still to be stopped', () => {
+  it('during a stop on both nodes, the surviving node must still be stopped', () => {
     const stopping = play(between, [{ type: 'disable' }]);
     expect(stopping.orders).toEqual([{ type: 'stop', node: 1, to: 2 }]);
     const { entry: now, orders } = play(stopping.entry, [fenced(1)]);
@@ -152,7 +152,7 @@ describe('one side dies', () => {
     expect(orders).toEqual([{ type: 'stop', node: 2 }]);
   });
 
-  it('after a stop of both has failed: the fence of one leaves the other to be stopped', () => {
+  it('after a failed stop on both nodes, fencing one still requires a stop on the other', () => {
     const failed = play(between, [
       { type: 'stop' },
       { type: 'stop-failed', node: 1, reason: 'timed out' },
@@ -171,14 +171,14 @@ describe('operators', () => {
     ['stop', { type: 'stop' }],
     ['disable', { type: 'disable' }],
     ['relocate', { type: 'relocate', target: 3 }],
-  ] as const)('%s breaks it off, and stops both', (_, event) => {
+  ] as const)('%s aborts the migration and stops the service on both nodes', (_, event) => {
     expect(play(between, [event])).toMatchObject({
       entry: { state: 'stopping', owner: 1, migration: { to: 2 } },
       orders: [{ type: 'stop', node: 1, to: 2 }],
     });
   });
 
-  it('a freeze lets it end', () => {
+  it('a freeze lets the migration finish', () => {
     const { entry: now, said } = play(between, [{ type: 'freeze' }, ended('moved')]);
     expect(now).toMatchObject({ state: 'started', owner: 2, frozen: true });
     expect(said).toEqual([]);
@@ -191,12 +191,12 @@ describe('operators', () => {
     ['stopped', 'INVAL'],
     ['disabled', 'INVAL'],
     ['failed', 'INVAL'],
-  ] as const)('migrate of what is %s: %s', (state, code) => {
+  ] as const)('migrating a service that is %s: %s', (state, code) => {
     const from = entry(state, state === 'migrating' ? { migration: TO_2 } : {});
     expect(play(from, [migrate(3)]).refusal?.code).toBe(code);
   });
 
-  it('migrate to where it is: it runs there; of what is frozen: not now', () => {
+  it('a service cannot migrate to its current node, or while it is frozen', () => {
     expect(play(entry('started'), [migrate(1)]).refusal?.code).toBe('RUN');
     expect(play(entry('started', { frozen: true }), [migrate(2)]).refusal?.code).toBe('FROZEN');
   });

@@ -1,4 +1,4 @@
-/** Records of services as other versions may have left them. */
+/** Service records that other versions may have written. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -10,7 +10,7 @@ import { service } from '#test/resources/service-samples.ts';
 const WHOLE = { ...UNTOUCHED, state: 'started', owner: 1, since: 5, why: 'runs' } as const;
 const by = { now: 9, service: service(), nodeName: (id: number) => `n${id}` };
 
-test('a whole record is taken as it is, one with fields left out is completed', () => {
+test('a complete record is accepted unchanged, and missing fields get defaults', () => {
   expect(readEntry(WHOLE)).toBe(WHOLE);
   const { failedOn: _none, restarts: _either, ...older } = WHOLE;
   expect(readEntry(older)).toEqual(WHOLE);
@@ -19,10 +19,13 @@ test('a whole record is taken as it is, one with fields left out is completed', 
 });
 
 test.each([{ owner: undefined }, { owner: [1] }, { migration: { target: 2 } }])(
-  'a service whose record does not say where it may run, as with %j, may run anywhere',
+  'a service without a recognizable owner, as with %j, may be running anywhere',
   (fields) => {
     const entry = readEntry({ ...WHOLE, state: 'stopped', ...fields });
-    expect(entry).toMatchObject({ state: 'error', why: expect.stringContaining('does not say where') });
+    expect(entry).toMatchObject({
+      state: 'error',
+      why: expect.stringContaining('without a recognizable owner'),
+    });
   },
 );
 
@@ -35,7 +38,7 @@ test.each<readonly [ServiceEvent, boolean]>([
   [{ type: 'thaw' }, true],
   [{ type: 'freeze' }, false],
   [{ type: 'enable', target: 0 }, false],
-])('a service in a state of a later version is left as it is: %j', (event, maintenance) => {
+])('a service in a state from a later version is not changed: %j', (event, maintenance) => {
   const entry = readEntry({ ...WHOLE, state: 'quiescing' });
   if (entry === undefined) throw new Error('no entry');
   expect([stateShown(entry), entry.why]).toEqual(['unknown', expect.stringContaining('"quiescing"')]);
@@ -44,14 +47,14 @@ test.each<readonly [ServiceEvent, boolean]>([
   expect(result.orders).toEqual([]);
 });
 
-test('an operator who has cleaned up may disable it, and then it is one of ours', () => {
+test('an operator who has cleaned up may disable it, which restores a known state', () => {
   const entry = readEntry({ ...WHOLE, state: 'quiescing', frozen: true });
   if (entry === undefined) throw new Error('no entry');
   const { entry: after, accepted } = stepOrHold(entry, { type: 'disable' }, by);
   expect([accepted, after.state, after.owner, 'foreignState' in after]).toEqual([true, 'disabled', 0, false]);
 });
 
-test('whatever a record holds, its service can be shown and asked about, and costs nobody else anything', () => {
+test('any record can be shown and queried, and does not affect other services', () => {
   const fields = Object.fromEntries(Object.keys(WHOLE).map((field) => [field, fc.jsonValue()]));
   const some = fc.record(fields, { requiredKeys: [] }).map((changed) => ({ ...WHOLE, ...changed }));
   fc.assert(

@@ -1,4 +1,4 @@
-/** A host that lacks what a resource needs: nothing was started there, so nothing has to be stopped (S7 holds). */
+/** If a host lacks the prerequisites of a resource, nothing was started there and nothing needs a stop (S7 holds). */
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createOcfAgent } from '#src/agents/ocf.ts';
@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => bed.clearAll());
 
-/** An executable file in the bed. */
+/** Creates an executable file in the test directory. */
 function executable(name: string, text: string): string {
   mkdirSync(bed.path('root/resource.d/bed'), { recursive: true });
   writeFileSync(bed.path(name), text);
@@ -27,8 +27,8 @@ function executable(name: string, text: string): string {
 }
 
 /**
- * Refuses everything with `code` while the file `refuses` is there, as agents do that validate first. Many answer a probe all
- * the same: then `probes` is 7.
+ * Fails every action with `code` while the file `refuses` exists, like agents that validate first. Many of those
+ * still respond to a probe, which `probes` = 7 simulates.
  */
 function agent(code: number, probes = code): void {
   executable(
@@ -57,7 +57,7 @@ function daemon(...resources: readonly ResourceConfig[]): LocalServices {
   return bed.daemon([web(...resources)], { registry });
 }
 
-it('not installed: the start fails with the reason, the stop succeeds, also of what came before and after', async () => {
+it('not installed: the start fails with a reason, and all resources stop successfully', async () => {
   agent(5);
   writeFileSync(bed.path('refuses'), '');
   const local = daemon(program('before'), needs('named'), needs('slapd'));
@@ -92,7 +92,7 @@ it.each([5, 6])('refused with %i after it was started: it may run', async (code)
   expect(local.localState(WEB)).toBe('may-run');
 });
 
-it.each([2, 5, 6])('refused with %i after a start by hand was taken over: it may run', async (code) => {
+it.each([2, 5, 6])('refused with %i after a manual start was adopted: it may run', async (code) => {
   agent(code);
   const local = daemon(needs('named'));
   expect(await local.start(WEB)).toEqual({ ok: true });
@@ -106,7 +106,7 @@ it.each([2, 5, 6])('refused with %i after a start by hand was taken over: it may
 });
 
 it.each([2, 4, 6])(
-  'refused with %i, also to a look: it may have been started by hand since',
+  'refused with %i, even for a probe: it may have been started manually since',
   async (code) => {
     agent(code);
     const local = daemon(needs('named'));
@@ -118,7 +118,7 @@ it.each([2, 4, 6])(
   },
 );
 
-it('a start that failed half-way may have left something, though the stop says not installed', async () => {
+it('a partial start may have left something running, even if the stop reports not installed', async () => {
   executable('root/resource.d/bed/needs', '#!/bin/sh\n[ $1 = start ] && exit 1\nexit 5');
   const local = daemon(needs('named'));
   expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });

@@ -1,4 +1,4 @@
-/** In maintenance services are left alone like frozen ones, and nothing of that is left over afterwards. */
+/** In maintenance, services are unmanaged like frozen ones, and no trace of that remains afterward. */
 import { describe, expect, test } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
@@ -34,7 +34,7 @@ describe('in maintenance', () => {
   );
 
   test.each(cases)(
-    '%s meets %j (frozen: %s) as if it were frozen, and stays as it was',
+    '%s handles %j (frozen: %s) as if it were frozen, and keeps its frozen flag',
     (state, event, frozen) => {
       const before = entry(state, { frozen });
       const result = stepOrHold(before, event, BY);
@@ -50,27 +50,32 @@ describe('in maintenance', () => {
     },
   );
 
-  test('what changes nothing is not stored', () => {
+  test('an event that changes nothing is not stored', () => {
     const before = entry('started');
     expect(stepOrHold(before, { type: 'resource-failed', node: 1, reason: 'it died' }, BY).entry).toBe(
       before,
     );
   });
 
-  test('a service whose owner was fenced says what it waits for', () => {
+  test('a service whose owner was fenced reports what it is waiting for', () => {
     const { entry: after } = stepOrHold(
       entry('started'),
       { type: 'owner-fenced', node: 1, why: 'fenced' },
       BY,
     );
     expect(after).toMatchObject({ state: 'stopped', owner: 0, frozen: false });
-    expect(after.why).toContain('maintenance: not started anywhere before that ends');
+    expect(after.why).toContain('maintenance: stays stopped until maintenance ends');
   });
 
-  test('a service in doubt is looked at when the maintenance is over', () => {
-    const unclear: ServiceEvent = { type: 'probed', node: 1, state: 'may-run', reason: 'it cannot be told' };
+  test('a service in an uncertain state is probed when maintenance ends', () => {
+    const unclear: ServiceEvent = {
+      type: 'probed',
+      node: 1,
+      state: 'may-run',
+      reason: 'the state is unknown',
+    };
     const { entry: left, orders } = stepOrHold(entry('checking'), unclear, BY);
-    expect(left.why).toContain('it cannot be told');
+    expect(left.why).toContain('the state is unknown');
     expect(orders).toEqual([]);
     expect(isOverdue(left)).toBe(true);
     const looked = step(left, { type: 'thaw' }, { ...BY, maintenance: false });

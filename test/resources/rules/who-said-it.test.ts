@@ -1,4 +1,4 @@
-/** Who gave a command to a service, and when, is part of its record; records without that are read as before. */
+/** A service record includes who gave a command and when. Records without these fields are still readable. */
 import { expect, test } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
@@ -8,7 +8,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { serviceConfig } from '#src/sim/cluster-config.ts';
 
 const BY = { now: 5_000, service: serviceConfig({ name: 'web' }) };
-/** As a version without these fields wrote it. */
+/** A record from a version without these fields. */
 const OLD = readEntry({
   state: 'started',
   owner: 1,
@@ -24,16 +24,16 @@ const OLD = readEntry({
 
 const after = (entry: ServiceEntry, event: ServiceEvent): ServiceEntry => step(entry, event, BY).entry;
 
-test('who froze it counts until it is thawed', () => {
+test('the operator who froze a service is recorded until it is thawed', () => {
   const frozen = after(OLD, { type: 'freeze', who: 'anna' });
   expect(frozen.frozenBy).toEqual({ who: 'anna', at: 5_000 });
   expect(after(frozen, { type: 'freeze', who: 'bert' }).frozenBy?.who).toBe('anna');
   expect(after(frozen, { type: 'thaw', who: 'bert' })).not.toHaveProperty('frozenBy');
 });
 
-test('what Picket does by itself is not noted as a command', () => {
-  const told = after(OLD, { type: 'disable', who: 'anna' });
-  expect(told.told).toEqual({ who: 'anna', at: 5_000, verb: 'disable' });
+test('automatic actions are not recorded as commands', () => {
+  const reported = after(OLD, { type: 'disable', who: 'anna' });
+  expect(reported.told).toEqual({ who: 'anna', at: 5_000, verb: 'disable' });
   const moved = after(OLD, {
     type: 'relocate',
     target: 2,
@@ -43,11 +43,11 @@ test('what Picket does by itself is not noted as a command', () => {
   expect(moved).not.toHaveProperty('told');
 });
 
-test('why it was stopped outlives the stop, until it has a node again', () => {
+test('the reason for a stop is kept until the service has a node again', () => {
   const stopping = after(OLD, { type: 'relocate', target: 2, why: 'node1 is in standby' });
   const stopped = after(stopping, { type: 'stopped', node: 1 });
   expect(stopped.stoppedFor).toBe('node1 is in standby');
-  const choice = { rule: 'it was to go there', others: [] };
+  const choice = { rule: 'requested target', others: [] };
   const started = after(stopped, { type: 'start', node: 2, why: 'chosen', choice });
   expect(started.choice).toEqual({
     ...choice,
@@ -63,7 +63,7 @@ test('why it was stopped outlives the stop, until it has a node again', () => {
 test("the operator's command is recorded as data until the next node is chosen", () => {
   const stopped = after(after(OLD, { type: 'relocate', target: 0 }), { type: 'stopped', node: 1 });
   expect(causeOf(stopped).facts).toEqual({ command: 'relocate' });
-  const choice = { rule: 'the least load', others: [] };
+  const choice = { rule: 'least loaded node', others: [] };
   const starting = after(stopped, { type: 'start', node: 2, why: 'chosen', choice });
   expect(starting.choice?.facts).toEqual({ command: 'relocate' });
   expect(starting).not.toHaveProperty('cause');

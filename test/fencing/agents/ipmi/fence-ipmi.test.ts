@@ -8,7 +8,7 @@ import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/su
 import { createTap, type Filter, LOSE, only } from '#test/fencing/support/tap.ts';
 import { method, NO_PROGRAMS, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 30_000 });
 
 let bmc: Bmc;
@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => bmc.stop());
 
-test('a node is turned off, proven off by two readings, and turned on again', async () => {
+test('a node is powered off, confirmed off by two readings, and powered on again', async () => {
   const ports = realPorts();
   const { first, job } = watchFence(request({ methods: [method('ipmi', bmc.ipmi())] }), ports);
   expect(await first('confirmed')).toMatchObject({
@@ -35,7 +35,7 @@ test('a node is turned off, proven off by two readings, and turned on again', as
   expect(ports.log.lines.join('\n')).not.toContain(BMC_PASSWORD);
 });
 
-test('of the two readings one is a call of its own', async () => {
+test('one of the two readings is a separate call', async () => {
   const ports = realPorts();
   const answers: string[] = [];
   const { first } = watchFence(request({ methods: [method('ipmi', bmc.ipmi())] }), {
@@ -45,7 +45,7 @@ test('of the two readings one is a call of its own', async () => {
       child: () => ({
         ...ports.log,
         debug: (fields, message) => {
-          if (message === 'fence agent answered' && fields['action'] !== 'metadata')
+          if (message === 'fence agent result' && fields['action'] !== 'metadata')
             answers.push(`${String(fields['action'])} ${fields['readOff'] ?? fields['on']}`);
         },
       }),
@@ -55,7 +55,7 @@ test('of the two readings one is a call of its own', async () => {
   expect(answers).toEqual(['off true', 'status false']);
 });
 
-test('status, monitor and on do what they say, and status changes nothing', async () => {
+test('status, monitor and on work, and status changes nothing', async () => {
   const ports = realPorts();
   const call = (action: 'status' | 'monitor' | 'on' | 'off') => callAgent(ports, bmc.ipmi(), action, 'node2');
   expect(await call('status')).toMatchObject({ kind: 'power', on: true });
@@ -80,7 +80,7 @@ test.each([
   expect(await bmc.orders()).toEqual(['power 0']);
 });
 
-/** Makes the capabilities of the BMC say that it knows no IPMI 2.0, and only those kinds of login. */
+/** Rewrites the BMC capabilities to offer only IPMI 1.5 with these authentication types. */
 function asOld(authTypes: number): Filter {
   return (packet, pass) => {
     if (packet[4] === 0 && packet[19] === 0x38) {
@@ -93,20 +93,20 @@ function asOld(authTypes: number): Filter {
 }
 const [WITH_MD5, WITHOUT_MD5] = [0x15, 0x11];
 
-test('a BMC that only knows IPMI 1.5 is spoken to in that, with MD5 and unless IPMI 2.0 is asked for', async () => {
+test('IPMI 1.5 with MD5 is used for a BMC without IPMI 2.0, unless IPMI 2.0 is configured', async () => {
   const status = (authTypes: number, attributes = {}) => {
     const tap = createTap();
     tap.fromBmc = asOld(authTypes);
     return callAgent(tap.ports, bmc.ipmi(attributes), 'status', 'node2');
   };
-  const refused = { failure: 'refused', reason: 'the BMC 127.0.0.1 only knows IPMI 1.5: lanplus="0"' };
+  const refused = { failure: 'refused', reason: 'the BMC 127.0.0.1 only supports IPMI 1.5; set lanplus="0"' };
   expect(await status(WITH_MD5)).toMatchObject({ kind: 'power', on: true });
   expect(await status(WITH_MD5, { lanplus: '1' })).toMatchObject(refused);
   expect(await status(WITH_MD5, { cipher: '3' })).toMatchObject(refused);
   expect(await status(WITHOUT_MD5)).toMatchObject(refused);
 });
 
-test('a BMC that has spoken IPMI 2.0 is not taken for an old one', async () => {
+test('a BMC that has used IPMI 2.0 is not downgraded', async () => {
   const tap = createTap();
   await callAgent(tap.ports, bmc.ipmi(), 'status', 'node2');
   const formats = new Set<number | undefined>();
@@ -125,7 +125,7 @@ test('a BMC that has spoken IPMI 2.0 is not taken for an old one', async () => {
 test.each([
   ['IPMI 2.0', { cipher: '3' }],
   ['IPMI 1.5', { lanplus: '0' }],
-])('%s gets over the loss of any one datagram to the BMC', async (_, attributes) => {
+])('%s recovers from the loss of any one datagram to the BMC', async (_, attributes) => {
   for (let lost = 1; lost <= 6; lost += 1) {
     const tap = createTap();
     tap.toBmc = only(lost, LOSE);
@@ -156,18 +156,18 @@ test('the old names, IPMI 1.5 and a password_script work, too', async () => {
 });
 
 test.each([
-  ['a wrong password', { password: 'wr0ng-Pa55' }, 'refuses the password of user "admin"'],
-  ['an unknown user', { username: 'nobody' }, 'does not know the user "nobody"'],
-  ['a suite that it lacks', { cipher: '17' }, 'does not know cipher suite 17'],
-  ['another key', { hexadecimal_kg: '616263' }, 'has another key K_g than hexadecimal_kg says'],
+  ['a wrong password', { password: 'wr0ng-Pa55' }, 'rejected the password of user "admin"'],
+  ['an unknown user', { username: 'nobody' }, 'has no user "nobody"'],
+  ['a suite that it lacks', { cipher: '17' }, 'does not support cipher suite 17'],
+  ['another key', { hexadecimal_kg: '616263' }, 'has a K_g key that does not match hexadecimal_kg'],
   [
     'a wrong password with IPMI 1.5',
     { lanplus: '0', password: 'wr0ng' },
-    'refuses the password of user "admin"',
+    'rejected the password of user "admin"',
   ],
-  ['an unknown user with IPMI 1.5', { lanplus: '0', username: 'nobody' }, 'does not know the user "nobody"'],
+  ['an unknown user with IPMI 1.5', { lanplus: '0', username: 'nobody' }, 'has no user "nobody"'],
 ])(
-  '%s is told apart in the same words as through ipmitool, and nothing is switched',
+  '%s is reported with the same message as through ipmitool, and the power is unchanged',
   async (_, attributes, expected) => {
     const ports = realPorts();
     const answer = await callAgent({ ...ports, commands: NO_PROGRAMS }, bmc.ipmi(attributes), 'off', 'node2');
@@ -183,7 +183,7 @@ test.each([
   },
 );
 
-test('a user who may not switch the power can look at it, and is named when it has to be switched', async () => {
+test('a user without power control can read the state, and is named when a power command fails', async () => {
   const onlooker = bmc.ipmi({ username: BMC_ONLOOKER, password: BMC_ONLOOKER, privlvl: 'user' });
   expect(await callAgent(realPorts(), onlooker, 'status', 'node2')).toMatchObject({
     kind: 'power',
@@ -191,12 +191,13 @@ test('a user who may not switch the power can look at it, and is named when it h
   });
   expect(await callAgent(realPorts(), onlooker, 'off', 'node2')).toMatchObject({
     failure: 'refused',
-    reason: 'the BMC 127.0.0.1 does not let user "onlooker" switch the power as user: it needs operator',
+    reason:
+      'the BMC 127.0.0.1 does not allow user "onlooker" to switch the power with user privilege; operator privilege is required',
   });
   expect(await bmc.power()).toBe('on');
 });
 
-/** Takes every datagram and says nothing. */
+/** A BMC that receives datagrams and never responds. */
 async function silentBmc(): Promise<{ readonly socket: Socket; readonly port: string; heard: () => number }> {
   const socket = createSocket('udp4');
   let heard = 0;
@@ -207,12 +208,12 @@ async function silentBmc(): Promise<{ readonly socket: Socket; readonly port: st
   return { socket, port: String(socket.address().port), heard: () => heard };
 }
 
-test('a BMC that never answers is silent, quickly at first; asked again at once it is listened to for longer', async () => {
+test('an unresponsive BMC times out quickly at first, and gets a longer timeout on an immediate retry', async () => {
   const { socket, port, heard } = await silentBmc();
   const ports = realPorts();
   const silent = (within: string): object => ({
     failure: 'silent',
-    reason: `no answer from 127.0.0.1 (UDP ${port}) within ${within}: wrong address, IPMI over LAN switched off, no cable, or the BMC has no power`,
+    reason: `no answer from 127.0.0.1 (UDP ${port}) within ${within}; check the address, the cable, the power to the BMC, and that IPMI over LAN is enabled`,
   });
   expect(await callAgent(ports, bmc.ipmi({ ipport: port }), 'off', 'node2')).toMatchObject(silent('2 s'));
   expect(heard()).toBeGreaterThan(2);
@@ -221,7 +222,7 @@ test('a BMC that never answers is silent, quickly at first; asked again at once 
   socket.close();
 });
 
-test('a check that met silence does not make the shot wait longer for what is not there', async () => {
+test('a check that timed out does not lengthen the timeout of a fence', async () => {
   const { socket, port } = await silentBmc();
   const ports = realPorts();
   const within2s = { failure: 'silent', reason: expect.stringContaining('within 2 s') };
@@ -230,7 +231,7 @@ test('a check that met silence does not make the shot wait longer for what is no
   socket.close();
 });
 
-test('a closed port is silence, too, and the next method follows without a reading', async () => {
+test('a closed port is treated as no response, and the next method follows without a reading', async () => {
   const { socket, port } = await silentBmc();
   await new Promise<void>((closed) => socket.close(() => closed()));
   const methods = [method('dead', bmc.ipmi({ ipport: port })), method('ipmi', bmc.ipmi())];
@@ -238,22 +239,24 @@ test('a closed port is silence, too, and the next method follows without a readi
   expect(await first('attempt-failed')).toMatchObject({
     method: 'dead',
     retryAt: null,
-    reason: expect.stringMatching(/^no answer from 127\.0\.0\.1 \(UDP \d+\) within 2 s: [^;]*$/),
+    reason: expect.stringMatching(
+      /^no answer from 127\.0\.0\.1 \(UDP \d+\) within 2 s; check the address[^;]*$/,
+    ),
   });
   expect(await first('confirmed')).toMatchObject({ method: 'ipmi' });
   expect(job.state.attempts).toBe(2);
 });
 
-test('a BMC that acknowledges the order and does nothing has not fenced', async () => {
+test('the fence fails if the BMC acknowledges the command and does nothing', async () => {
   await bmc.setStuck(true);
   const { first, seen } = watchFence(request({ methods: [method('ipmi', bmc.ipmi())] }), realPorts());
-  expect((await first('attempt-failed')).reason).toBe('after the shot, status still reads on');
+  expect((await first('attempt-failed')).reason).toBe('after the power-off command, status still reads on');
   await bmc.setStuck(false);
   await first('confirmed');
   expect(seen.map(({ type }) => type)).toEqual(['shot', 'attempt-failed', 'shot', 'confirmed']);
 });
 
-test('a BMC that is slow to carry an order out is waited for, and gets the order once', async () => {
+test('a BMC that executes a command slowly is awaited, and receives the command once', async () => {
   await bmc.setSlow(5);
   expect(await callAgent(realPorts(), bmc.ipmi(), 'off', 'node2')).toMatchObject({
     kind: 'ok',
@@ -263,16 +266,16 @@ test('a BMC that is slow to carry an order out is waited for, and gets the order
   expect(await bmc.power()).toBe('off');
 });
 
-test('a BMC that is slower than the timeout of its device is given up at that', async () => {
+test('a slow BMC is abandoned at the device timeout', async () => {
   await bmc.setSlow(20);
   const answer = await callAgent(realPorts(), bmc.ipmi({}, 4_000), 'off', 'node2');
   expect(answer).toMatchObject({
     failure: 'timeout',
-    reason: expect.stringContaining('opened a session and did not answer in it'),
+    reason: expect.stringContaining('opened a session, but then did not respond'),
   });
 });
 
-test('what it knows is known without running anything, and a check of the device uses it', async () => {
+test('its metadata is available without running a program, and a device check uses it', async () => {
   const ports = realPorts();
   const ran: string[] = [];
   const watched = {

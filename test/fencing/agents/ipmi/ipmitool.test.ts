@@ -1,11 +1,11 @@
-/** How fence_ipmi treats the program that it runs, whatever that does. */
+/** How fence_ipmi handles ipmitool, including an ipmitool that misbehaves. */
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
-// Real processes: a busy machine may take its time.
+// These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentFolder;
@@ -22,7 +22,7 @@ const bmc = (program: string, more: Readonly<Record<string, string>> = {}, timeo
     attributes: { ip: '10.0.0.5', username: 'admin', password: SECRET, ipmitool_path: program, ...more },
   });
 
-test('neither the password nor the key stands in a command line, a log or an answer', async () => {
+test('neither the password nor the key appears in a command line, a log or a result', async () => {
   const spy = await agents.script(
     'spy',
     `cat >'${agents.path}/stdin'; tr '\\0' '\\n' </proc/$$/cmdline >'${agents.path}/argv'; env >'${agents.path}/env'
@@ -50,7 +50,7 @@ test('neither the password nor the key stands in a command line, a log or an ans
   expect(elsewhere).not.toContain('6b672d736563726574');
 });
 
-test('an ipmitool that hangs is cut off at the deadline, with children that ignore TERM', async () => {
+test('an ipmitool that hangs is killed at the deadline, including children that ignore SIGTERM', async () => {
   const hang = await agents.script(
     'hang',
     `trap '' TERM; (trap '' TERM; exec sleep 600) & echo $! >'${agents.path}/child'; wait; sleep 600`,
@@ -62,11 +62,11 @@ test('an ipmitool that hangs is cut off at the deadline, with children that igno
   });
   const child = Number(await agents.read('child'));
   expect(child).toBeGreaterThan(0);
-  // Gone, or dead and not yet reaped by whoever inherited it.
+  // The child is either gone or a zombie that its new parent has not reaped yet.
   expect(await readFile(`/proc/${child}/stat`, 'utf8').catch(() => 'gone')).toMatch(/^gone$|\) [ZX] /);
 });
 
-test('a call that is called off ends ipmitool', async () => {
+test('canceling a call kills ipmitool', async () => {
   const slow = await agents.script('slow', 'sleep 600');
   const cancel = new AbortController();
   const ports = { ...realPorts(), agentStarted: () => cancel.abort() };
@@ -75,15 +75,15 @@ test('a call that is called off ends ipmitool', async () => {
   });
 });
 
-test('an ipmitool that is not installed is named, with the package', async () => {
+test('a missing ipmitool is reported with its package', async () => {
   const answer = await callAgent(realPorts(), bmc(`${agents.path}/none`), 'status', 'node2');
   expect(answer).toMatchObject({
     failure: 'missing',
-    reason: expect.stringMatching(/none can't be run: .*is the package ipmitool installed\?/),
+    reason: expect.stringMatching(/cannot run \S*none: .*is the ipmitool package installed\?/),
   });
 });
 
-test('an ipmitool without its shell is told each command by itself', async () => {
+test('an ipmitool without a shell is run once per command', async () => {
   const plain = await agents.script(
     'plain',
     `for word; do last=$word; done; echo "$last" >>'${agents.path}/asked'
@@ -98,7 +98,7 @@ test('an ipmitool without its shell is told each command by itself', async () =>
   expect((await agents.read('asked')).split('\n')).toEqual(['shell', 'off', 'off']);
 });
 
-test('the suite that worked is used first the next time, and a configured one is the only one', async () => {
+test('the last working cipher suite is tried first, and a configured suite is the only one tried', async () => {
   const old = await agents.script(
     'old',
     `while [ "$1" != -C ]; do shift; done; echo "$2" >>'${agents.path}/suites'
@@ -113,7 +113,7 @@ test('the suite that worked is used first the next time, and a configured one is
   expect((await agents.read('suites')).split('\n')).toEqual(['17', '3', '3', '17']);
 });
 
-test('a BMC only knows IPMI 1.5 when it says so twice: one that comes back in the middle of a call seems to', async () => {
+test('a BMC must report IPMI 1.5 twice, because one that recovers during a call can appear to lack IPMI 2.0', async () => {
   const old = `echo 'This BMC does not support IPMI v2 / RMCP+' >&2; exit 1`;
   const back = await agents.script(
     'back',
@@ -126,7 +126,7 @@ test('a BMC only knows IPMI 1.5 when it says so twice: one that comes back in th
   expect(await callAgent(realPorts(), bmc(await agents.script('old', old)), 'status', 'node2')).toMatchObject(
     {
       failure: 'refused',
-      reason: 'the BMC 10.0.0.5 only knows IPMI 1.5: lanplus="0"',
+      reason: 'the BMC 10.0.0.5 only supports IPMI 1.5; set lanplus="0"',
     },
   );
 });

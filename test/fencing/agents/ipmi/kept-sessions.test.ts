@@ -1,4 +1,4 @@
-/** Sessions that are opened while a node is late: who uses them, and when they end. */
+/** The use and lifetime of sessions that are opened while a node is late. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
@@ -19,7 +19,7 @@ const SOON = { timeout: 15_000 };
 const [READING, ORDER] = ['0 0x01', '0 0x02'];
 const KEPT = 20_000;
 
-/** Time stands still unless the test moves it: what succeeds here has waited for nothing. */
+/** The clock only advances when the test moves it, so a call that succeeds has not waited. */
 async function stage(options: Parameters<typeof smallBmc>[0] = {}, attributes = {}) {
   const bmc = await smallBmc(options);
   const tap = createTap();
@@ -49,7 +49,7 @@ async function stage(options: Parameters<typeof smallBmc>[0] = {}, attributes = 
   };
 }
 
-test('a fence needs no login and no password_script, and its second reading has a session of its own', async () => {
+test('a fence needs no login or password_script, and its second reading uses a separate session', async () => {
   const { bmc, ports, device, counts, run, fence, sessionsOf } = await stage(
     {},
     { password_script: 'vault' },
@@ -73,7 +73,7 @@ test('no two readings of off come from one session', async () => {
   expect(new Set(sessionsOf(READING)).size).toBe(4);
 });
 
-test('readings of on and of the watchdog use them and leave them open, however many', async () => {
+test('any number of on readings and watchdog readings reuse the sessions and leave them open', async () => {
   const { bmc, ports, device, call, counts } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   bmc.feed();
@@ -84,7 +84,7 @@ test('readings of on and of the watchdog use them and leave them open, however m
   expect([counts.logins, bmc.sessions()]).toEqual([2, 2]);
 });
 
-test('sessions that the BMC has forgotten cost a fence 5 ms, once', async () => {
+test('sessions that the BMC has dropped delay a fence by 5 ms, once', async () => {
   const { bmc, clock, ports, device, counts, fence } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   bmc.forget();
@@ -103,7 +103,7 @@ test('a BMC with a single session is fenced as well', async () => {
   await expect.poll(() => bmc.sessions(), SOON).toBe(0);
 });
 
-test('a verdict that comes during the login ahead gets that session', async () => {
+test('a fence that starts during the early login uses that session', async () => {
   const { bmc, ports, device, fence } = await stage({ slots: 1 });
   const opening = keepSessions(ports, device, KEPT)?.open();
   expect(await fence()).toMatchObject({ verified: true });
@@ -111,14 +111,14 @@ test('a verdict that comes during the login ahead gets that session', async () =
   expect(bmc.chassis.orders).toEqual(['power 0']);
 });
 
-test('they are closed when their time is over', async () => {
+test('sessions are closed when they expire', async () => {
   const { bmc, tap, clock, ports, device } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   clock.advance(KEPT);
   await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
 });
 
-test('a login with another password does not get them', async () => {
+test('a login with a different password does not reuse sessions', async () => {
   const { bmc, ports, device } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   expect(await callAgent(ports, bmc.ipmi({ password: 'wr0ng' }), 'off', 'node2')).toMatchObject({
@@ -150,7 +150,7 @@ async function watched(attributes = {}) {
   return { ...staged, watch };
 }
 
-test('a late node gets two, of which its check has opened one, until it is back', async () => {
+test('two sessions stay open until a late node is back, including the one that its check opened', async () => {
   const { bmc, counts, watch } = await watched();
   watch.checkNow('n2', true);
   await expect.poll(() => bmc.sessions(), SOON).toBe(2);

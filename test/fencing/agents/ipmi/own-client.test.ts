@@ -1,4 +1,4 @@
-/** fence_ipmi's own sessions with the small BMC, over a network that loses, repeats and changes datagrams. */
+/** The built-in IPMI client with the small BMC, over a network that drops, duplicates and modifies datagrams. */
 import { describe, expect, test, vi } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction } from '#src/fencing/drivers/driver.ts';
@@ -21,7 +21,7 @@ async function stage(options: Parameters<typeof smallBmc>[0] = {}) {
   return { bmc, tap, call };
 }
 
-/** The exchanges of a call, in their order; for status the sixth is the reading. */
+/** The exchanges of a call, in order. For status, the sixth is the reading. */
 const STEPS = [
   'capabilities',
   'Open Session',
@@ -53,15 +53,15 @@ test.each([
 );
 
 test.each([
-  ['refuses the password', {}, { password: 'wr0ng' }],
-  ['does not know the user', {}, { username: 'nobody' }],
-  ['does not know cipher suite 3', { suites: [17] }, { cipher: '3' }],
-  ['does not know cipher suite 17 or 3', { suites: [] }, {}],
-  ['has a key K_g of its own', { kg: Buffer.from('abc') }, {}],
+  ['rejected the password', {}, { password: 'wr0ng' }],
+  ['has no user', {}, { username: 'nobody' }],
+  ['does not support cipher suite 3', { suites: [17] }, { cipher: '3' }],
+  ['does not support cipher suite 17 or 3', { suites: [] }, {}],
+  ['requires a K_g key', { kg: Buffer.from('abc') }, {}],
   ['in as administrator', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
-  ['it needs operator', {}, { privlvl: 'user' }],
-  ['has no session to spare', { slots: 0 }, {}],
-] as const)('"%s" is said as through ipmitool', async (words, options, attributes) => {
+  ['operator privilege is required', {}, { privlvl: 'user' }],
+  ['has no free session', { slots: 0 }, {}],
+] as const)('"%s" is reported as it is through ipmitool', async (words, options, attributes) => {
   const { bmc, call } = await stage(options);
   const own = await call('off', attributes);
   expect(own).toMatchObject({ failure: 'refused', reason: expect.stringContaining(words) });
@@ -77,18 +77,18 @@ test('a wrong password leaves no session half open', async () => {
 });
 
 describe.each(['toBmc', 'fromBmc'] as const)('a datagram is lost %s', (way) => {
-  test.each(NUMBERED)('%s: the order is carried out once', async (_, number) => {
+  test.each(NUMBERED)('%s: the command is executed once', async (_, number) => {
     const { bmc, tap, call } = await stage();
     tap[way] = only(number, LOSE);
     expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
     expect(bmc.chassis.orders).toEqual(['power 0']);
     await expect.poll(() => tap.sockets, SOON).toBe(0);
-    // The BMC alone knows the id of a session whose opening got lost.
+    // If the response that opens a session is lost, only the BMC has the session ID.
     expect(bmc.sessions()).toBe(way === 'fromBmc' && number === OPENING ? 1 : 0);
   });
 });
 
-test('every datagram of the BMC may come twice', async () => {
+test('every datagram from the BMC may be duplicated', async () => {
   const { tap, call } = await stage();
   tap.fromBmc = (packet, pass) => {
     pass(packet);
@@ -113,7 +113,7 @@ test('a BMC that answers RAKP 1 only after it was repeated gets one login', asyn
   expect(replies.filter((type) => type === 0x11)).toHaveLength(1);
 });
 
-test('an "off" that was recorded in an earlier session does not count', async () => {
+test('a replayed "off" from an earlier session is ignored', async () => {
   const { bmc, tap, call } = await stage();
   const recorded: Buffer[] = [];
   bmc.chassis.on = false;
@@ -130,7 +130,7 @@ test('an "off" that was recorded in an earlier session does not count', async ()
   expect(await call('status')).toMatchObject({ kind: 'power', on: true });
   await expect.poll(() => tap.sockets, SOON).toBe(0);
 
-  // The whole session in place of the BMC.
+  // Replay the whole session in place of the BMC.
   tap.fromBmc = (_, pass) => {
     for (const one of recorded) pass(one);
   };
@@ -139,7 +139,7 @@ test('an "off" that was recorded in an earlier session does not count', async ()
 });
 
 test.each(NUMBERED.slice(0, PRIVILEGE))(
-  'a call that is cancelled at the answer to %s sends no order',
+  'a call that is canceled at the response to %s sends no command',
   async (_, number) => {
     const { bmc, tap, call } = await stage();
     const cancel = new AbortController();
@@ -153,7 +153,7 @@ test.each(NUMBERED.slice(0, PRIVILEGE))(
   },
 );
 
-test('an order that got lost is not repeated once its call is cancelled', async () => {
+test('a lost command is not resent once its call is canceled', async () => {
   const { bmc, tap, call } = await stage();
   const cancel = new AbortController();
   tap.toBmc = only(COMMAND, () => cancel.abort());
@@ -163,7 +163,7 @@ test('an order that got lost is not repeated once its call is cancelled', async 
 });
 
 test.each(['off', 'status'] as const)(
-  '%s: a node that stood still and finds its view gone orders and learns nothing',
+  '%s: a node that stalled and lost its view sends no command and accepts no reading',
   async (action) => {
     const { bmc, tap } = await stage();
     const cancel = new AbortController();
@@ -175,17 +175,17 @@ test.each(['off', 'status'] as const)(
   },
 );
 
-test('a BMC that forgets the session before the order gets it in a new one', async () => {
+test('if the BMC drops the session before the command, the command is sent in a new session', async () => {
   const { bmc, tap, call } = await stage();
   tap.toBmc = only(COMMAND, () => bmc.forget());
   expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
   expect(bmc.chassis.orders).toEqual(['power 0']);
 });
 
-describe('a BMC whose login this client does not understand', () => {
+describe('a BMC whose login the built-in client does not support', () => {
   const garbled: Filter = (packet, pass) => pass(packet[5] === 0x13 ? packet.subarray(0, 20) : packet);
 
-  test('is left to ipmitool from then on', async () => {
+  test('is accessed through ipmitool from then on', async () => {
     const { bmc, tap } = await stage();
     const ports = { ...tap.ports, commands: realPorts().commands };
     tap.fromBmc = garbled;
@@ -195,16 +195,16 @@ describe('a BMC whose login this client does not understand', () => {
     expect(tap.toBmc).not.toHaveBeenCalled();
   });
 
-  test('is named with the package where ipmitool is missing', async () => {
+  test('is reported with the package name if ipmitool is missing', async () => {
     const { tap, call } = await stage();
     tap.fromBmc = garbled;
     expect(await call('status')).toMatchObject({
       failure: 'missing',
-      reason: expect.stringMatching(/answers the login with what can't be verified; .*package ipmitool/),
+      reason: expect.stringMatching(/sent a login response that cannot be verified; .*ipmitool package/),
     });
   });
 
-  test('is not handed over once a session with it was opened', async () => {
+  test('is not passed to ipmitool once a session has been opened', async () => {
     const { bmc, tap, call } = await stage();
     await call('status');
     tap.fromBmc = garbled;
@@ -216,7 +216,7 @@ describe('a BMC whose login this client does not understand', () => {
 test.each([
   [{}, 'ADMINISTRATOR'],
   [{ username: BMC_ONLOOKER, password: BMC_ONLOOKER, privlvl: 'user' }, 'USER'],
-])('the test of a device sees without ipmitool what it sees with it: %j', async (attributes, privilege) => {
+])('a device test has the same result with and without ipmitool: %j', async (attributes, privilege) => {
   const { bmc, tap } = await stage();
   const own = await inspectBmc(tap.ports, bmc.ipmi(attributes));
   const serials = ['CHASSIS-0002', 'PRODUCT-0002', 'BOARD-0002'];

@@ -1,4 +1,4 @@
-/** Given ipmitool's random numbers, Picket sends the very bytes that ipmitool sent, and reads the BMC's answers as it did. */
+/** Given the same random numbers, Picket sends the same bytes as ipmitool and decodes the responses identically. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
@@ -39,7 +39,7 @@ function datagrams(name: string, way: '<' | '>'): readonly Buffer[] {
   return lines.map((line) => Buffer.from(line.slice(2), 'hex'));
 }
 
-/** `own` gives Picket's framing for a datagram of ipmitool; `asBmc` opens those datagrams. */
+/** `own` returns Picket's framing for a datagram from ipmitool. `asBmc` decodes those datagrams. */
 function expectSameSession(name: string, id: number, own: (sent: Buffer) => Framing, asBmc: Framing): void {
   const sent = datagrams(name, '>').flatMap((packet) => {
     const opened = asBmc.unwrap(packet);

@@ -1,4 +1,4 @@
-/** Everything here was said by ipmitool 1.8.19 (with -v) to OpenIPMI's ipmi_sim 2.0.33. */
+/** The samples were recorded from ipmitool 1.8.19 (with -v) and OpenIPMI's ipmi_sim 2.0.33. */
 import { expect, test } from 'vitest';
 import { readSession, type Said, type Session } from '#src/fencing/drivers/ipmi/session.ts';
 
@@ -15,7 +15,7 @@ const short = (session: Session): string => {
     case 'power':
       return session.on ? 'on' : 'off';
     case 'taken':
-      return `taken, ${session.on === undefined ? 'nothing read' : session.on ? 'reads on' : 'reads off'}`;
+      return `accepted, ${session.on === undefined ? 'nothing read' : session.on ? 'reads on' : 'reads off'}`;
     case 'hindered':
       return session.by;
   }
@@ -82,14 +82,14 @@ test.each<[string, Said, string]>([
 
 test.each<[string, Said]>([
   ['with an exit code', said('Chassis Power is off\n', '', 1)],
-  ['with another sentence beside it', said('Chassis Power is off\nChassis Power is on\n', '', 0)],
-  ['said twice', said('Chassis Power is off\nChassis Power is off\n', '', 0)],
+  ['with a second sentence', said('Chassis Power is off\nChassis Power is on\n', '', 0)],
+  ['printed twice', said('Chassis Power is off\nChassis Power is off\n', '', 0)],
   ['in the middle of a line', said('I think that Chassis Power is off\n', '', 0)],
-  ['in other words', said('Chassis Power is Off\n', '', 0)],
+  ['with different spelling', said('Chassis Power is Off\n', '', 0)],
   ['cut short', said('Chassis Power is of', '', 0)],
   ['on standard error', said('', 'Chassis Power is off\n', 0)],
   ['not at all', said('', '', 0)],
-])('off never comes about by accident: %s', (_, what) => {
+])('ambiguous output is never read as off: %s', (_, what) => {
   expect(readSession(what, 'status').kind).toBe('hindered');
 });
 
@@ -98,11 +98,15 @@ const shell = (off: string, status: string): string =>
 const TOOK = 'Chassis Power Control: Down/Off\n';
 
 test.each<[string, Said, string]>([
-  ['taken, and read off', said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 0), 'taken, reads off'],
-  ['taken, and still on', said(shell(TOOK, 'Chassis Power is on\n'), CHATTER, 0), 'taken, reads on'],
-  ['taken, and nothing read', said(shell(TOOK, ''), CHATTER, 0), 'taken, nothing read'],
-  ['taken, then an error', said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 1), 'taken, nothing read'],
-  ['taken by an ipmitool without a shell', said(TOOK, CHATTER, 0), 'taken, nothing read'],
+  ['accepted, and read off', said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 0), 'accepted, reads off'],
+  ['accepted, and still on', said(shell(TOOK, 'Chassis Power is on\n'), CHATTER, 0), 'accepted, reads on'],
+  ['accepted, and nothing read', said(shell(TOOK, ''), CHATTER, 0), 'accepted, nothing read'],
+  [
+    'accepted, then an error',
+    said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 1),
+    'accepted, nothing read',
+  ],
+  ['accepted by an ipmitool without a shell', said(TOOK, CHATTER, 0), 'accepted, nothing read'],
   [
     'refused, though the power is off for another reason',
     said(
@@ -121,13 +125,13 @@ test.each<[string, Said, string]>([
     ),
     'stalled',
   ],
-  ['another order than was given', said('Chassis Power Control: Up/On\n', '', 0), 'refused'],
-])('an order off: %s', (_, what, expected) => {
+  ['a response to a different command', said('Chassis Power Control: Up/On\n', '', 0), 'refused'],
+])('a power-off command: %s', (_, what, expected) => {
   expect(short(readSession(what, 'off'))).toBe(expected);
 });
 
-test('an order on is taken when ipmitool says so', () => {
+test('a power-on command is accepted when ipmitool confirms it', () => {
   expect(short(readSession(said('Chassis Power Control: Up/On\n', CHATTER, 0), 'on'))).toBe(
-    'taken, nothing read',
+    'accepted, nothing read',
   );
 });

@@ -1,4 +1,4 @@
-/** The tests' own BMC, driven by the real ipmitool: what other tests rely on is true. */
+/** Verifies the small test BMC with the real ipmitool, because other tests rely on it. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -22,7 +22,7 @@ test.each([3, 17])('ipmitool reads and switches the power with cipher suite %i',
   expect(bmc.sessions()).toBe(0);
 });
 
-test('ipmitool gets in with the password and the key only', async () => {
+test('ipmitool can only log in with the password and the key', async () => {
   const bmc = await smallBmc({ kg: Buffer.from('abc') });
   expect((await bmc.ipmitool('-k abc chassis power status')).code).toBe(0);
   expect((await bmc.ipmitool('-v -k abc chassis power off', 'wrong')).stderr).toContain(
@@ -34,11 +34,11 @@ test('ipmitool gets in with the password and the key only', async () => {
   expect(bmc.chassis.orders).toEqual([]);
 });
 
-test('the watchdog is set, started and stopped by ipmitool, and Picket reads what ipmitool reads', async () => {
+test('ipmitool sets, starts and stops the watchdog, and Picket reads the same values', async () => {
   const bmc = await smallBmc();
   const read = () => readBmcWatchdog(realPorts(), bmc.ipmi());
   expect((await bmc.ipmitool('mc watchdog reset')).code).not.toBe(0);
-  // Used by the operating system, a power cycle after 300 s.
+  // Set the timer for use by the operating system, with a power cycle after 300 s.
   await bmc.ipmitool('raw 6 0x24 4 3 0 0 0xb8 0x0b');
   expect(await timer(bmc)).toMatch(
     /SMS\/OS.*Stopped.*Power Cycle.*Initial Countdown: +300(\.0)? sec.*Present Countdown: +300/s,
@@ -56,18 +56,18 @@ test('the watchdog is set, started and stopped by ipmitool, and Picket reads wha
   expect(await read()).toMatchObject({ running: false });
 });
 
-test('a watchdog that runs out resets the host', async () => {
+test('an expired watchdog resets the host', async () => {
   const bmc = await smallBmc({ watchdogMs: 200 });
   bmc.feed();
   await expect.poll(() => bmc.chassis.orders, SOON).toEqual(['reset 1']);
   expect(await timer(bmc)).toMatch(/Stopped.*Present Countdown: +0/s);
 });
 
-test('a host feeds and stops it through the file that stands for its /dev/watchdog', async () => {
-  const folder = await agentFolder();
-  const watchdogFile = `${folder.path}/watchdog`;
+test('a host feeds and stops the watchdog through its simulated /dev/watchdog', async () => {
+  const directory = await agentFolder();
+  const watchdogFile = `${directory.path}/watchdog`;
   const bmc = await smallBmc({ watchdogFile, watchdogMs: 40_000 });
-  onTestFinished(() => folder.remove());
+  onTestFinished(() => directory.remove());
   const device = await createWatchdogs(createCommands()).open(watchdogFile, 40_000, false);
   device.feed();
   await expect.poll(() => timer(bmc), SOON).toMatch(/Running.*Hard Reset.*Initial Countdown: +40/s);

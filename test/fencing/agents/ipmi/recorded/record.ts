@@ -1,4 +1,4 @@
-/** Records exchanges.json again: the datagrams of `ipmitool chassis power off` and of a reading after it, in one session. */
+/** Regenerates exchanges.json from one session with `ipmitool chassis power off` and a status reading. */
 import { createSocket } from 'node:dgram';
 import { writeFile } from 'node:fs/promises';
 import { BMC_PASSWORD, startBmc } from '#test/fencing/support/bmc.ts';
@@ -6,7 +6,7 @@ import { must } from '#test/lab/run.ts';
 import { playedChassis } from '#test/lab/small-bmc/chassis.ts';
 import { serveSmallBmc } from '#test/lab/small-bmc/serve.ts';
 
-/** Datagrams in hexadecimal digits, after `>` to the BMC and after `<` from it. */
+/** Returns hexadecimal datagrams, prefixed with `>` (to the BMC) or `<` (from the BMC). */
 async function record(port: number, options: string): Promise<readonly string[]> {
   const lines: string[] = [];
   const relay = createSocket('udp4');
