@@ -93,7 +93,7 @@ const CASES: readonly Case[] = [
     title: 'no opening quote',
     text: '<a p=¦hunter2 x" q="2"/>',
     cause: 'the value of p has no opening quote',
-    out: 'add " at its end',
+    out: 'add " before it',
   },
   {
     title: 'no quotes',

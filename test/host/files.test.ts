@@ -157,8 +157,12 @@ describe('other files', () => {
   it('are read only if they are finite, which excludes devices, named pipes and sockets', async () => {
     const pipe = join(directory, 'pipe');
     execFileSync('mkfifo', [pipe]);
-    await expect(files.read(pipe)).rejects.toThrow(`cannot read ${pipe}: it is a named pipe, no file`);
-    await expect(files.read('/dev/zero')).rejects.toThrow('cannot read /dev/zero: it is a device, no file');
+    await expect(files.read(pipe)).rejects.toThrow(
+      `cannot read ${pipe}: it is a named pipe, not a regular file`,
+    );
+    await expect(files.read('/dev/zero')).rejects.toThrow(
+      'cannot read /dev/zero: it is a device, not a regular file',
+    );
     const long = join(directory, 'long');
     writeFileSync(long, '');
     truncateSync(long, 64 * 1024 * 1024 + 1);

@@ -65,7 +65,7 @@ it('a named pipe is rejected immediately, without being opened', async () => {
   execFileSync('mkfifo', [pipe]);
   const reading = probedFiles(createFiles(), createCommands()).read(pipe);
   await expect(reading)
-    .rejects.toThrow('it is a named pipe, no file')
+    .rejects.toThrow('it is a named pipe, not a regular file')
     .finally(() => rmSync(pipe));
 });
 

@@ -23,7 +23,7 @@ describe('the boot id', () => {
     writeFileSync(bootIdFile, 'short');
     expect(() => kernel.bootId()).toThrow(`${bootIdFile} does not contain a boot ID`);
     rmSync(directory, { recursive: true });
-    expect(() => kernel.bootId()).toThrow(`cannot read the boot id from ${bootIdFile}`);
+    expect(() => kernel.bootId()).toThrow(`cannot read the boot ID from ${bootIdFile}`);
   });
 });
 

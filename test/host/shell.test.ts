@@ -41,5 +41,5 @@ test.each([
 test('a script that hangs is aborted together with the shell', async () => {
   const shell = shellOf('sh');
   await expect(shell.run('sleep 100', 50)).rejects.toThrow('timed out after 0.05 s');
-  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow('no answer');
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow('timed out');
 });
