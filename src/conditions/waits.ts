@@ -451,7 +451,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'A start waits until Picket has verified that no other node runs the service.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({
-      summary: `${service} ${cause}`,
+      summary: `${service} is ${cause}`,
       ends: ['Picket has verified that no other node is running it'],
     }),
   },

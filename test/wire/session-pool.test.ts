@@ -141,7 +141,9 @@ describe('a session', () => {
     const handle = (): Promise<Reply> =>
       answers ? Promise.resolve({ type: 'done' }) : new Promise(() => {});
     const [one] = await connected({}, { handle });
-    await expect(one.request(member(2), ASK, 50)).rejects.toThrow('did not answer forward within 50 ms');
+    await expect(one.request(member(2), ASK, 50)).rejects.toThrow(
+      'did not respond to the forward request within 50 ms',
+    );
     answers = true;
     expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
   });

@@ -92,7 +92,10 @@ describe('a node that has power but sends no heartbeats', () => {
   test('is confirmed down only after a second confirmation', async () => {
     const world = await cutOff();
     const refused = await confirmDown(world, 1, 'node2');
-    expect(refused).toMatchObject({ code: 'INVAL', message: expect.stringContaining('node2 has power') });
+    expect(refused).toMatchObject({
+      code: 'INVAL',
+      message: expect.stringContaining('node2 is powered on according to its fence device'),
+    });
     expect(refused.steps?.map(({ command }) => command)).toEqual([
       ['picket', 'confirm-down', 'node2', '--although-power-is-on'],
     ]);

@@ -52,7 +52,7 @@ describe('a host that needs a reset', () => {
   });
 
   test.each([
-    ['can run nowhere else', async () => undefined, 'service:pinned stays on node1'],
+    ['can run nowhere else', async () => undefined, 'service:pinned cannot move off node1'],
     [
       'an operator has frozen',
       (world: World) => asked(world, world.host(1).daemon?.service({ verb: 'freeze', service: PINNED })),

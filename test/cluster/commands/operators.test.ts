@@ -243,7 +243,7 @@ describe('operator commands', () => {
     const { daemon } = world.host(1);
     expect(await asked(world, daemon?.service({ verb: 'enable', service: 'wbe' }))).toMatchObject({
       code: 'NOSERVICE',
-      message: 'there is no service:wbe in cluster.xml: did you mean service:web?',
+      message: 'service:wbe is not defined in cluster.xml; did you mean service:web?',
     });
     expect((await asked(world, daemon?.service({ verb: 'enable', service: 'web', node: 'nope' }))).code).toBe(
       'NODE',

@@ -72,7 +72,7 @@ describe('picket reboot', () => {
         standby: { who: 'erika' },
         reboot: { who: 'erika', failed: null },
       });
-      expect(waits(world, node)).toContain('node1 reboots, as erika asked');
+      expect(waits(world, node)).toContain('node1 is rebooting (requested by erika)');
     }
     await world.until('the cluster is healthy again', () => isWhole(world), 60_000);
     await world.until('it accepts services again', () => statusOf(world, 3).nodes[0]?.standby === undefined);
@@ -126,7 +126,7 @@ describe('picket reboot', () => {
     for (const node of [2, 3]) world.host(node).powerOn();
     const members = (): number => world.host(3).daemon?.status().view?.members.length ?? 0;
     await world.until('two are back', () => members() === 2, 120_000);
-    expect(waits(world, 3)).toContain('node1 reboots, as erika asked');
+    expect(waits(world, 3)).toContain('node1 is rebooting (requested by erika)');
     await world.run(60_000);
     world.host(1).powerOn();
     await world.until('the cluster is healthy again', () => isWhole(world), 120_000);

@@ -89,7 +89,7 @@ describe('picket standby', () => {
     expect(world.where('service:a')).toEqual([1]);
     expect(world.where('service:b')).toEqual([2]);
     const summaries = [1, 2].flatMap((node) => statusOf(world, node).waits.map(({ what }) => what));
-    expect(summaries.join()).toContain('service:a stays on node1, which is in standby');
+    expect(summaries.join()).toContain('service:a cannot move off node1, which is in standby');
     expect(
       await restrict(world, 2, { verb: 'standby', node: 'node1', wait: true, stop: true }),
     ).toMatchObject({

@@ -21,7 +21,7 @@ test.each([[[1]], [[1, 2]], [[2, 3]], [[1, 2, 3]]])('on nodes %j', async (unclea
   const doesNotStart = expect.stringMatching(/is active on .*; 1 service did not start: service:odd$/);
   if (unclear.length === 3) {
     expect(result.message).toEqual(doesNotStart);
-    expect(result.problems).toEqual([expect.stringMatching(/^service:odd does not start: .*node1/)]);
+    expect(result.problems).toEqual([expect.stringMatching(/^service:odd did not start: .*node1/)]);
   } else expect(result.problems).toEqual([]);
 });
 

@@ -106,7 +106,9 @@ describe('a node that was offline', () => {
     world.host(3).powerOn();
     await world.until('it is back', () => isWhole(world), 120_000);
     const { warnings, advice } = statusOf(world, 3);
-    expect(warnings).toEqual([expect.stringMatching(/on node3 \(\w+\) differs from version 1 \(\w+\)/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/on node3 \(\w+\) differs from the active version 1 \(\w+\)/),
+    ]);
     expect(advice).toMatchObject([{ warning: warnings[0] }]);
     expect(advice?.[0]?.steps[0]).toEqual({
       command: ['picket', 'config', 'restore', '--file'],

@@ -257,7 +257,7 @@ describe('failures during a rollout', () => {
     expect(serviceOn(world, 1, 'service:web').state).toBe('failed');
     expect(world.where('service:mail')).toEqual([]);
     expect(statusOf(world, 1).waits.map(({ what }) => what)).toContainEqual(
-      expect.stringContaining('service:mail waits for a node: service:web still has sim:httpd'),
+      expect.stringContaining('no node can run service:mail: service:web still holds sim:httpd'),
     );
   });
 

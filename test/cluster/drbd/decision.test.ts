@@ -43,7 +43,7 @@ const ROWS: readonly Row[] = [
   ['one volume is not up to date', { drbd: ONE_BAD }, 'refuse', 'UpToDate, Consistent'],
   ['one volume is not up to date, peer fenced', { drbd: ONE_BAD, peer: PROVEN }, 'refuse', 'needs the data'],
   ['no disk at all', { drbd: { ...FROZEN, disks: [] }, peer: PROVEN }, 'refuse', 'no disk'],
-  ['no view', { quorum: undefined, peer: PROVEN }, 'wait', 'in no view'],
+  ['no view', { quorum: undefined, peer: PROVEN }, 'wait', 'has not joined a view'],
   ['no quorum', { quorum: { quorate: false, reason: '1 of 3' }, peer: PROVEN }, 'wait', 'no quorum (1 of 3)'],
   ['the peer is fenced', { peer: PROVEN }, 'fenced', 'node2 is fenced by node1 with ipmi'],
   [

@@ -25,7 +25,7 @@ test('a dead peer is fenced once for thirty resources, and all of them resume', 
   for (const name of names) drbd.cut(name);
   await drbd.world.run(100);
   expect(waits(drbd, 1)).toEqual([
-    expect.stringMatching(/^DRBD r0, .* and 25 more are frozen on node1 until node2 is fenced: /),
+    expect.stringMatching(/^DRBD r0, .* and 25 more are suspended on node1 until node2 is fenced: /),
   ]);
   await answered(drbd, ...names.map((name) => `${name}@1 fenced`));
   expect(names.filter((name) => drbd.frozen(name, 1))).toEqual([]);
@@ -127,7 +127,7 @@ test('if the fence outlasts the handler, I/O stays suspended until it is confirm
   await world.run(60_000);
   expect(drbd.frozen('r0', 1)).toBe(true);
   expect(waits(drbd, 1)[0]).toContain(
-    'DRBD r0 is frozen on node1 until node2 is fenced: node2 is not fenced yet',
+    'DRBD r0 is suspended on node1 until node2 is fenced: node2 is not fenced yet',
   );
   drbd.failResume(2);
   expect(await confirmDown(world, 1, 'node2')).toMatchObject({ code: 'SUCCESS' });
@@ -165,7 +165,7 @@ test('if the daemon is killed while a handler waits, its successor takes over th
   await world.run(20_000);
   world.host(1).killDaemon(1_000);
   await world.run(30_000);
-  expect(waits(drbd, 1)[0]).toContain('DRBD r0 is frozen on node1');
+  expect(waits(drbd, 1)[0]).toContain('DRBD r0 is suspended on node1');
   await confirmDown(world, 1, 'node2');
   await world.until('its I/O resumes', () => !drbd.frozen('r0', 1), 60_000);
   expect(drbd.resumed).toEqual(['r0@1']);

@@ -115,7 +115,7 @@ test('a restriction is reported once, with the name of the operator', () => {
   expect(emitted(ledger(true), ledger(true))).toEqual([]);
   expect(emitted(ledgerOf(), ledger(true))).toEqual([
     ['node.standby', 'node2 was put in standby by erika; its services will move to other nodes'],
-    ['cluster.locked', 'the cluster is locked by erika: nothing is started'],
+    ['cluster.locked', 'the cluster was locked by erika; no services are started'],
     ['cluster.maintenance', 'maintenance mode was enabled by erika; all services are unmanaged'],
   ]);
   expect(emitted(ledger(true), ledger(false)).map(([name]) => name)).toEqual([

@@ -62,7 +62,7 @@ test('a device that reports off for a live node is shown as faulty on every node
   await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
   expect(statusOf(world, 1).warnings).toEqual([
     expect.stringMatching(
-      /^fence device bmc2 of node2 is not working .*reports that node2 is off, but node2 is alive/,
+      /^fence device bmc2 of node2 does not work .*reports that node2 is off, but node2 is alive/,
     ),
   ]);
   expect(armed(world, 1, 2)?.why).toContain('node2 is alive');

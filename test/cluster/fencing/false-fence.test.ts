@@ -31,11 +31,13 @@ test('no services start and all nodes warn until the node has really been off', 
   expect(statusOf(world, 1).warnings).toEqual([]);
   world.network.heal();
   await world.until('it is heard', () => statusOf(world, 1).nodes[1]?.peer === 'up');
-  expect(statusOf(world, 1).warnings.join()).toContain('node2 is recorded as off (confirmed down by root)');
+  expect(statusOf(world, 1).warnings.join()).toContain(
+    'node2 is recorded as off but still sends heartbeats: confirmed down by root',
+  );
   const enable = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'b' }));
   expect(enable).toMatchObject({
     code: 'FENCE',
-    message: expect.stringContaining('power off node2 manually'),
+    message: expect.stringContaining('Power off node2 manually'),
   });
   await world.run(30_000);
   expect(world.services.starts).toEqual(['service:a@1']);

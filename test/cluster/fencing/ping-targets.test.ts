@@ -75,5 +75,5 @@ test('an unresponsive ping target is reported before it is needed', async () => 
   const world = await runningCluster(PLAN);
   world.pingTarget.setUp(false);
   await world.run(600_000);
-  expect(statusOf(world, 1).warnings).toContain('ping target 10.0.0.254 does not answer');
+  expect(statusOf(world, 1).warnings).toContain('ping target 10.0.0.254 does not respond');
 });

@@ -51,12 +51,12 @@ describe('a node that fails a health check', () => {
       expect(health(world, node, 1)).toMatchObject([{ name: 'uplink', state: 'failing' }]);
     expect(health(world, 3, 2)).toMatchObject([{ name: 'uplink', state: 'ok', why: '' }]);
     const event = eventsOf(world, 1).find(({ name }) => name === 'health.failed');
-    expect(event?.message).toBe('health check uplink fails on node1: 10.0.0.254 does not answer');
+    expect(event?.message).toBe('health check uplink fails on node1: 10.0.0.254 does not respond');
     const explained = await asked(world, world.host(3).daemon?.explain('web'));
     const node1 = explained.explanations[0]?.nodes.find(({ node }) => node === 'node1');
     expect(node1).toMatchObject({
       eligible: false,
-      reasons: ['health check uplink: 10.0.0.254 does not answer'],
+      reasons: ['health check uplink: 10.0.0.254 does not respond'],
     });
   });
 

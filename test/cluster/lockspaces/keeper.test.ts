@@ -147,7 +147,9 @@ test('unheld lockspaces are still treated as stopped after a retry, even if that
     log: SILENT,
   });
   await done(keeper.follow());
-  expect(keeper.warnings().map(({ text }) => text)).toEqual(['lock manager: the disk is full']);
+  expect(keeper.warnings().map(({ text }) => text)).toEqual([
+    'cannot set up the lock manager: the disk is full',
+  ]);
   isFull = false;
   await timeline.run(10_000, () => {});
   expect(looks).toBe(2);

@@ -47,7 +47,7 @@ describe('the minority of three', () => {
     await world.run(15_000);
     expect(world.where('service:c')).toEqual([3]);
     expect(waits(world)).toContain('quorum lost (1 of 3 votes): the services on this node will be stopped');
-    const wait = statusOf(world, 3).waits.find(({ what }) => what.startsWith('no quorum'));
+    const wait = statusOf(world, 3).waits.find(({ what }) => what.startsWith('quorum lost'));
     const left = (wait?.until ?? 0) - statusOf(world, 3).at;
     expect(left).toBeGreaterThan(0);
     expect(left).toBeLessThan(5_000);

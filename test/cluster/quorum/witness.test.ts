@@ -62,7 +62,9 @@ describe('without the witness', () => {
     world.witness.setUp(false);
     await world.run(30_000);
     expect(statusOf(world, 1)).toMatchObject({ view: { quorate: true }, witness: { reachable: false } });
-    expect(statusOf(world, 1).warnings.join()).toContain('the witness (10.0.0.250 port 694) does not answer');
+    expect(statusOf(world, 1).warnings.join()).toContain(
+      'the witness (10.0.0.250 port 694) does not respond',
+    );
     expect(world.services.starts).toHaveLength(2);
   });
 
@@ -79,7 +81,7 @@ describe('without the witness', () => {
     });
     expect(statusOf(world, 2).waits.map(({ what }) => what)).toContainEqual(
       expect.stringContaining(
-        'waiting for the vote of the witness (10.0.0.250 port 694): it does not answer',
+        'waiting for the vote of the witness (10.0.0.250 port 694): it does not respond',
       ),
     );
     world.witness.setUp(true);

@@ -39,9 +39,9 @@ function order(world: World, command: ServiceCommand, node = 2): Promise<Command
 function really(world: World): string {
   return world.events
     .filter(({ who }) => who === 'world')
-    .flatMap(({ text }) => /^service:(\S+) is (active|gone) on node(\d)$/.exec(text) ?? [])
+    .flatMap(({ text }) => /^service:(\S+) is (active|inactive) on node(\d)$/.exec(text) ?? [])
     .join(' ')
-    .replace(/service:\S+ is \S+ on \S+ (\S+) (active|gone) (\d)/g, (_, name, what, node) => {
+    .replace(/service:\S+ is \S+ on \S+ (\S+) (active|inactive) (\d)/g, (_, name, what, node) => {
       return `${what === 'active' ? '+' : '-'}${name}@${node}`;
     });
 }

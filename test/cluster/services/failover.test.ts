@@ -127,7 +127,7 @@ describe('a fence device', () => {
     world.host(1).powerOff();
     await world.run(60_000);
     expect(world.where('service:web')).toEqual([]);
-    expect(statusOf(world, 2).waits[0]?.what).toContain('it has no fence method');
+    expect(statusOf(world, 2).waits[0]?.what).toContain('has no fence method in cluster.xml');
     world.confirmOff(1);
     const result = await confirmDown(world, 2, 'node1');
     expect(result.code).toBe('SUCCESS');

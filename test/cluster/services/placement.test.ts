@@ -316,7 +316,7 @@ test('an explanation lists the rules, the ranked nodes, and what the service wai
       waits: 'node2, node1: not eligible: depends on service:disk, which is disabled',
       rules: [
         'failover domain first: node2 (1), node1 (2)',
-        'depends on service:disk, on the same node',
+        'depends on service:disk on the same node',
         'exclusive: runs alone on its node',
         'needs br0',
         'priority 3',

@@ -70,7 +70,7 @@ describe('a node without a view', () => {
     const [wait] = waits(starting({ kind: 'start-up', decision }));
     expect(wait).toMatchObject({
       until: null,
-      ends: 'node1 has fenced node2',
+      ends: expect.stringContaining('picket confirm-down node2'),
       steps: [
         {
           command: ['picket', 'confirm-down', 'node2'],
@@ -93,7 +93,7 @@ describe('a node without a view', () => {
       what: expect.any(String),
       since: NOW - 5_000,
       until: null,
-      ends: 'node2 appears',
+      ends: 'node2 joins',
     });
   });
 
@@ -211,7 +211,7 @@ describe('a lost node', () => {
 test('a service that no node can run is shown with the reasons', () => {
   const ledger = ledgerOf(...CALM.ledger.values(), record('service:web', entry('stopped')));
   expect(waits({ ledger, unplaced: () => 'node1: not eligible' })).toMatchObject([
-    { what: 'service:web waits for a node: node1: not eligible', since: NOW },
+    { what: 'no node can run service:web: node1: not eligible', since: NOW },
   ]);
 });
 

@@ -98,18 +98,17 @@ test('a service that failed on all eligible nodes shows when it is retried', asy
   world.services.crash(WEB, 1);
   await world.run(20_000);
   const waits = [1, 2].flatMap((node) => statusOf(world, node).waits);
-  const what =
-    'service:web failed to start: on node1 and node2, sim:web failed to start: simulated start failure';
+  const what = 'service:web failed to start: on node1 and node2: sim:web: simulated start failure';
   const correct =
     'if the settings for the service in /etc/picket/cluster.xml are wrong, correct them, increase config_version, and run: picket config push /etc/picket/cluster.xml';
-  const remedies = `correct the cause, then retry immediately with: picket enable service:web; or ${correct}; or to stop retrying, run: picket disable service:web`;
+  const remedies = `correct the cause, then retry immediately with: picket enable service:web; or, ${correct}; or, to stop retrying, run: picket disable service:web`;
   expect(waits).toMatchObject([
     {
       what,
       until: expect.any(Number),
       retries: true,
-      ends: `the next attempt on node1 succeeds; or ${remedies}`,
+      ends: `the next attempt on node1 succeeds; or, ${remedies}`,
     },
-    { what, ends: `the next attempt succeeds; or ${remedies}` },
+    { what, ends: `the next attempt succeeds; or, ${remedies}` },
   ]);
 });

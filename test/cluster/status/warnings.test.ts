@@ -18,6 +18,13 @@ const CURRENT = warningsRecord(OWN);
 const RELEASED = {
   warnings: CURRENT.warnings.map(({ text, steps, since, subject }) => ({ text, steps, since, subject })),
 };
+/** The same warnings in the wording of a released node. */
+const OLD_TEXT = 'picketd of n2 does not stay up: it has ended 4 times';
+const FROM_RELEASE = {
+  warnings: RELEASED.warnings.map((warning, index) =>
+    index === 0 ? { ...warning, text: OLD_TEXT } : warning,
+  ),
+};
 
 function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
@@ -27,11 +34,11 @@ function seenByPeer(record: object) {
 }
 
 test.each([
-  ['current', CURRENT, 'ledger.damaged'],
-  ['released', RELEASED, 'legacy.warning'],
-])('a peer reads the warnings in the %s format, and names their node', (_, record, code) => {
+  ['current', CURRENT, 'ledger.damaged', OWN[0]?.text],
+  ['released', FROM_RELEASE, 'legacy.warning', OLD_TEXT],
+])('a peer reads the warnings in the %s format, and names their node', (_, record, code, text) => {
   expect(seenByPeer(record)).toMatchObject([
-    { code: 'daemon.restarting', node: 'n2', reportedBy: 'n2', text: OWN[0]?.text, since: 5 },
+    { code: 'daemon.restarting', node: 'n2', reportedBy: 'n2', text, since: 5 },
     { code, area: 'disk', node: 'n2', text: 'n2: the ledger is corrupt', summary: 'the ledger is corrupt' },
   ]);
 });

@@ -233,7 +233,7 @@ describe('operator directives', () => {
     await runCommand(world, 'disable', 'db');
     await asked(world, world.host(1).daemon?.restrict({ verb: 'lock', who: 'bert' }));
     expect(serviceOn(world, 2, 'service:db')).toMatchObject({
-      why: 'disabled by anna; to start it: picket enable service:db',
+      why: 'disabled by anna; to start it, run: picket enable service:db',
       disabledBy: { who: 'anna' },
     });
     const answer = await why(world, 2, 'db');
@@ -304,7 +304,7 @@ test('a flapping service shows the number of failures and the last reason', asyn
   await world.until('it runs', () => serviceOn(world, 1, WEB).state === 'started');
   const answer = await why(world, 1, 'web');
   expect(answer.is).toBe('keeps failing on node2');
-  expect(causes(answer)).toMatch(/^it has failed 3 times, the last time: sim:web/);
+  expect(causes(answer)).toMatch(/^it has failed 3 times: sim:web/);
   expect(proposed(answer)).toEqual([`picket relocate ${WEB} node1`, `picket disable ${WEB}`]);
   expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
 });
