@@ -12,7 +12,7 @@ const emitted = new Map<string, Set<string>>();
 
 function record(_node: number, event: ClusterEvent, scope: string): void {
   const known = emitted.get(event.name) ?? new Set();
-  for (const found of [`told by ${scope}`, ...fieldsOf(event)]) known.add(found);
+  for (const found of [`emitted by ${scope}`, ...fieldsOf(event)]) known.add(found);
   emitted.set(event.name, known);
 }
 
@@ -34,7 +34,7 @@ describe('test/scenarios', () => {
     expect(emitted.size).toBeGreaterThan(80);
     for (const [name, found] of emitted) {
       const { scope, fields = [] } = EVENTS.get(name) ?? {};
-      expect([name, ...[...found].sort()]).toEqual([name, ...[`told by ${scope}`, ...fields].sort()]);
+      expect([name, ...[...found].sort()]).toEqual([name, ...[`emitted by ${scope}`, ...fields].sort()]);
     }
   });
 });
