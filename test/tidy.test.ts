@@ -310,6 +310,8 @@ describe('every file of src', () => {
       'src/conditions/words.ts: message.split(',
       // The output of a fence agent.
       'src/fencing/agents/check-agents.ts: .test(reason)',
+      // This tests for a resource ID, so that the message does not name the resource twice.
+      'src/resources/node/subtree-recovery.ts: why.startsWith(',
     ]);
   });
 
