@@ -300,7 +300,7 @@ function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): read
   const events: EventFields[] = [];
   if (old?.digest !== digest) {
     const reason = why === '' ? '' : `: ${why}`;
-    const message = `${label} (${shortDigest(digest)}) was applied by ${by}${reason}`;
+    const message = `${label} (${shortDigest(digest)}) was applied (source: ${by})${reason}`;
     events.push({ name: 'config.in-force', message, data });
   }
   const left = new Set(changing.map(({ service }) => service));

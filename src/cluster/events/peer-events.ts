@@ -12,7 +12,7 @@ export function peerEvent(change: PeerChange, node: string, self: string, stalle
   const silent = Math.round(silentFor);
   const messages = {
     unknown: `no heartbeat received from ${node} yet`,
-    up: renewed ? `${node} is up (its daemon restarted)` : `${node} is up`,
+    up: renewed ? `${node} is up (new daemon instance)` : `${node} is up`,
     late: `${node} is late: no heartbeat for ${silent} ms`,
     dead: `${node} is dead: no heartbeat for ${silent} ms on any link`,
     left: `${node} announced that it has left the cluster`,
