@@ -31,9 +31,7 @@ const NAMED = 6;
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
   const waits = sameWaits(status).map((group) => ({ group: group, tone: toneOf(group.first, status) }));
   const by = (...tones: readonly Tone[]): readonly Trouble[] =>
-    waits
-      .filter(({ tone }) => tones.includes(tone))
-      .map(({ group: group, tone }) => waiting(group, tone, status));
+    waits.filter(({ tone }) => tones.includes(tone)).map(({ group, tone }) => waiting(group, tone, status));
   return [
     ...startsBlocked(status),
     ...by('bad'),
