@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 const PAGES = globSync(['*.md', '{docs,examples,bench,test,tools}/**/*.md']);
 const SOURCES = globSync(['src/**/*.{ts,js}', 'packaging/**/*.{service,conf}', 'examples/**/*.{xml,yml}']);
 
-const withoutCode = (page: string) => readFileSync(page, 'utf8').replace(/^ *```[^]*?^ *```/gm, '');
+const withoutCode = (page: string) => readFileSync(page, 'utf8').replace(/^ *```.*?^ *```/gms, '');
 
 /** Derives the anchors from the headings, as GitHub does. */
 function anchorsOf(page: string): readonly string[] {
