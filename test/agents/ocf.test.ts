@@ -161,7 +161,7 @@ describe('agent results', () => {
     [{ agent: '../../../bin/sh' }, /not a valid OCF agent or provider name/],
     [{ agent: 'Dummy', provider: '..' }, /not a valid OCF agent or provider name/],
     [{ agent: 'Dummy', provider: 'a/b' }, /not a valid OCF agent or provider name/],
-    [{}, /attribute agent is missing/],
+    [{}, /attribute "agent" is missing/],
     [{ agent: 'lsb:foo:bar' }, /only OCF agents/],
     [{ agent: 'Dummy', class: 'systemd' }, /only OCF agents/],
   ])('refuses %j', async (attributes: Record<string, string>, message) => {

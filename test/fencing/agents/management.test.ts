@@ -86,7 +86,7 @@ describe.each([
       machine.mood = mood;
       const { first, seen } = watchFence(request({ methods: [method('bmc', fence())] }), realPorts());
       expect((await first('attempt-failed')).reason).toMatch(
-        /^Timed out waiting to power OFF \(the power stayed on: .*; afterwards status still reads on$/,
+        /^Timed out waiting to power OFF \(the power stayed on because .*; status still reads on$/,
       );
       expect(seen.map(({ type }) => type)).not.toContain('confirmed');
       machine.mood = 'obeys';

@@ -97,8 +97,7 @@ describe('a start that fails', () => {
     const daemon = bed.daemon([web(bed.traced('one'), broken, bed.traced('three'))]);
     expect(await daemon.start(WEB)).toEqual({
       ok: false,
-      reason:
-        'process:broken failed to start: the program exited immediately, exit code 1: cannot bind port 80',
+      reason: 'process:broken: the program exited immediately, exit code 1: cannot bind port 80',
       dropped: false,
     });
     expect(bed.lines('order')).toEqual(['+one']);
@@ -162,7 +161,7 @@ describe('a stop', () => {
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toEqual({
       ok: false,
-      reason: 'stubborn:mount failed to stop: device is busy (tried twice)',
+      reason: 'stubborn:mount: device is busy (tried twice)',
       dropped: false,
     });
     expect(attempts()).toBe(2);

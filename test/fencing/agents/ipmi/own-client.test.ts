@@ -58,7 +58,7 @@ test.each([
   ['does not support cipher suite 3', { suites: [17] }, { cipher: '3' }],
   ['does not support cipher suite 17 or 3', { suites: [] }, {}],
   ['requires a K_g key', { kg: Buffer.from('abc') }, {}],
-  ['in as administrator', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
+  ['denied administrator privilege', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
   ['operator privilege is required', {}, { privlvl: 'user' }],
   ['has no free session', { slots: 0 }, {}],
 ] as const)('"%s" is reported as it is through ipmitool', async (words, options, attributes) => {
