@@ -28,7 +28,7 @@ test('the fence fails with a read-only community', async () => {
     realPorts(),
   );
   expect((await first('attempt-failed')).reason).toMatch(
-    /^Failed object: .*community may not switch it\).*; afterwards status still reads on$/,
+    /^Failed object: .*community may not switch it\).*; status still reads on$/,
   );
   expect(await pdu.outlet(3)).toBe('on');
   await job.cancel();
