@@ -44,7 +44,7 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** Modules of src hold no state that tests could leak to each other, so the files share them. */
+/** The modules in src hold no state that could leak between tests, so the test files share them. */
 const COMPUTING = { maxWorkers: '100%', isolate: false, sequence: { groupOrder: 0 } };
 
 /** Real daemons mostly wait. With more than three files on two CPUs, healthy nodes would appear dead. */

@@ -1,6 +1,6 @@
 /**
- * `npm run test:lab`: one laboratory of virtual machines after the other, with the patience that emulation needs, and the
- * stories that `npm test` cuts short.
+ * `npm run test:lab`: runs the virtual machine labs sequentially, with timeouts that allow for emulation. It also runs
+ * the full versions of the scenarios that `npm test` shortens.
  */
 import { defineConfig } from 'vitest/config';
 import { LONG_STORIES } from './test/thorough.ts';
@@ -17,7 +17,7 @@ export default defineConfig({
     setupFiles: ['./test/each-file.ts'],
     globalSetup: 'test/lab/install.ts',
     fileParallelism: false,
-    // Some outcomes are minutes away; every wait inside has a deadline of its own and says what did not come.
+    // Some outcomes take minutes. Each wait within a test has its own timeout and reports what it was waiting for.
     testTimeout: 30 * 60_000,
     hookTimeout: 30 * 60_000,
   },

@@ -105,8 +105,8 @@ test('without dpkg-deb and rpmbuild, builds the archive and names the missing to
   vi.unstubAllEnvs();
   expect(built).toEqual([expect.stringMatching(/\.tar\.gz$/)]);
   expect(others).toEqual([
-    'no .deb: it takes dpkg-deb, from the package dpkg',
-    'no .rpm: it takes rpmbuild, from the package rpm in Debian, rpm-build in Fedora',
+    'no .deb was built: dpkg-deb is required (package dpkg)',
+    'no .rpm was built: rpmbuild is required (package rpm in Debian, rpm-build in Fedora)',
   ]);
 });
 

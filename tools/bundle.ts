@@ -8,14 +8,14 @@ import { build, type Plugin } from 'esbuild';
 import { commitOf } from '#src/apps/cli/version.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
-const folder = resolve(process.argv[2] ?? `${ROOT}/dist`);
+const directory = resolve(process.argv[2] ?? `${ROOT}/dist`);
 
-/** Some packages are CommonJS and ask for modules of node by `require`, which an ES module has to make for itself. */
+/** Some CommonJS packages load Node.js modules with `require`, which an ES module must create explicitly. */
 const REQUIRE = `import { createRequire as picketRequire } from 'node:module'; const require = picketRequire(import.meta.url);`;
 
 /**
- * An `import` of node:http reads all its exports, and so loads the whole of `fetch` for its WebSocket: 20 ms and some
- * megabytes in each program and thread. As CommonJS it gives only what is asked for.
+ * Importing node:http evaluates all its exports, and its WebSocket export loads all of `fetch`. That costs 20 ms and
+ * several megabytes in each program and thread. As a CommonJS module, it loads only the exports that are used.
  */
 const httpOnDemand: Plugin = {
   name: 'http-on-demand',
@@ -27,7 +27,7 @@ const httpOnDemand: Plugin = {
   },
 };
 
-rmSync(folder, { recursive: true, force: true });
+rmSync(directory, { recursive: true, force: true });
 const { metafile } = await build({
   absWorkingDir: ROOT,
   entryPoints: {
@@ -45,7 +45,7 @@ const { metafile } = await build({
     'drbd-fence-peer': 'src/apps/cli/drbd-fence-peer.ts',
     'drbd-unfence-peer': 'src/apps/cli/drbd-unfence-peer.ts',
   },
-  outdir: folder,
+  outdir: directory,
   outExtension: { '.js': '.mjs' },
   chunkNames: 'chunks/[name]-[hash]',
   bundle: true,
@@ -56,7 +56,7 @@ const { metafile } = await build({
   plugins: [httpOnDemand],
   define: { PICKET_COMMIT: JSON.stringify(await commitOf(ROOT)) },
   banner: { js: REQUIRE },
-  // Smaller, but with all names: a stack trace of a bug report stays readable.
+  // Identifiers are not minified, so that stack traces in bug reports stay readable.
   minifyWhitespace: true,
   minifySyntax: true,
   legalComments: 'none',
@@ -64,16 +64,16 @@ const { metafile } = await build({
   logLevel: 'warning',
 });
 
-// Browsers get the page's files as they are.
+// The page's files are served to browsers unchanged.
 const isSent = (path: string): boolean => !path.endsWith('.json');
-cpSync(`${ROOT}/src/apps/web/page`, `${folder}/page`, { recursive: true, filter: isSent });
+cpSync(`${ROOT}/src/apps/web/page`, `${directory}/page`, { recursive: true, filter: isSent });
 
-// The bundle holds code of these packages, whose licences ask to go along.
+// The licenses of the bundled packages must be distributed with their code.
 const packages = Object.keys(metafile.inputs).map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);
-const licences = [...new Set(packages)].filter((path) => path !== undefined).sort().map(licenceOf);
-writeFileSync(`${folder}/LICENSES.txt`, licences.join('\n'));
+const licenses = [...new Set(packages)].filter((path) => path !== undefined).sort().map(licenseOf);
+writeFileSync(`${directory}/LICENSES.txt`, licenses.join('\n'));
 
-function licenceOf(path: string): string {
+function licenseOf(path: string): string {
   const place = join(ROOT, path);
   const { name, version, license } = JSON.parse(readFileSync(`${place}/package.json`, 'utf8')) as Record<string, string>;
   const file = readdirSync(place).find((entry) => /^licen[cs]e/i.test(entry));
@@ -81,4 +81,4 @@ function licenceOf(path: string): string {
   return `--- ${name} ${version}, ${license}\n\n${text.trim()}\n`;
 }
 
-console.log(`${folder}: ${readdirSync(folder).sort().join(' ')}`);
+console.log(`${directory}: ${readdirSync(directory).sort().join(' ')}`);

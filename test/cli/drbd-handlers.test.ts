@@ -84,7 +84,7 @@ test('a repeated call makes the previous one exit with 1, while calls for other 
     await until('the handler asks', () => cluster.told[calls.length - 1]);
   }
   const [earlier, ...others] = calls;
-  expect(await earlier).toMatchObject({ code: 1, stderr: expect.stringContaining('DRBD has asked again') });
+  expect(await earlier).toMatchObject({ code: 1, stderr: expect.stringContaining('the handler again') });
   await first.server.close();
   (await serve({ at: socketPath })).cluster.drbdOutcome = 'fenced';
   expect(await Promise.all(others)).toMatchObject([{ code: 7 }, { code: 7 }, { code: 7 }]);

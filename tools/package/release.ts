@@ -1,11 +1,11 @@
-/** Which version the packages have: that of package.json, and of the commit unless that is the release itself. */
+/** Derives the package version from package.json, and adds the commit unless it is a tagged release. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 
 export interface Release {
-  /** Sorts by age for dpkg and rpm alike: `0.1.0`, `0.1.0+20261222110026.fe60613f`; `.modified` with changes of one's own. */
+  /** `0.1.0` or `0.1.0+20261222110026.fe60613f`, plus `.modified` for local changes. dpkg and rpm sort it by age. */
   readonly version: string;
-  /** Seconds since 1970 that all files get. */
+  /** The modification time of all files, in Unix seconds. */
   readonly epoch: number;
 }
 
@@ -13,10 +13,10 @@ export function releaseOf(root: string): Release {
   const manifest = `${root}/package.json`;
   const { version } = JSON.parse(readFileSync(manifest, 'utf8')) as { readonly version: string };
   const wanted = Number(process.env['SOURCE_DATE_EPOCH'] ?? Number.NaN);
-  const git = (...words: readonly string[]): string =>
-    execFileSync('git', ['-C', root, ...words], { encoding: 'utf8', stdio: 'pipe' }).trim();
+  const git = (...args: readonly string[]): string =>
+    execFileSync('git', ['-C', root, ...args], { encoding: 'utf8', stdio: 'pipe' }).trim();
   try {
-    // An unpacked archive may lie in somebody else's repository.
+    // A source archive may have been unpacked inside an unrelated repository.
     if (realpathSync(git('rev-parse', '--show-toplevel')) !== realpathSync(root)) throw new Error('no clone');
     const [time = '', commit = ''] = git('log', '-1', '--format=%ct %h', '--abbrev=8').split(' ');
     const isModified = git('status', '--porcelain', '--untracked-files=no') !== '';

@@ -1,24 +1,24 @@
-/** What packages run on a host: files of packaging/package, with the functions that they share in place of a line. */
+/** Expands the install scripts in packaging/package by inserting their shared functions and other values. */
 import { readFileSync } from 'node:fs';
 import { ROOT } from './tree.ts';
 
-const FOLDER = `${ROOT}/packaging/package`;
+const DIRECTORY = `${ROOT}/packaging/package`;
 
-/** `#NAME#` becomes the value of NAME; without a value it is a mistake in the file. */
+/** Replaces each `#NAME#` with the value of NAME. An unknown name is an error. */
 export function scriptOf(name: string, values: Readonly<Record<string, string>> = {}): string {
   const all: Readonly<Record<string, string>> = {
-    FUNCTIONS: readFileSync(`${FOLDER}/functions.sh`, 'utf8').trimEnd(),
+    FUNCTIONS: readFileSync(`${DIRECTORY}/functions.sh`, 'utf8').trimEnd(),
     FORMAT: ledgerFormat(),
     ...values,
   };
-  return readFileSync(`${FOLDER}/${name}`, 'utf8').replaceAll(/#([A-Z]+)#/g, (_, key: string) => {
+  return readFileSync(`${DIRECTORY}/${name}`, 'utf8').replaceAll(/#([A-Z]+)#/g, (_, key: string) => {
     const value = all[key];
-    if (value === undefined) throw new Error(`packaging/package/${name}: there is no #${key}#`);
+    if (value === undefined) throw new Error(`packaging/package/${name}: unknown placeholder #${key}#`);
     return value;
   });
 }
 
-/** The format of the ledger that this version writes, and the latest that it reads. */
+/** The ledger format that this version writes, which is also the newest format that it can read. */
 function ledgerFormat(): string {
   const source = readFileSync(`${ROOT}/src/membership/ledger-store.ts`, 'utf8');
   const format = /^const FORMAT = (\d+);$/m.exec(source)?.[1];

@@ -1,4 +1,4 @@
-/** The tree that all packages are made of: every file where a host has it. */
+/** Creates the staging tree for all packages, with every file at its installed path. */
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -23,7 +23,7 @@ export const ROOT: string = resolve(import.meta.dirname, '../..');
 const HOME = 'usr/lib/picket';
 const DOC = 'usr/share/doc/picket';
 const UNITS = ['picket', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`);
-/** From the sources to their place. */
+/** Maps source paths to installed paths. */
 const PLACES: Readonly<Record<string, string>> = {
   bin: `${HOME}/bin`,
   'packaging/drbd': `${HOME}/packaging/drbd`,
@@ -37,28 +37,28 @@ const PLACES: Readonly<Record<string, string>> = {
   ),
 };
 
-/** Programs by name, as package.json has them. */
+/** The program names that package.json declares. */
 function programs(): readonly string[] {
   const { bin } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as { readonly bin: object };
   return Object.keys(bin);
 }
 
-/** The Node.js that `npm ci` has brought: it needs no library that a distribution may lack. */
+/** The Node.js that `npm ci` has installed. It requires no library that a distribution might lack. */
 function runtime(): { readonly program: string; readonly licence: string } {
-  const folder = `${ROOT}/node_modules/node`;
-  const [licence] = globSync(`${folder}/node_modules/node-linux-*/LICENSE`);
+  const directory = `${ROOT}/node_modules/node`;
+  const [licence] = globSync(`${directory}/node_modules/node-linux-*/LICENSE`);
   try {
-    execFileSync(`${folder}/bin/node`, ['--version'], { stdio: 'pipe' });
+    execFileSync(`${directory}/bin/node`, ['--version'], { stdio: 'pipe' });
   } catch {
-    throw new Error(`${folder}/bin/node does not run: npm ci brings it, where npm may run scripts`);
+    throw new Error(`Cannot run ${directory}/bin/node. Install it with npm ci, and allow npm to run scripts.`);
   }
-  if (licence === undefined) throw new Error(`${folder} has no LICENSE of Node.js`);
-  return { program: `${folder}/bin/node`, licence };
+  if (licence === undefined) throw new Error(`The Node.js LICENSE file is missing from ${directory}`);
+  return { program: `${directory}/bin/node`, licence };
 }
 
 /**
- * Makes the folder anew. Files have the modes and the time (seconds since 1970) that they are to have on a host. `dist`: the
- * bundle, where it is made already; then it is for a test, which does without man pages and completion.
+ * Recreates the tree, with the file modes and modification time (Unix seconds) of an installation. Tests pass an
+ * existing bundle as `dist`, in which case man pages and shell completion are omitted.
  */
 export function layOutTree(tree: string, { version, epoch }: Release, dist?: string): void {
   rmSync(tree, { recursive: true, force: true });
@@ -74,37 +74,37 @@ export function layOutTree(tree: string, { version, epoch }: Release, dist?: str
   copyFileSync(program, `${tree}/${HOME}/bin/node`, constants.COPYFILE_FICLONE);
   mkdirSync(`${tree}/usr/bin`, { recursive: true });
   for (const name of programs()) symlinkSync(`../lib/picket/bin/${name}`, `${tree}/usr/bin/${name}`);
-  // Where pages of docs/ link to.
+  // The pages in docs/ link to this path.
   symlinkSync('../../../lib/picket/packaging', `${tree}/${DOC}/packaging`);
   writeFileSync(`${tree}/${DOC}/copyright`, copyrightOf(licence, `${bundle}/LICENSES.txt`));
-  settle(tree, epoch);
+  normalize(tree, epoch);
 }
 
 function copyrightOf(node: string, bundled: string): string {
   const parts = [
-    ['Picket: see /usr/share/common-licenses/Apache-2.0, or LICENSE beside this file.', ''],
+    ['Picket: see /usr/share/common-licenses/Apache-2.0, or LICENSE in this directory.', ''],
     ['Packages that are part of /usr/lib/picket/dist:', readFileSync(bundled, 'utf8')],
     ['/usr/lib/picket/bin/node, which is Node.js:', readFileSync(node, 'utf8')],
   ];
   return parts.map((lines) => lines.join('\n\n').trimEnd()).join('\n\n');
 }
 
-/** Paths below `tree`, without its folders. */
+/** Lists the relative paths in `tree`, excluding directories. */
 export function filesOf(tree: string): readonly string[] {
-  // By itself readdir would follow links to folders.
-  const below = (folder: string): readonly string[] =>
-    readdirSync(join(tree, folder), { withFileTypes: true }).flatMap((entry) => {
-      const path = join(folder, entry.name);
+  // A recursive readdir would follow symlinks to directories.
+  const below = (directory: string): readonly string[] =>
+    readdirSync(join(tree, directory), { withFileTypes: true }).flatMap((entry) => {
+      const path = join(directory, entry.name);
       return entry.isDirectory() ? below(path) : [path];
     });
   return below('').toSorted();
 }
 
-/** Whatever umask and clock were when the sources came here. */
-function settle(path: string, epoch: number): void {
+/** Normalizes modes and times, so that the package does not depend on the umask or the time of the checkout. */
+function normalize(path: string, epoch: number): void {
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     const own = join(path, entry.name);
-    if (entry.isDirectory()) settle(own, epoch);
+    if (entry.isDirectory()) normalize(own, epoch);
     else if (!entry.isSymbolicLink()) chmodSync(own, (statSync(own).mode & 0o100) === 0 ? 0o644 : 0o755);
     lutimesSync(own, epoch, epoch);
   }
@@ -112,7 +112,7 @@ function settle(path: string, epoch: number): void {
   lutimesSync(path, epoch, epoch);
 }
 
-/** Writes a file that only one kind of package has, as `settle` leaves it. */
+/** Adds a file that only one kind of package contains, with a fixed mode and time. */
 export function addFile(path: string, text: string | Buffer, mode: number, epoch: number): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, text);

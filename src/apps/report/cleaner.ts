@@ -1,6 +1,6 @@
 /**
- * Takes secrets out of all that goes into a report: the known ones in every form, and whatever stands behind the name
- * of a secret. Stricter than the daemon's own log, as a report leaves the house. Pure.
+ * Redacts the contents of a report: known secrets in any encoding, and any value that follows the name of a secret.
+ * This is stricter than the daemon's own log, because a report is shared with third parties.
  */
 import { mapTexts } from '#src/config/harmless.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
@@ -8,19 +8,19 @@ import { isSecretName, type Part, replaceParts } from '#src/config/secrets/secre
 import { MASK, maskSecrets } from '#src/config/secrets/secrets.ts';
 
 export interface Cleaner {
-  /** Output of a program, or a log. */
+  /** Redacts program output or a log. */
   text(text: string): string;
   xml(text: string): string;
-  /** JSON, which stays JSON. */
+  /** Redacts a JSON value and preserves its structure. */
   document<T>(value: T): T;
 }
 
-/** A shorter part of base64 is in texts by chance. */
+/** A shorter encoded fragment could match unrelated text by chance. */
 const SHORTEST = 8;
 
 export function createCleaner(secrets: readonly string[], secret: (attribute: string) => boolean): Cleaner {
   const redactor = createRedactor(secrets.flatMap((one) => [one, ...encodingsOf(one)]));
-  const line = (text: string): string => withoutNamed(withoutPacked(redactor.redact(text), redactor.redact));
+  const line = (text: string): string => withoutNamed(withoutBase64(redactor.redact(text), redactor.redact));
   const text = (whole: string): string => withoutKeys(whole).split('\n').map(line).join('\n');
   return {
     text,
@@ -29,7 +29,7 @@ export function createCleaner(secrets: readonly string[], secret: (attribute: st
   };
 }
 
-/** Private keys, also where a log has something before each line. */
+/** Matches private keys, even if a log has added a prefix to each line. */
 const PRIVATE_KEY =
   /-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[^\n]*\n){0,200}?[^\n]*-----END [A-Z ]*PRIVATE KEY-----/g;
 
@@ -37,22 +37,22 @@ function withoutKeys(text: string): string {
   return text.includes('PRIVATE KEY') ? text.replaceAll(PRIVATE_KEY, MASK) : text;
 }
 
-const PACKED = /[\w+/-]{8,}={0,2}/g;
+const BASE64 = /[\w+/-]{8,}={0,2}/g;
 const PRINTABLE = /^[\x20-\x7e\r\n\t]+$/;
 const MAYBE = /pass|pwd|psk|secret|token|community|credential|auth|cookie|key|_pw|fence_|@/i;
-/** `"password":"x"`, also within JSON: as many backslashes stand before each quote then. */
+/** Matches `"password":"x"`, also in nested JSON, where each quote has the same number of backslashes. */
 const FIELD = /(?<![\w.-])([\w.-]+)(\\*")\s*:\s*\2/g;
-/** `Password: x`; with more behind it, a plain word is a sentence, such as `wrong password: check the device`. */
-const TOLD = /(?<![\w.-])([\w.-]+)(\s*:\s+)([^\s"',;]+)(?=(.*))/g;
+/** Matches `Password: x`. A plain word followed by more text is a sentence, as in `wrong password: check the device`. */
+const LABELED = /(?<![\w.-])([\w.-]+)(\s*:\s+)([^\s"',;]+)(?=(.*))/g;
 const HEADER =
   /\b((?:proxy-)?authorization["']?\s*[:=]\s*["']?\w+\s+|(?:set-)?cookie["']?\s*[:=]\s*["']?)[^\s"']+/gi;
-/** Monitor of QEMU, fence agents called by hand, shares of other systems. */
+/** Matches passwords in share URLs, QEMU monitor commands and manually invoked fence agents. */
 const ARGUMENT = /(\/\/[^\s/:@]*:(?=[^\s/@]+@)|\bset_password\s+\w+\s+|\bfence_\w+\s(?:.*\s)?-p\s*)[^\s@]+/g;
 
 function withoutNamed(line: string): string {
   if (!MAYBE.test(line)) return line;
   return replaceParts(line, fields(line), MASK)
-    .replaceAll(TOLD, (whole, name: string, between: string, value: string, rest: string) =>
+    .replaceAll(LABELED, (whole, name: string, between: string, value: string, rest: string) =>
       isSecretName(name) && !(/^[a-z]+$/.test(value) && rest.trim() !== '')
         ? `${name}${between}${MASK}`
         : whole,
@@ -71,9 +71,9 @@ function fields(line: string): readonly Part[] {
   });
 }
 
-/** Parts in base64 that are text with a secret in it, as `user:password` of HTTP. */
-function withoutPacked(line: string, redact: (text: string) => string): string {
-  return line.replaceAll(PACKED, (whole) => {
+/** Masks base64 strings that decode to text with a secret, such as HTTP's `user:password`. */
+function withoutBase64(line: string, redact: (text: string) => string): string {
+  return line.replaceAll(BASE64, (whole) => {
     const text = Buffer.from(whole, 'base64').toString('latin1');
     return PRINTABLE.test(text) && redact(text) !== text ? MASK : whole;
   });
@@ -93,7 +93,7 @@ function withoutNamedFields<T>(document: T): T {
   return map(document) as T;
 }
 
-/** The forms in which a secret may stand in a log besides its own: quoted for a shell, in a URL, in base64 or hex. */
+/** The encodings in which a secret may appear in a log: URL, shell quoting, base64, JSON, XML and hex. */
 function encodingsOf(secret: string): readonly string[] {
   const bytes = Buffer.from(secret);
   const hex = bytes.toString('hex');
@@ -103,7 +103,7 @@ function encodingsOf(secret: string): readonly string[] {
 }
 
 function inUrls(secret: string): readonly string[] {
-  // A secret may hold half a character where a program has cut it.
+  // A secret that a program has truncated may contain a lone surrogate.
   const usual = encodeURIComponent(secret.toWellFormed());
   const strict = usual.replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
   const forms = [usual, strict].flatMap((form) => [form, form.replaceAll('%20', '+')]);
@@ -125,13 +125,13 @@ function inMarkup(secret: string): readonly string[] {
   ];
 }
 
-/** Base64 of a longer text that holds the secret, as `user:password`: what it looks like depends on where that begins. */
+/** The base64 of a secret within a longer text, such as `user:password`. It depends on the secret's offset. */
 function inBase64(bytes: Uint8Array): readonly string[] {
   const forms = [0, 1, 2].flatMap((before) => {
     const whole = Buffer.concat([Buffer.alloc(before), bytes]);
     const text = whole.toString('base64').replaceAll('=', '');
     const from = Math.ceil((before * 8) / 6);
-    // The last character may hold bits of what follows.
+    // The last character may include bits of the following byte.
     return [text.slice(from, Math.floor((whole.length * 8) / 6)), text.slice(from)];
   });
   return forms

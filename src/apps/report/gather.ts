@@ -1,4 +1,4 @@
-/** Gathers everything that one host can tell about a span of time. It only looks, and does without the daemon. */
+/** Collects the diagnostics of one host for a period. It changes nothing and does not require the daemon. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import { type Clock, type Commands, errorMessage, type Files, type Millis } from '#src/host/ports.ts';
@@ -21,7 +21,7 @@ export interface GatherDeps {
   readonly version: string;
   /** First lines of versions.txt. */
   readonly about: string;
-  /** The daemon's status and the same as text; rejects with the reason when it does not answer. */
+  /** Returns the daemon's status as a document and as text. Rejects if the daemon does not respond. */
   readonly status: () => Promise<{ readonly document: object; readonly text: string }>;
 }
 
@@ -38,7 +38,7 @@ export async function gather(deps: GatherDeps, span: Span): Promise<HostPart> {
     gaps.push(...part.gaps.map(({ what, why }) => ({ what, why: clean.text(why) })));
   };
 
-  // What changes fastest comes first.
+  // The most volatile data is collected first.
   add(await statusFiles(deps, clean));
   const ports = { clock, commands, env, end: clock.now() + GATHER_MS };
   const hung = new Set<string>();
@@ -80,7 +80,7 @@ async function statusFiles(
   }
 }
 
-/** Leaves out the files that would make the part too long; the logs come last. */
+/** Omits the files that exceed the size limit. The logs come last, so they are omitted first. */
 function bounded(found: readonly ReportFile[], gaps: readonly Gap[]): Pick<HostPart, 'files' | 'gaps'> {
   let size = 0;
   const files = found.filter(({ text }) => {

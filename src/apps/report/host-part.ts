@@ -1,4 +1,4 @@
-/** What one host gives to `picket report`: named texts, and what it could not give. */
+/** One host's part of `picket report`: the collected files, and a list of the unavailable items. */
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 
@@ -9,14 +9,14 @@ export interface Span {
 }
 
 export interface ReportFile {
-  /** Path below the node's folder. */
+  /** Path relative to the node's directory. */
   readonly name: string;
-  /** What is in it, in a few words. */
+  /** A short description of the contents. */
   readonly what: string;
   readonly text: string;
 }
 
-/** Something that a node could not give, or not wholly. */
+/** An item that is missing or incomplete. */
 export interface Gap {
   readonly what: string;
   readonly why: string;
@@ -25,24 +25,24 @@ export interface Gap {
 export interface HostPart {
   readonly node: string;
   readonly version: string;
-  /** Wall-clock ms when it was gathered. */
+  /** When the part was collected (wall-clock ms). */
   readonly at: Millis;
   readonly files: readonly ReportFile[];
   readonly gaps: readonly Gap[];
 }
 
-/** Most characters of the texts of a part. */
+/** Maximum total length of the files in a part, in characters. */
 export const PART_LIMIT = 40 * 1024 * 1024;
 
 const SAFE_NAME = /^[A-Za-z0-9][\w.+-]{0,99}(?:\/[A-Za-z0-9][\w.+-]{0,99}){0,2}$/;
 
-/** The name as a file may have it on every system: nothing in it leads out of the folder, or looks like an option. */
+/** Returns a portable file name that cannot escape the directory or be mistaken for an option. */
 export function safeName(name: string): string {
   const plain = name.replaceAll(/[^\w.+-]/g, '_').slice(0, 90);
   return /^[A-Za-z0-9]/.test(plain) ? plain : `x${plain}`;
 }
 
-/** A part as another node sent it; undefined for anything that is none. Files with an unsafe name are left out. */
+/** Parses a part from another node; undefined if it is malformed. Files with unsafe names are dropped. */
 export function readPart(text: string): HostPart | undefined {
   const value = parseJson(text);
   if (typeof value !== 'object' || value === null) return undefined;

@@ -1,4 +1,4 @@
-/** Collects the secrets of a host that its logs may hold. They are read only to be left out. */
+/** Collects the secrets that may appear in a host's logs, so that they can be redacted. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { secretsOf } from '#src/config/secrets/redactor.ts';
 import { partsText } from '#src/config/secrets/secret-parts.ts';
@@ -8,17 +8,17 @@ import type { Files } from '#src/host/ports.ts';
 export interface Places {
   /** This host's cluster.xml. */
   readonly config: string;
-  /** The daemon's folder for what outlives a reboot. */
+  /** The daemon's directory for persistent state. */
   readonly state: string;
-  /** /etc, but for tests. */
+  /** /etc, except in tests. */
   readonly etc: string;
 }
 
-/** Attributes that name a file with a secret in it: `auth`, `identity_file`, `passwd_file`, `ssh_key` ... */
+/** Attributes that refer to a secret file, such as `auth`, `identity_file`, `passwd_file` and `ssh_key`. */
 const FILE_WITH_SECRET = /([\w:.-]+)\s*=\s*(?:"(\/[^"]+)"|'(\/[^']+)')/g;
 const NAMES_SECRET_FILE = /auth|key|pass|pwd|secret|token|identity|cred/i;
 const DEFAULT_KEY = '/etc/picket/authkey';
-/** A key file is small; what is larger is no key file. */
+/** A larger file is assumed not to be a key file. */
 const KEY_FILE_LIMIT = 64 * 1024;
 const SHORTEST_LINE = 6;
 
@@ -28,7 +28,7 @@ export async function knownSecrets(
   agents: AgentRegistry,
 ): Promise<readonly string[]> {
   const secret = secretAttributes(agents);
-  const folders = [
+  const directories = [
     `${state}/config`,
     `${state}/guests`,
     `${state}/guests/definitions`,
@@ -37,7 +37,7 @@ export async function knownSecrets(
   const markup = await texts([
     config,
     `${config}.old`,
-    ...(await inDirectories(folders, /\.xml$|^[0-9a-f]{16,}$/)),
+    ...(await inDirectories(directories, /\.xml$|^[0-9a-f]{16,}$/)),
   ]);
   const plain = await texts([
     ...[`${etc}/drbd.conf`, `${etc}/libvirt/qemu.conf`, `${etc}/multipath.conf`, `${etc}/iscsi/iscsid.conf`],
@@ -55,7 +55,7 @@ export async function knownSecrets(
   return [
     ...markup.flatMap((text) => secretsOf(text, secret)),
     ...plain.flatMap(settingsSecrets),
-    ...keys.flatMap(wordsOfKey),
+    ...keys.flatMap(keyFileSecrets),
   ];
 
   async function inDirectories(paths: readonly string[], wanted: RegExp): Promise<readonly string[]> {
@@ -80,7 +80,7 @@ export async function knownSecrets(
   }
 }
 
-/** Secrets in the settings of another program: `shared-secret "x";`, `vnc_password = "x"`. */
+/** Finds secrets in another program's configuration, such as `shared-secret "x";` or `vnc_password = "x"`. */
 function settingsSecrets(text: string): readonly string[] {
   return text.split('\n').flatMap((line) => {
     const plain = line.replace(/\s*=\s*/, '=');
@@ -88,14 +88,14 @@ function settingsSecrets(text: string): readonly string[] {
   });
 }
 
-/** All words of a key file; a key in hex also as base64 of its bytes. */
-function wordsOfKey(text: string): readonly string[] {
+/** Returns the lines and tokens of a key file, and the base64 encoding of each hex key. */
+function keyFileSecrets(text: string): readonly string[] {
   if (text.length > KEY_FILE_LIMIT) return [];
   const lines = text.split('\n').filter((line) => !line.startsWith('#') && !line.startsWith('-----'));
-  const words = lines.flatMap((line) => [line.trim(), ...line.trim().split(/\s+/)]);
-  const keys = words.filter((word) => /^(?:[0-9a-f]{2}){16,}$/i.test(word));
+  const tokens = lines.flatMap((line) => [line.trim(), ...line.trim().split(/\s+/)]);
+  const keys = tokens.filter((token) => /^(?:[0-9a-f]{2}){16,}$/i.test(token));
   return [
-    ...words.filter((word) => word.length >= SHORTEST_LINE),
+    ...tokens.filter((token) => token.length >= SHORTEST_LINE),
     ...keys.map((key) => Buffer.from(key, 'hex').toString('base64').replaceAll('=', '')),
   ];
 }

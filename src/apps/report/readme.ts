@@ -1,4 +1,4 @@
-/** README.txt of the archive: for somebody who was not there. Pure. */
+/** Generates the archive's README.txt, for a reader who is unfamiliar with the incident. */
 import type { HostPart, Span } from './host-part.ts';
 
 export interface Missing {
@@ -9,12 +9,12 @@ export interface Missing {
 export interface Contents {
   readonly cluster: string;
   readonly span: Span;
-  /** Folder of each node, and what it gave. */
+  /** The directory and the collected part of each node. */
   readonly parts: readonly { readonly folder: string; readonly part: HostPart }[];
   readonly missing: readonly Missing[];
   readonly hasTimeline: boolean;
   readonly stamp: (at: number) => string;
-  /** The command that gathers a part on a node that could not be asked. */
+  /** The command that collects the part of an unreachable node. */
   readonly command: string;
 }
 
@@ -53,7 +53,7 @@ export function readme(contents: Contents): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** All names with what they hold; where not all nodes have the file, also which do. */
+/** Lists each file with its description and, unless all nodes have the file, the nodes that do. */
 function filesOf(parts: Contents['parts']): readonly (readonly [string, string])[] {
   const names = new Map(parts.flatMap(({ part }) => part.files.map(({ name, what }) => [name, what])));
   return [...names].map(([name, what]) => {

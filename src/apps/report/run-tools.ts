@@ -1,4 +1,4 @@
-/** Runs the programs of tools.ts, one after the other, and keeps what they print, or why they print nothing. */
+/** Runs the programs of tools.ts sequentially, and records their output or the reason why they failed. */
 import type { Clock, CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 import type { Gap, ReportFile, Span } from './host-part.ts';
 import type { Journal, ToolFile } from './tools.ts';
@@ -7,7 +7,7 @@ export interface ToolPorts {
   readonly clock: Clock;
   readonly commands: Pick<Commands, 'run' | 'follow'>;
   readonly env: Readonly<Record<string, string>>;
-  /** When gathering has to be over, by `clock.now`. */
+  /** The deadline for the collection, in terms of `clock.now`. */
   readonly end: Millis;
 }
 
@@ -18,12 +18,12 @@ export interface ToolOutput {
 
 const TOOL_MS: Millis = 15_000;
 const JOURNAL_MS: Millis = 30_000;
-/** Newest lines of a journal, and the most characters of them. */
+/** A journal is truncated to its newest lines, within both of these limits. */
 const JOURNAL_LINES = 40_000;
 const JOURNAL_CHARACTERS = 4 * 1024 * 1024;
 const NO_TIME = 'the time limit for the report was reached';
 
-/** `hung` holds programs that did not answer: they would not do so the next time, and all others wait meanwhile. */
+/** Programs in `hung` have timed out before. They are skipped, because another timeout would delay all the rest. */
 export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<string>): Promise<ToolOutput> {
   const texts: string[] = [];
   const gaps: Gap[] = [];
@@ -96,9 +96,9 @@ export async function readJournal(
 
 interface Lines {
   readonly lines: readonly string[];
-  /** There were older ones. */
+  /** Whether older lines were dropped. */
   readonly dropped: boolean;
-  /** How the program ended, with its last words. */
+  /** How the program exited, including its last error output. */
   readonly how: string;
   /** Undefined if the program failed. */
   readonly warning: string | undefined;

@@ -1,4 +1,4 @@
-/** What Picket itself keeps on this host: events, ledger, versions of cluster.xml, definitions of guests. */
+/** Reads the state that is stored on this host: events, the ledger, cluster.xml versions and guest definitions. */
 import { parseJson } from '#src/host/json.ts';
 import { type Files, HostError } from '#src/host/ports.ts';
 import type { Cleaner } from './cleaner.ts';
@@ -15,7 +15,7 @@ type Reader = Pick<Files, 'read' | 'list'>;
 const EVENTS_LIMIT = 6 * 1024 * 1024;
 const GUESTS_LIMIT = 4 * 1024 * 1024;
 
-/** A part that can't be read is a gap; the others go on. */
+/** An unreadable item is reported as a gap and does not affect the other items. */
 export async function storedFiles(
   files: Reader,
   places: Places,
@@ -34,7 +34,7 @@ export async function storedFiles(
     part('events', readEvents(files, places.state, span, clean)),
     part('ledger', readLedger(files, places.state, clean)),
     part('cluster.xml', readConfig(files, places, clean)),
-    part('definitions of guests', readGuests(files, places, clean)),
+    part('guest definitions', readGuests(files, places, clean)),
   ]);
 }
 
@@ -55,7 +55,7 @@ async function readEvents(files: Reader, state: string, { from, to }: Span, clea
   if (texts.every((text) => text === undefined)) return gap('events', `${path} does not exist`);
   const [failovers = [], ...later] = texts.map((text = '') => text.split('\n').flatMap(readEvent));
   const events = later.flat();
-  // Most of what is kept of failovers is in the other files as well.
+  // Most events in the failover file are also in the other files.
   const known = new Set(events.map(identity));
   const all = [...failovers.filter((event) => !known.has(identity(event))), ...events];
   const wanted = all.filter(({ at }) => at >= from && at <= to);
@@ -81,7 +81,7 @@ function identity({ at, message }: StoredEvent): string {
   return `${at} ${String(message)}`;
 }
 
-/** A crash may have left half a line. */
+/** A crash may have left a partial line. */
 function readEvent(line: string): readonly StoredEvent[] {
   const event = parseJson<Partial<StoredEvent> | null>(line);
   return typeof event?.at === 'number' ? [event as StoredEvent] : [];
@@ -91,7 +91,7 @@ async function readLedger(files: Reader, state: string, clean: Cleaner): Promise
   const path = `${state}/ledger`;
   const text = await readText(files, path);
   if (text === undefined) return gap('ledger', `${path} does not exist`);
-  // A first line with format and checksum stands before the JSON.
+  // The JSON follows a header line with the format and the checksum.
   const value = JSON.parse(text.slice(text.indexOf('\n') + 1)) as { readonly records?: unknown };
   const { records, ...head } = clean.document(value);
   const written = (Array.isArray(records) ? records : []).map((record: unknown) => {
@@ -124,30 +124,30 @@ function oneLineOf(value: unknown): string {
   return JSON.stringify(value, times) ?? '-';
 }
 
-/** Times in place of milliseconds since 1970. */
+/** Replaces Unix timestamps in milliseconds with ISO dates. */
 function times(_name: string, value: unknown): unknown {
   return typeof value === 'number' && value > 1.5e12 && value < 4e12 ? new Date(value).toISOString() : value;
 }
 
 async function readConfig(files: Reader, { config, state }: Places, clean: Cleaner): Promise<Found> {
-  const folder = `${state}/config`;
-  const names = await files.list(folder).catch(() => []);
+  const directory = `${state}/config`;
+  const names = await files.list(directory).catch(() => []);
   const versions = names
     .filter((name) => /^\d+-[0-9a-f]+\.xml$/.test(name))
     .toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10));
   const history = clean.document(
-    JSON.parse((await readText(files, `${folder}/history.json`)) ?? '[]'),
+    JSON.parse((await readText(files, `${directory}/history.json`)) ?? '[]'),
   ) as unknown;
   const newest = (Array.isArray(history) ? history[0] : undefined) as
     | { readonly version?: unknown; readonly digest?: unknown }
     | undefined;
-  const inForce = `${String(newest?.version)}-${String(newest?.digest).slice(0, 32)}.xml`;
+  const activeName = `${String(newest?.version)}-${String(newest?.digest).slice(0, 32)}.xml`;
   const found: ReportFile[] = [];
   for (const name of versions) {
-    const text = await readText(files, `${folder}/${name}`);
+    const text = await readText(files, `${directory}/${name}`);
     if (text === undefined) continue;
-    const isInForce = name === inForce;
-    if (isInForce)
+    const isActive = name === activeName;
+    if (isActive)
       found.push({
         name: 'cluster.xml',
         what: 'the active version, without passwords',
@@ -176,17 +176,17 @@ async function readConfig(files: Reader, { config, state }: Places, clean: Clean
   const isKnown = found.some(({ name }) => name === 'cluster.xml');
   return {
     files: found,
-    gaps: isKnown ? [] : [{ what: 'the active cluster.xml', why: `not found in ${folder}` }],
+    gaps: isKnown ? [] : [{ what: 'the active cluster.xml', why: `not found in ${directory}` }],
   };
 }
 
 async function readGuests(files: Reader, { etc }: Places, clean: Cleaner): Promise<Found> {
-  const folder = `${etc}/libvirt/qemu`;
-  const names = (await files.list(folder).catch(() => [])).filter((name) => name.endsWith('.xml'));
+  const directory = `${etc}/libvirt/qemu`;
+  const names = (await files.list(directory).catch(() => [])).filter((name) => name.endsWith('.xml'));
   const found: ReportFile[] = [];
   let size = 0;
   for (const name of names.toSorted()) {
-    const text = await readText(files, `${folder}/${name}`);
+    const text = await readText(files, `${directory}/${name}`);
     size += text?.length ?? 0;
     if (text === undefined) continue;
     if (size > GUESTS_LIMIT)

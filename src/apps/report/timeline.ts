@@ -1,13 +1,13 @@
-/** The events of all nodes in the order of their times, one line each. Pure. */
+/** Merges the events of all nodes in chronological order, one per line. */
 import type { HostPart } from './host-part.ts';
 
-interface Happened {
+interface Entry {
   readonly at: number;
   readonly message: string;
   readonly nodes: string[];
 }
 
-/** Every member tells what follows from the ledger, each at its own moment. */
+/** Every member reports the events that it derives from the ledger, at slightly different times. */
 const SAME_WITHIN_MS = 5_000;
 
 export function timeline(parts: readonly HostPart[], stamp: (at: number) => string): string {
@@ -17,8 +17,8 @@ export function timeline(parts: readonly HostPart[], stamp: (at: number) => stri
       .filter((line) => line !== '')
       .map((line) => ({ ...(JSON.parse(line) as { readonly at: number; readonly message: string }), node })),
   );
-  const told: Happened[] = [];
-  const last = new Map<string, Happened>();
+  const entries: Entry[] = [];
+  const last = new Map<string, Entry>();
   for (const { at, message, node } of events.toSorted((a, b) => a.at - b.at)) {
     const before = last.get(message);
     if (before !== undefined && at - before.at <= SAME_WITHIN_MS && !before.nodes.includes(node)) {
@@ -27,9 +27,9 @@ export function timeline(parts: readonly HostPart[], stamp: (at: number) => stri
     }
     const next = { at, message, nodes: [node] };
     last.set(message, next);
-    told.push(next);
+    entries.push(next);
   }
-  return told
+  return entries
     .map(({ at, message, nodes }) => `${stamp(at)}  [${nodes.toSorted().join(' ')}]  ${message}\n`)
     .join('');
 }

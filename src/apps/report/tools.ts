@@ -1,4 +1,4 @@
-/** The programs that tell the state of a host. All of them only look. */
+/** The commands that report the state of a host. All of them are read-only. */
 
 export interface ToolFile {
   readonly name: string;
@@ -31,7 +31,7 @@ export const TOOLS: readonly ToolFile[] = [
       ['df', '-hPl'],
       ['df', '-iPl'],
       ['lsblk'],
-      // Without arguments: these may hold passwords.
+      // Process arguments are omitted because they may contain passwords.
       ['ps', '-eo', 'pid,ppid,stat,etime,rss,wchan:32,comm'],
     ],
   },
@@ -127,7 +127,7 @@ export const JOURNALS: readonly Journal[] = [
     what: 'calls of the DRBD fence-peer handler, and their results',
     matches: ['-t', 'picket-drbd-fence-peer'],
   },
-  // `-k` would show the running boot alone.
+  // `-k` would show only the current boot.
   {
     name: 'journal/kernel.log',
     what: 'journal of the kernel, over all boots',
