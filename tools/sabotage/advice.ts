@@ -32,7 +32,7 @@ export const ADVICE: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'refused-word-is-not-said-again-blindly',
+    scenario: 'refused-confirm-down-is-not-repeated-blindly',
   },
   {
     name: 'disables-what-is-unclear',
@@ -46,7 +46,7 @@ export const ADVICE: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'refused-disable-is-not-said-again-blindly',
+    scenario: 'refused-disable-is-not-repeated-blindly',
   },
   {
     name: 'unread-datagrams-are-nothing',
@@ -67,7 +67,7 @@ export const ADVICE: readonly Sabotage[] = [
       },
     ],
     seeds: 40,
-    scenario: 'vouched-for-though-its-datagrams-arrive',
+    scenario: 'confirmed-down-though-its-datagrams-arrive',
   },
   {
     name: 'disabled-without-a-look',

@@ -203,6 +203,6 @@ export const DISKS: readonly Sabotage[] = [
     rules: ['S6'],
     patches: [{ file: 'cluster/drbd/call.ts', find: ' && agreement.knowsPast', replace: '' }],
     seeds: 0,
-    scenario: 'fence-told-by-others-after-a-lost-ledger',
+    scenario: 'fence-reported-by-a-peer-after-a-lost-ledger',
   },
 ];

@@ -144,7 +144,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'late-shot-hits-no-member',
+    scenario: 'late-power-off-hits-no-member',
   },
   {
     name: 'no-is-silence',
@@ -244,7 +244,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'blackout-leaves-off-what-was-left-off',
+    scenario: 'blackout-keeps-powered-off-nodes-off',
   },
   {
     name: 'powers-on-what-was-shut-down-later',
@@ -258,7 +258,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'shut-down-in-turn-stays-off',
+    scenario: 'sequential-shutdown-stays-off',
   },
   {
     name: 'old-boot-trusted',
@@ -277,7 +277,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'vouched-for-and-cut',
+    scenario: 'confirmed-down-and-partitioned',
   },
   {
     name: 'missing-count-as-gone',

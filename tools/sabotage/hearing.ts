@@ -15,7 +15,7 @@ export const HEARING: readonly Sabotage[] = [
       { file: 'membership/detector.ts', find: LINK_UP, replace: 'now - link.heardAt < deadtime' },
     ],
     seeds: 20,
-    scenario: 'deaf-node-loses',
+    scenario: 'node-that-cannot-receive-loses',
   },
   {
     name: 'unproven-incarnation',
@@ -34,7 +34,7 @@ export const HEARING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'recording-of-an-earlier-life',
+    scenario: 'replay-of-an-earlier-incarnation',
   },
   {
     name: 'later-start-supplanted',
@@ -48,7 +48,7 @@ export const HEARING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'recording-of-a-start-never-heard',
+    scenario: 'replay-of-a-start-never-received',
   },
   {
     name: 'replays-count',

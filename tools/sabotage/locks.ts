@@ -28,7 +28,7 @@ export const LOCKS: readonly Sabotage[] = [
       },
     ],
     seeds: 0,
-    scenario: 'file-system-goes-on-after-the-fence',
+    scenario: 'file-system-resumes-after-the-fence',
   },
   {
     name: 'journal-of-an-earlier-boot-skipped',
@@ -84,7 +84,7 @@ export const LOCKS: readonly Sabotage[] = [
       },
     ],
     seeds: 0,
-    scenario: 'node-stays-with-a-mount-of-an-operator',
+    scenario: 'manual-mount-prevents-leaving',
   },
   {
  name: 'withdrawal-taken-for-an-unmount',

@@ -150,7 +150,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'moved-by-hand',
+    scenario: 'manual-migration',
   },
   {
     name: 'uncancellable-taken-for-cancelled',
@@ -165,7 +165,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       },
     ],
     seeds: 40,
-    scenario: 'migration-that-can-not-be-cancelled',
+    scenario: 'migration-cannot-be-canceled',
   },
   {
     name: 'on-its-way-and-given-up',
@@ -179,7 +179,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'migration-that-can-not-be-cancelled',
+    scenario: 'migration-cannot-be-canceled',
   },
   {
     name: 'refusal-not-taken-for-an-answer',

@@ -42,7 +42,7 @@ export const OPERATORS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'freeze-brought-along-by-a-third',
+    scenario: 'freeze-relayed-by-a-third-node',
   },
   {
     name: 'untold-word-returns',

@@ -58,7 +58,7 @@ export const REPORTS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'look-fails-after-a-restart',
+    scenario: 'probe-fails-after-a-restart',
   },
   {
     name: 'orphans-ignored',
@@ -119,6 +119,6 @@ export const REPORTS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'cut-off-node-overrules-nobody',
+    scenario: 'isolated-node-does-not-override-records',
   },
 ];

@@ -33,7 +33,7 @@ export const WAITING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'sleeper-does-not-shoot',
+    scenario: 'stalled-node-does-not-fence',
   },
   {
     name: 'witness-gives-twice',

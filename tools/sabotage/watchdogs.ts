@@ -14,7 +14,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'bmc-watchdog-node-that-stood-still-yields',
+    scenario: 'bmc-watchdog-stalled-node-yields',
   },
   {
     name: 'unfed-since-its-shot',
@@ -28,7 +28,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'bmc-watchdog-node-stands-still-after-its-shot',
+    scenario: 'bmc-watchdog-node-stalls-after-sending-power-off',
   },
   {
     name: 'self-fence-too-early',
@@ -70,7 +70,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 60,
-    scenario: 'watchdog-heard-by-one',
+    scenario: 'watchdog-heartbeats-reach-one-node',
   },
   {
     name: 'fed-without-a-majority',
@@ -117,7 +117,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'new-boot-hears-nobody',
+    scenario: 'new-boot-receives-no-heartbeats',
   },
   {
     name: 'old-news-is-an-answer',
@@ -131,6 +131,6 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'heard-once-and-never-again',
+    scenario: 'single-heartbeat-after-a-restart',
   },
 ];
