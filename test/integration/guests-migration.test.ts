@@ -13,8 +13,8 @@ beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createGuestHosts({
     g1: { home: 'n1' },
-    // Its memory takes about 6 s to transfer.
-    g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '4' } },
+    // Its memory takes about 24 s to transfer, which leaves time to abort the migration.
+    g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '1' } },
     g3: { home: 'n1' },
   });
 });
@@ -74,7 +74,8 @@ test.skipIf(missing)(
     expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
     const { code, message } = await moving;
     expect(code).not.toBe('SUCCESS');
-    expect(message).toMatch(/cancel/);
+    // libvirt reports either the cancellation or the exit of the target's QEMU, whichever it sees first.
+    expect(message).toMatch(/cancel|closed the monitor/);
     await hosts.started('g2', 'n1');
     await until('no copy on n2', async () =>
       (await hosts.libvirt.virsh('n2', 'list', '--all')).stdout.includes('g2') ? undefined : true,
