@@ -26,7 +26,8 @@ test('a failover appears live without a reload, and is summarized afterwards', a
   await page.locator(on('n2'), { hasText: 'service:a' }).waitFor();
   const failover = page.locator('.failovers article').first();
   await failover.locator('.start').waitFor();
-  expect(await failover.textContent()).toMatch(/^n1 .* detection, .* fence, .* start\. a -> n2/);
+  // The summary omits a fence that took less than a tenth of a second.
+  expect(await failover.textContent()).toMatch(/^n1 .* detection, .* start\. a -> n2/);
   await failover.locator('summary').click();
   await failover.locator('td', { hasText: 'node.fenced' }).first().waitFor();
   expect(await page.evaluate('window.since')).toBe('before');
