@@ -30,7 +30,12 @@ function setUp(members = ['n1', 'n2']): {
     { id: 'vm:db', state: 'started', owner: 'n1', frozen: false },
   ];
   const client = {
-    status: async () => ({ services, nodes: members.map((name) => ({ name })), view: { members } }),
+    status: async () => ({
+      services,
+      conditions: [],
+      nodes: members.map((name) => ({ name })),
+      view: { members },
+    }),
     service: async (command: object) => {
       sent.push(command);
       return { code: 'SUCCESS', message: 'done', owner: null };
@@ -79,6 +84,14 @@ describe('names', () => {
   ])('move does not guess the target of a guest with members %j', async (members, message) => {
     const { client, sent } = setUp(members);
     await expect(moveCommand(client, 'db', undefined, { quiet: true })).rejects.toThrow(message);
+    expect(sent).toEqual([]);
+  });
+
+  test('move does not stop a service if the daemon is too old to report its guests', async () => {
+    const { client, sent } = setUp();
+    const { conditions: _, ...released } = await client.status();
+    const old = { ...client, status: async () => released };
+    await expect(moveCommand(old, 'web', 'n2', { quiet: true })).rejects.toThrow('picket migrate');
     expect(sent).toEqual([]);
   });
 

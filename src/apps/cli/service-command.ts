@@ -21,11 +21,16 @@ export async function moveCommand(
   node: string | undefined,
   options: OutputOptions,
 ): Promise<number> {
-  const { services, view } = await client.status();
+  const { services, view, conditions } = await client.status();
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
   const verb = found?.hasGuest || service.startsWith('vm:') ? 'migrate' : 'relocate';
+  // A daemon that reports no conditions also lacks `hasGuest`, and a relocation would shut the guest down.
+  if (verb === 'relocate' && found !== undefined && conditions === undefined)
+    throw new CliError(
+      `the running picketd is too old to report whether ${service} contains a guest. Use picket migrate for a guest, or picket relocate`,
+    );
   if (node !== undefined) return serviceCommand(client, { verb, service, node }, options);
   if (verb === 'relocate' || found === undefined) return serviceCommand(client, { verb, service }, options);
   const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);
