@@ -219,7 +219,7 @@ describe('the log', () => {
     // A line that is written during the rotation itself may be lost.
     await until('all is written', () => size(log) === lines.length);
     const end = keepLogsSmall({ ...ports, log: SILENT }, operation.runDirectory);
-    await until('the lines are moved', () => size(`${log}.1`) > 0 && size(log) < MEGABYTE);
+    await until('the lines are moved', () => size(`${log}.1`) === lines.length);
     writeFileSync(bed.path('more'), '');
     await until('logging continues', () => bed.lines(log).at(-1) === 'last');
     const text = [`${log}.1`, log].map((name) => readFileSync(bed.path(name), 'utf8')).join('');
