@@ -18,7 +18,7 @@ async function measure(): Promise<number> {
     const at = await stage.boot();
     const start = await until(
       'first service',
-      () => starts(stage.folder, 0).get('s1'),
+      () => starts(stage.directory, 0).get('s1'),
       60_000,
       () => stage.logs(),
     );

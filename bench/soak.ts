@@ -73,7 +73,7 @@ const cluster = await prepareCluster(
   },
   { clock: createClock(), random },
 );
-const xmlFile = join(cluster.folder, 'cluster.xml');
+const xmlFile = join(cluster.directory, 'cluster.xml');
 const first = readFileSync(xmlFile, 'utf8').replaceAll(
   '<fencedevice ',
   `<fencedevice passwd="${SECRETS.fence}" `,
@@ -161,7 +161,7 @@ function sample(node: LocalNode): Sample {
   return {
     memoryMiB: memoryMiB(pid),
     descriptors: readdirSync(`/proc/${pid}/fd`).length,
-    stateKiB: Math.round(bytesIn(join(node.folder, 'state')) / 1024),
+    stateKiB: Math.round(bytesIn(join(node.directory, 'state')) / 1024),
   };
 }
 
@@ -218,7 +218,8 @@ try {
   const seen = await Promise.all([getStatus(n1.socket), getStatus(n2.socket)]);
   search('events', JSON.stringify(events.seen));
   events.close();
-  for (const node of cluster.nodes) search('the log', readFileSync(join(node.folder, 'daemon.log'), 'utf8'));
+  for (const node of cluster.nodes)
+    search('the log', readFileSync(join(node.directory, 'daemon.log'), 'utf8'));
   const alarms = events.seen.filter(({ name }) => /^(peer\.(late|dead)|node\.lost|fence\.)/.test(name));
   const latest = seen.map(({ timing }) => Math.min(...(timing?.links.map(({ late }) => late.max) ?? [])));
   const grown = Object.entries(samples).map(([node, all]) => ({

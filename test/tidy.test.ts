@@ -307,7 +307,7 @@ describe('every file of src', () => {
       'src/agents/vm/end-migration.ts: reason.startsWith(',
       'src/agents/vm/monitor.ts: reason.startsWith(',
       // `mentions` searches for a name, not for a phrase.
-      'src/conditions/words.ts: message.split(',
+      'src/conditions/format.ts: message.split(',
       // The output of a fence agent.
       'src/fencing/agents/check-agents.ts: .test(reason)',
       // This tests for a resource ID, so that the message does not name the resource twice.

@@ -41,7 +41,7 @@ export async function bmcStage(options: StageOptions, ipmilan: boolean): Promise
     throw error;
   }
   return {
-    folder: lab.shared,
+    directory: lab.shared,
     get events() {
       if (events === undefined) throw new Error('the nodes are not booted yet');
       return events;

@@ -69,7 +69,7 @@ function allStarted(
 /** Waits until every service runs on its preferred node and both nodes are members. */
 export async function settled(stage: Stage, services: number, anchor: boolean): Promise<void> {
   await allStarted(stage.events, services + (anchor ? 1 : 0));
-  await until('their start commands', () => (starts(stage.folder, 0).size >= services ? true : undefined));
+  await until('their start commands', () => (starts(stage.directory, 0).size >= services ? true : undefined));
 }
 
 /**
@@ -95,11 +95,11 @@ export async function failover(stage: Stage, services: number): Promise<Failover
   );
   const last = await allStarted(events, services, (event) => event.at >= killed && isMeasured(event));
   const begun = await until('start stamps', () => {
-    const found = starts(stage.folder, killed);
+    const found = starts(stage.directory, killed);
     return found.size >= services ? [...found.values()] : undefined;
   });
   const start = Math.min(...begun);
-  const shots = agentCalls(stage.folder, killed).filter((call) => call.begin < start);
+  const shots = agentCalls(stage.directory, killed).filter((call) => call.begin < start);
   // A start is safe only if the agent completed a power-off after the failure.
   const off = shots.find((call) => call.action === 'off' || call.action === 'reboot');
   if (off === undefined || start < off.end || start < fenced.at - 1) {

@@ -20,7 +20,7 @@ export interface StageOptions {
 
 export interface Stage {
   /** The directory of the timestamp files. */
-  readonly folder: string;
+  readonly directory: string;
   /** Powers on both nodes concurrently. Resolves with the time just before that, in ms since 1970. */
   boot(): Promise<number>;
   /** Events of the node that survives. */
@@ -62,7 +62,7 @@ export async function loopbackStage(options: StageOptions): Promise<Stage> {
   if (survivor === undefined || victim === undefined) throw new Error('two nodes are needed');
   const events = followEvents(survivor.socket);
   return {
-    folder: cluster.folder,
+    directory: cluster.directory,
     events,
     socket: async () => survivor.socket,
     async boot() {

@@ -118,7 +118,7 @@ export async function killOne(
 
 /** Returns the sizes of the datagrams sent to a dead node's first address, at least one from each other node. */
 export async function listenAs(cluster: Cluster, name: string): Promise<readonly number[]> {
-  const xml = readFileSync(join(cluster.folder, 'cluster.xml'), 'utf8');
+  const xml = readFileSync(join(cluster.directory, 'cluster.xml'), 'utf8');
   const node = xml.slice(xml.indexOf(`<clusternode name="${name}"`));
   const address = /ip="([^"]+)"/.exec(node)?.[1];
   const port = Number(/udpport="(\d+)"/.exec(xml)?.[1]);

@@ -48,7 +48,7 @@ export interface Agent {
   /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
   readonly unitOf?: (resource: Operation['resource']) => string | undefined;
   /** Prerequisites that must be maintained on every node that may run the resource. */
-  readonly groundwork?: Prerequisites;
+  readonly prerequisites?: Prerequisites;
   /** Timing from the installed agent (OCF metadata). Falls back to `timing`. */
   timingOf?(operation: Operation): Promise<AgentTiming>;
 }
@@ -62,7 +62,7 @@ export interface Prerequisites {
   /** Restores the prerequisites without starting the resource. Called at daemon startup and after a suspected fault. */
   restore(operation: Operation): Promise<OperationResult>;
   /** Checks the prerequisites without changing them. Must be cheap, because it is called every few seconds. */
-  look(operation: Operation): Promise<Unready>;
+  check(operation: Operation): Promise<Unready>;
   /** Undoes `restore`. Called only while the resource is stopped here. */
   takeDown(operation: Operation): Promise<OperationResult>;
 }
@@ -76,7 +76,7 @@ export interface Unready {
   /** Prevents this node from leaving, because other nodes need data that only it has. */
   readonly leave?: string;
   /** An operator must fix the problem, because repeated calls to `restore` could do harm. */
-  readonly byHand?: boolean;
+  readonly needsOperator?: boolean;
   /** None of the prerequisites is up on this node. */
   readonly down?: boolean;
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */

@@ -160,7 +160,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       await deps.membership().stallCheck.confirmed();
       return over() ? new Error('the view has ended') : reply;
     },
-    async tell(report) {
+    async sendReport(report) {
       const coordinator = coordinatorMember();
       if (coordinator === undefined) return false;
       const own = sameMember(coordinator, self);

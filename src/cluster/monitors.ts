@@ -64,7 +64,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
     NotifierDeps['ports'];
   readonly dmiDirectory: string | undefined;
   readonly conditions: NotifierDeps['conditions'];
-  readonly rpc: () => Pick<ClusterRpc, 'tell' | 'forward' | 'ask'>;
+  readonly rpc: () => Pick<ClusterRpc, 'sendReport' | 'forward' | 'ask'>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
@@ -91,7 +91,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly hosts: Pick<HostWatch, 'ask' | 'answering' | 'silent'>;
   readonly liveness: LivenessChecks['of'];
   /** The known power state of nodes that send no heartbeats. */
-  readonly sight: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'>;
+  readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'>;
   readonly lifeSign: Pick<LifeSign, 'since'>;
   /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
@@ -100,7 +100,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
 export function createWatches(deps: WatchesDeps): Watches {
   const { self, config, membership, nodeName, emit, ports } = deps;
   const { clock } = ports;
-  const sendReport: HealthWatchDeps['tell'] = (report) => deps.rpc().tell(report);
+  const sendReport: HealthWatchDeps['sendReport'] = (report) => deps.rpc().sendReport(report);
   const lost = new Set<NodeId>();
   const isNews = createPeerNews(() => config().heartbeat.warntime);
   const tests = createFenceTests({ ...deps, emit, tried: (...found) => devices.tried(...found) });
@@ -120,13 +120,13 @@ export function createWatches(deps: WatchesDeps): Watches {
       if (peer?.state !== 'up' || peer.incarnation === undefined) return undefined;
       return `${peer.incarnation.boot}/${peer.incarnation.count}`;
     },
-    told: () => deviceFaults(ledger(), self),
+    recordedFaults: () => deviceFaults(ledger(), self),
     changed: () => deviceFacts.follow(),
   });
   const deviceFacts = createPublisher({
     key: devicesKey(self),
     epoch,
-    tell: sendReport,
+    sendReport,
     clock,
     fact() {
       const faults = devices.faults();
@@ -138,7 +138,7 @@ export function createWatches(deps: WatchesDeps): Watches {
   const readiness = createPublisher({
     key: readinessKey(self),
     epoch,
-    tell: sendReport,
+    sendReport,
     clock,
     fact: () => {
       const found = deps.copies.unready();
@@ -182,7 +182,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     self,
     ledger,
     epoch,
-    tell: sendReport,
+    sendReport,
     clock,
     find: deps.ownWarnings,
     findMore: () => {
@@ -203,7 +203,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     config,
     ledger,
     epoch,
-    tell: sendReport,
+    sendReport,
     unfence: () => unfence.state(),
     redact: deps.redact,
     ports,
@@ -400,7 +400,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       get faults() {
         return devices.knownFaults();
       },
-      looked: devices.looked,
+      wasChecked: devices.wasChecked,
     },
     tests,
     unfence,
@@ -408,7 +408,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     powerUp,
     hosts,
     liveness: liveness.of,
-    sight() {
+    powerObservations() {
       const answers = [...hosts.answering()].map(
         ([id, address]) => [id, `it replies to ping at ${address}`] as const,
       );

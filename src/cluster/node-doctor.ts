@@ -4,7 +4,13 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ClockDifference, DoctorNode, KeyFacts, MemberLook, StrayCopy } from '#src/api/types/doctor.ts';
+import type {
+  ClockDifference,
+  DoctorNode,
+  KeyFacts,
+  MemberDiagnostics,
+  StrayCopy,
+} from '#src/api/types/doctor.ts';
 import type { Absence, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -31,28 +37,28 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
 
 export interface NodeDoctor extends HandlersOf<'doctor'> {
   /** Answers another member. Never rejects. */
-  answer(): Promise<MemberLook>;
+  answer(): Promise<MemberDiagnostics>;
 }
 
 /** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
 const REPLY_TIMEOUT: Millis = 20_000;
 /** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
 const STRAY_SCAN_MS: Millis = 5_000;
-const NO_FACTS: MemberLook['host'] = { silent: [] };
+const NO_FACTS: MemberDiagnostics['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
   const { clock } = node.ports;
   const began = clock.now();
 
-  async function answer(): Promise<MemberLook> {
+  async function answer(): Promise<MemberDiagnostics> {
     const came = clock.wall();
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
     const [host, key, drbd, problems, strays] = await Promise.all([
       node.inspectHost?.() ?? NO_FACTS,
       keyHere(),
-      node.drbd?.look(),
+      node.drbd?.query(),
       problemsHere(),
       deps.findStrays(STRAY_SCAN_MS),
     ]);
@@ -110,8 +116,8 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     // An older release treats the query as an unknown command.
     if (!('came' in (reply as object)))
       return unavailable('too-old', 'its version of Picket does not support this check');
-    const look = reply as MemberLook;
-    return { node: name, problem: '', look, clock: difference(sent, look, back) };
+    const diagnostics = reply as MemberDiagnostics;
+    return { node: name, problem: '', look: diagnostics, clock: difference(sent, diagnostics, back) };
   }
 
   return {
@@ -127,7 +133,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 }
 
 /** As in NTP, only the round-trip time is known, so either direction may account for all of it. */
-function difference(sent: Millis, { came, left }: MemberLook, back: Millis): ClockDifference {
+function difference(sent: Millis, { came, left }: MemberDiagnostics, back: Millis): ClockDifference {
   const roundTrip = back - sent - (left - came);
   return {
     ahead: Math.round((came - sent + (left - back)) / 2),

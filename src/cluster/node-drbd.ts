@@ -27,8 +27,8 @@ export interface NodeDrbdParts
     NodeDeps,
     'self' | 'incarnation' | 'drbd' | 'ports' | 'catalog' | 'runDirectory' | 'inSyncPath'
   >;
-  readonly groundwork: Pick<ServicePrerequisites, 'known' | 'unready'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
+  readonly prerequisites: Pick<ServicePrerequisites, 'known' | 'unready'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly quorum: () => QuorumController;
   readonly watches: () => Watches;
   readonly changeWithin: (longest: Millis) => Promise<void>;
@@ -40,10 +40,10 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
   return createDrbdController({
     ...parts,
     self: node.self,
-    known: () => parts.groundwork.known('drbd'),
-    unready: () => parts.groundwork.unready(),
+    known: () => parts.prerequisites.known('drbd'),
+    unready: () => parts.prerequisites.unready(),
     ask: (...question) => parts.rpc().ask(...question),
-    tell: (report) => parts.rpc().tell(report),
+    sendReport: (report) => parts.rpc().sendReport(report),
     boot: node.incarnation.boot,
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,

@@ -30,7 +30,7 @@ import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 
 export interface NodeLockspacesParts extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
   readonly node: Pick<NodeDeps, 'self' | 'incarnation' | 'agents' | 'ports' | 'runDirectory' | 'log'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly changed: () => void;
   /** A node that is leaving may have unmounted its last file system. */
   readonly recordLeavers: () => void;
@@ -49,7 +49,7 @@ export interface NodeLockspaces {
    */
   beforeStart(service: string): Promise<void> | undefined;
   /** Called when a member reports that a lockspace is being joined or left there. */
-  told(): void;
+  onReport(): void;
   /** The lockspaces in this node's kernel. The node must not keep using them without the other nodes. */
   here: LockspaceKeeper['names'];
   mayHaveAny: LockspaceKeeper['mayHaveAny'];
@@ -115,11 +115,11 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
 
   async function notifyCoordinator(): Promise<void> {
     const epoch = agreement().activeView?.epoch;
-    if (rounds !== undefined) return rounds.look();
+    if (rounds !== undefined) return rounds.recheck();
     if (epoch === undefined || isNotifying || isOver) return;
     isNotifying = true;
     const report = { type: 'report', epoch, service: LOCKSPACES_KEY, resource: '', reason: '' } as const;
-    const isDelivered = await parts.rpc().tell(report);
+    const isDelivered = await parts.rpc().sendReport(report);
     isNotifying = false;
     if (!isDelivered && keeper?.isAwaited() === true) clock.after(RETRY_MS, () => void notifyCoordinator());
   }
@@ -176,7 +176,7 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
     const now = JSON.stringify([[...absent()], standing('fenced')]);
     if (now === lastChecked) return;
     lastChecked = now;
-    rounds.look();
+    rounds.recheck();
   }
 
   return {
@@ -189,7 +189,7 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
       const { epoch } = view;
       share = createShare({
         members: view.members.filter(({ id }) => id !== node.self.id),
-        tell: async (member, next) =>
+        sendReport: async (member, next) =>
           !('problem' in (await order(member, { epoch, step: 'show', shown: next }))),
         clock,
       });
@@ -224,7 +224,7 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
       void round.finally(() => over.abort());
       return pause(clock, START_WAITS_MS, over.signal);
     },
-    told: () => rounds?.look(),
+    onReport: () => rounds?.recheck(),
     here: () => keeper?.names() ?? [],
     mayHaveAny: () => keeper?.mayHaveAny() === true,
     has: (member) => isNeeded() && rounds?.has(member) === true,

@@ -65,7 +65,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     offFor: parts.fenceTimes.offFor,
     unstored: agreement.unstored(),
     peers: membership.peers(),
-    ...parts.watches.sight(),
+    ...parts.watches.powerObservations(),
     unbound: membership.unbound,
     viewEnded: state.viewEndedAt === undefined ? undefined : Math.round(wallOf(state.viewEndedAt)),
     startUp: { decision: waiting.decision, since: wallOf(state.startedAt) },

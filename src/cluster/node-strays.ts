@@ -27,7 +27,7 @@ export function createNodeStrays(
   local: StrayWatchDeps['local'],
   configManager: Pick<ConfigManager, 'managed' | 'heldBack'>,
   membership: Pick<Membership, 'agreement'>,
-  rpc: Pick<ClusterRpc, 'tell'>,
+  rpc: Pick<ClusterRpc, 'sendReport'>,
 ): NodeStrays {
   const services = (): readonly ServiceConfig[] => configManager.managed.services;
   const watch = createStrayWatch({
@@ -35,7 +35,7 @@ export function createNodeStrays(
     local,
     agreement: () => membership.agreement,
     isHeldBack: (service) => configManager.heldBack(service) !== undefined,
-    tell: (report) => rpc.tell(report),
+    sendReport: (report) => rpc.sendReport(report),
     self: self.id,
     clock: ports.clock,
   });

@@ -160,7 +160,7 @@ export class Node implements ClusterControl {
       this.#parts.watches,
       name,
     );
-  readonly restrict: ClusterControl['restrict'] = (command) => this.#parts.directives.say(command);
+  readonly restrict: ClusterControl['restrict'] = (command) => this.#parts.directives.issue(command);
   /** Records that the requested reboot failed because this node could not leave. */
   readonly notRebooted = (why: string): Promise<void> => this.#parts.directives.reboots.stays(why);
   readonly fence: ClusterControl['fence'] = (command) => this.#parts.operators.fence(command);
@@ -235,7 +235,7 @@ export class Node implements ClusterControl {
     const view = agreement.activeView?.epoch;
     // 1. Record when each fence was first seen, and log the change before anything reacts to it.
     parts.fenceTimes.follow();
-    if (view !== undefined) this.#eventDiff.tell(committedLedger(agreement), view);
+    if (view !== undefined) this.#eventDiff.emitChanges(committedLedger(agreement), view);
     // 2. Apply a new configuration, which the remaining parts read.
     parts.configManager.follow();
     // 3. Update what runs on this host: guest definitions, monitoring and fence agents.

@@ -87,8 +87,8 @@ export function coordinate(
       if (recovery !== undefined) await recovery;
       return rpc.order(view, node, service, operation, target);
     },
-    reportMigrationProgress: (service, words) =>
-      parts.migrations.progress(service, { percent: undefined, words }),
+    reportMigrationProgress: (service, text) =>
+      parts.migrations.progress(service, { percent: undefined, words: text }),
     startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
     powerOn: (request, method) =>
       // A node that is recorded as fenced is powered on again even if the view ends.
@@ -114,7 +114,7 @@ export function coordinate(
     clock: ports.clock,
     emit: parts.emit,
   });
-  configCoordinator.look();
+  configCoordinator.recheck();
   const nodes = (): ClusterConfig['nodes'] => config().nodes;
   return {
     coordinator,

@@ -94,7 +94,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
 
   const configManager = createConfigManager({ ...shared, use: hooks.configChanged });
   const agents = guardDrbd(
-    guardGuests(node, () => guests.care),
+    guardGuests(node, () => guests.lifecycle),
     () => drbd,
   );
   const local = createNodeServices({ ...node, agents }, configManager, context, {
@@ -135,12 +135,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     command: hooks.forwarded,
     configure: (from, request) => configManager.answer(from, request),
     fence: (from, order) => fences.answer(from, order),
-    progressed: (key, text) => migrations.told(key, text),
-    onGuestReport: (key, text) => guests.told(key, text),
-    onLockspacesReport: () => lockspaces.told(),
+    progressed: (key, text) => migrations.onReport(key, text),
+    onGuestReport: (key, text) => guests.onReport(key, text),
+    onLockspacesReport: () => lockspaces.onReport(),
     deadtime: () => config().heartbeat.deadtime,
   });
-  const { forward, spread, tell } = rpc;
+  const { forward, spread, sendReport } = rpc;
   const migrations = createRunningMigrations({ spread, clock });
   const fenceTimes = createFenceTimes(
     () => config().nodes,
@@ -154,7 +154,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self: id,
     boot: incarnation.boot,
     local,
-    tell,
+    sendReport,
     agreement: () => membership.agreement,
     services: () => config().services.map((service) => service.id),
     target: (nodeId) => migrationTarget(config(), nodeId),
@@ -171,7 +171,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     local,
     ports,
     runDirectory,
-    tell,
+    sendReport,
   });
   const maintenance = createMaintenance({
     ...shared,
@@ -191,7 +191,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   });
   const drbd = createNodeDrbd({
     ...shared,
-    groundwork: local.groundwork,
+    prerequisites: local.prerequisites,
     forward,
     fenceTimes,
     quorum: () => quorum,

@@ -1,10 +1,10 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
+import { by, firstOf, times } from './format.ts';
 import { picket } from './picket.ts';
 import { correctFile, freeSpaceAdvice, toRun } from './remedies.ts';
 import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
-import { by, firstOf, times } from './words.ts';
 
 type Nodes = { readonly nodes: readonly string[] };
 type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };

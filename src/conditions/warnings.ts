@@ -2,11 +2,11 @@
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
+import { by } from './format.ts';
 import { picket } from './picket.ts';
 import { correctFile, freeSpaceAdvice } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
-import { by } from './words.ts';
 
 /** `description` is the sentence of the event `link.fault`. */
 type Link = Named<'link' | 'description'>;

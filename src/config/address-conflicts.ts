@@ -22,7 +22,7 @@ export interface AddressInput {
 /** What an address is used for, and where the file defines it. */
 interface Meaning extends Place {
   /** `the address of node "n2" on link "a"` */
-  readonly words: string;
+  readonly description: string;
 }
 
 /** Fence agent attributes that hold the device address. */
@@ -40,7 +40,7 @@ export function checkAddresses(input: AddressInput): void {
     const meaning = ip === undefined ? undefined : taken.get(ip);
     // An address that is defined but used by no service is never set up on a node.
     if (ip === undefined || meaning === undefined || !used.has(ip) || isLoopback(ip)) continue;
-    const message = `${ip} cannot be a service address: it is ${meaning.words} on line ${meaning.at.line}`;
+    const message = `${ip} cannot be a service address: it is ${meaning.description} on line ${meaning.at.line}`;
     input.report({ at: attribute.at, path: element.path }, message, 'give the service an unused address');
   }
 }
@@ -102,7 +102,7 @@ function nodeMeanings({ cluster, config }: AddressInput): ReadonlyMap<string, Me
   const all = config.nodes.flatMap(({ name, addresses }) =>
     addresses.map(({ ip, link }) => {
       const words = `the address of node "${name}" on link "${link}"`;
-      return [plainIp(ip) ?? ip, { words, ...placeOfNode(cluster, ip, name) }] as const;
+      return [plainIp(ip) ?? ip, { description: words, ...placeOfNode(cluster, ip, name) }] as const;
     }),
   );
   return new Map(all);
@@ -133,7 +133,8 @@ function otherMeanings({ cluster, uses }: AddressInput): ReadonlyMap<string, Mea
   const add = (element: XmlElement, attribute: string, words: string): void => {
     const given = element.attributes.get(attribute);
     const ip = given === undefined ? undefined : plainIp(given.value);
-    if (given !== undefined && ip !== undefined) found.set(ip, { words, at: given.at, path: element.path });
+    if (given !== undefined && ip !== undefined)
+      found.set(ip, { description: words, at: given.at, path: element.path });
   };
   for (const child of cluster.children) {
     if (child.name === 'witness') add(child, 'address', 'the address of the witness');
@@ -161,7 +162,7 @@ function checkControllers({ uses, report }: AddressInput, nodes: ReadonlyMap<str
         if (given === undefined || ip === undefined || node === undefined) continue;
         if (seen.has(given) || isLoopback(ip)) continue;
         seen.add(given);
-        const message = `fence device "${device.name}": ${ip} is ${node.words} on line ${node.at.line}`;
+        const message = `fence device "${device.name}": ${ip} is ${node.description} on line ${node.at.line}`;
         report(
           { at: given.at, path: place.path },
           message,

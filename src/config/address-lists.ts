@@ -6,7 +6,7 @@
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Position } from '#src/config/xml/positions.ts';
 import { canonicalIp, unusableIp } from './address.ts';
-import { wordsOf } from './attribute-values.ts';
+import { splitWords } from './attribute-values.ts';
 import { isSameNode } from './node-names.ts';
 import type { Place, Problems } from './problems.ts';
 import { suggestion } from './suggest.ts';
@@ -51,7 +51,7 @@ function readList(
   const attribute = element.attributes.get('addresses');
   if (attribute === undefined) return [];
   const place: Place = { at: attribute.at, path: element.path };
-  return wordsOf(attribute.value).flatMap((entry) => {
+  return splitWords(attribute.value).flatMap((entry) => {
     const equals = entry.indexOf('=');
     const node = entry.slice(0, Math.max(equals, 0));
     const text = entry.slice(equals + 1);

@@ -5,7 +5,7 @@ const FLAGS: ReadonlyMap<string, boolean> = new Map([
   ...['0', 'no', 'false', 'off'].map((word) => [word, false] as const),
 ]);
 
-export const FLAG_WORDS: readonly string[] = [...FLAGS.keys()];
+export const FLAG_VALUES: readonly string[] = [...FLAGS.keys()];
 
 /**
  * Patterns for names and labels, in the regular expression syntax common to JavaScript and XML Schema. A name is
@@ -34,11 +34,11 @@ export function isWhole(text: string): boolean {
   return /^[+-]?\d{1,15}$/.test(text);
 }
 
-export function oneOf(words: readonly string[]): string {
-  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+export function oneOf(choices: readonly string[]): string {
+  return choices.length < 2 ? choices.join('') : `${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`;
 }
 
 /** Splits a list at whitespace and commas. */
-export function wordsOf(text: string | undefined): readonly string[] {
+export function splitWords(text: string | undefined): readonly string[] {
   return (text ?? '').split(/[\s,]+/).filter((word) => word !== '');
 }

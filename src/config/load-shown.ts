@@ -12,16 +12,16 @@ export interface ShownResult extends LoadResult {
   readonly masked: boolean;
 }
 
-/** Like loadConfig. See {@link unmask} for `inForce`. All positions refer to the input text. */
+/** Like loadConfig. See {@link unmask} for `activeText`. All positions refer to the input text. */
 export function loadShown(
   given: string,
   file: string,
   agents: AgentRegistry,
-  inForce: string | undefined,
+  activeText: string | undefined,
   isNew: boolean,
 ): ShownResult {
   if (!given.includes(MASK)) return { ...loadConfig(given, file, agents, isNew), text: given, masked: false };
-  const { text, masked, problems, asGiven } = unmask(given, file, inForce, secretAttributes(agents));
+  const { text, masked, problems, asGiven } = unmask(given, file, activeText, secretAttributes(agents));
   const read = loadConfig(text, file, agents, isNew);
   const all = sortProblems([...read.problems.map(asGiven), ...problems]);
   return { ...read, config: problems.length > 0 ? undefined : read.config, problems: all, text, masked };

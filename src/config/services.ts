@@ -3,7 +3,7 @@
 import type { Agent } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { readActions } from './actions.ts';
-import { isWhole, parseFlag, wordsOf } from './attribute-values.ts';
+import { isWhole, parseFlag, splitWords } from './attribute-values.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { RESOURCE_DEFAULTS, SERVICE_DEFAULTS } from './defaults.ts';
 import type { DomainEntry } from './domains.ts';
@@ -74,11 +74,11 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
     autoFailback: readFailback(attributes) ?? domain?.autoFailback ?? context.autoFailback,
     failbackDelay: attributes.duration('failback_delay', context.failbackDelay),
     exclusive: readExclusive(attributes),
-    depend: wordsOf(attributes.text('depend')),
+    depend: splitWords(attributes.text('depend')),
     dependMode: attributes.choice('depend_mode', DEPEND_MODES, 'hard'),
     keepApart: readGroup(attributes, 'keep_apart'),
     keepTogether: readGroup(attributes, 'keep_together'),
-    needs: wordsOf(attributes.text('needs')),
+    needs: splitWords(attributes.text('needs')),
     weight: attributes.integer('weight', 1),
   } as const;
   if (kind === 'vm') {

@@ -8,7 +8,7 @@ import type { AgentFailure, Answer } from '#src/fencing/drivers/driver.ts';
 import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
-import { type AttemptPorts, powerDevices, readAll, said, signOfLife } from '#src/fencing/readings.ts';
+import { type AttemptPorts, agentMessage, powerDevices, readAll, signOfLife } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface AttemptFailure {
@@ -31,7 +31,7 @@ export interface PowerOffResult {
 export type Proof = { readonly kind: 'proven' } & Omit<Confirmation, 'shotMs' | 'powerOn' | 'method'>;
 
 /** The result of the precheck, which is `found` if it confirms that the target is off. */
-export type Look =
+export type PowerCheck =
   | { readonly kind: 'found'; readonly plan: MethodPlan; readonly proof: Proof }
   /** `device` is a device that reads on, if there is one. */
   | { readonly kind: 'nothing'; readonly device?: string };
@@ -51,7 +51,7 @@ const DOUBTED = 'the device reported off while the node was alive, so it is not 
 const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
 
 /** Sends the power-off command to each device in order. After a failure, a reading decides whether to continue. */
-export async function shoot(
+export async function powerOff(
   ports: AttemptPorts,
   plan: MethodPlan,
   cancel: AbortSignal,
@@ -64,7 +64,8 @@ export async function shoot(
     if (doubted === true) {
       const before = await ports.call(device, 'status', cancel);
       readMs += before.ms;
-      if (before.kind !== 'power') return failed(device, `status ${said(before, '')}; ${DOUBTED}`, before);
+      if (before.kind !== 'power')
+        return failed(device, `status ${agentMessage(before, '')}; ${DOUBTED}`, before);
       if (!before.on) return failed(device, `status reads off before the power-off command; ${DOUBTED}`);
     } else if (verifiable && leavesHostUp !== true && ports.trust(device) !== 'trusted') {
       // An "on" before the command restores the trust, which saves the wait for a stable "off".
@@ -90,7 +91,12 @@ export async function shoot(
     );
     readMs += reading.ms;
     if (reading.kind === 'power' && !reading.on) continue;
-    return failed(device, `${answer.reason}; status ${said(reading, answer.reason)}`, answer, reading);
+    return failed(
+      device,
+      `${answer.reason}; status ${agentMessage(reading, answer.reason)}`,
+      answer,
+      reading,
+    );
   }
   const wait = powerWait(devicesOf(plan));
   if (wait > 0) await pause(ports.clock, wait, cancel);
@@ -152,11 +158,11 @@ export function rejected(ports: AttemptPorts, plan: MethodPlan, sign: string): A
 }
 
 /** The precheck. Uses the first method that responds, and confirms the target off if all its devices read off twice. */
-export async function look(
+export async function checkPower(
   ports: AttemptPorts,
   plans: readonly (MethodPlan | UnusableMethod)[],
   cancel: AbortSignal,
-): Promise<Look> {
+): Promise<PowerCheck> {
   for (const plan of plans) {
     if (
       plan.kind === 'unusable' ||

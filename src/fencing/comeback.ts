@@ -61,7 +61,7 @@ export function createComebackWatch(
       return 'none of its fence devices can be read';
     },
     async letIn(comeback, cancel) {
-      const end = clock.now() + (comeback?.patience ?? 0);
+      const end = clock.now() + (comeback?.timeout ?? 0);
       while (comeback?.returned() === true && clock.now() < end && !cancel.aborted)
         await pause(clock, POLL_INTERVAL, cancel);
     },

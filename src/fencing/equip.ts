@@ -3,7 +3,15 @@
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { IN_FLIGHT, type Look, look, powerOn, rejected, shoot, verify } from '#src/fencing/attempt.ts';
+import {
+  checkPower,
+  IN_FLIGHT,
+  type PowerCheck,
+  powerOff,
+  powerOn,
+  rejected,
+  verify,
+} from '#src/fencing/attempt.ts';
 import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
@@ -68,7 +76,7 @@ const machine = fenceMachine.provide({
     watch: actorOf(({ watching }, { comeback }, cancel) => watching.returned(comeback, cancel)),
     settle: actorOf(({ watching, track }, { methods }, cancel) => track(watching.settle(methods, cancel))),
     letIn: actorOf(({ watching }, { comeback }, cancel) => watching.letIn(comeback, cancel)),
-    look: actorOf(({ attempt, plan, track }, request, cancel) =>
+    checkPower: actorOf(({ attempt, plan, track }, request, cancel) =>
       track(precheckDuringDelay(request, attempt, () => Promise.all(request.methods.map(plan)), cancel)),
     ),
     shortcut: actorOf(({ track }, request, cancel) =>
@@ -80,11 +88,11 @@ const machine = fenceMachine.provide({
     announce: actorOf((_, request) => request.announce?.() ?? Promise.resolve(true)),
     help: actorOf((job, context, cancel) => job.watching.trackPowerOff(askForHelp(job, context, cancel))),
     plan: actorOf(({ plan, track }, method) => track(plan(method))),
-    shoot: actorOf(({ attempt, watching, track }, plan, cancel) =>
-      track(watching.trackPowerOff(shoot(attempt, plan, cancel))),
+    powerOff: actorOf(({ attempt, watching, track }, plan, cancel) =>
+      track(watching.trackPowerOff(powerOff(attempt, plan, cancel))),
     ),
     verify: actorOf(({ attempt, track }, context, cancel) =>
-      track(verify(attempt, planned(context), context.shots?.readOff === true, cancel)),
+      track(verify(attempt, planned(context), context.powerOffResult?.readOff === true, cancel)),
     ),
     powerOn: actorOf(({ attempt, track }, context, cancel) =>
       context.helped === undefined
@@ -104,7 +112,7 @@ const machine = fenceMachine.provide({
     ),
     reportLettingIn: reporting(({ request, reading }, now) => ({
       type: 'letting-in',
-      until: now + (request.comeback?.patience ?? 0),
+      until: now + (request.comeback?.timeout ?? 0),
       reading,
     })),
     reportUnhelped: reporting(({ context, wait }, now) => ({
@@ -121,9 +129,9 @@ async function precheckDuringDelay(
   attempt: AttemptPorts,
   plan: () => Promise<readonly (MethodPlan | UnusableMethod)[]>,
   cancel: AbortSignal,
-): Promise<Look> {
+): Promise<PowerCheck> {
   for (;;) {
-    const found = await look(attempt, await plan(), cancel);
+    const found = await checkPower(attempt, await plan(), cancel);
     if (found.kind === 'found' || precheck === 'first' || cancel.aborted) return found;
     await pause(attempt.clock, PRECHECK_INTERVAL, cancel);
   }

@@ -1,6 +1,6 @@
 /** The context of the fence machine, and the functions that interpret the results of its actors. */
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -24,7 +24,7 @@ export interface FenceContext {
   readonly index: number;
   readonly attempts: number;
   readonly plan: MethodPlan | undefined;
-  readonly shots: PowerOffResult | undefined;
+  readonly powerOffResult: PowerOffResult | undefined;
   readonly proof: Proof | undefined;
   /** Another member that has confirmed the target off. */
   readonly helped: Helped | undefined;
@@ -36,7 +36,7 @@ export interface FenceContext {
 }
 
 /** Any result of the machine's actors. */
-type Answer = Look | MethodPlan | UnusableMethod | PowerOffResult | Proof | AttemptFailure | HelpAnswer;
+type Answer = PowerCheck | MethodPlan | UnusableMethod | PowerOffResult | Proof | AttemptFailure | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;
@@ -51,7 +51,7 @@ export function initialContext(request: FenceRequest): FenceContext {
     index: 0,
     attempts: 0,
     plan: undefined,
-    shots: undefined,
+    powerOffResult: undefined,
     proof: undefined,
     helped: undefined,
     failure: undefined,
@@ -98,14 +98,14 @@ export function leadsOn(answer: Answer | undefined): boolean {
 /** Returns the part of a result that the context stores. */
 export function kept(
   answer: Answer | undefined,
-): Partial<Pick<FenceContext, 'plan' | 'shots' | 'proof' | 'helped'>> {
+): Partial<Pick<FenceContext, 'plan' | 'powerOffResult' | 'proof' | 'helped'>> {
   switch (answer?.kind) {
     case 'found':
       return { plan: answer.plan, proof: answer.proof };
     case 'plan':
       return { plan: answer };
     case 'shot':
-      return { shots: answer };
+      return { powerOffResult: answer };
     case 'proven':
       return { proof: answer };
     case 'helped':
@@ -136,7 +136,7 @@ export function restores(context: FenceContext): boolean {
 
 /** Builds the `confirmed` report. Throws without a proof, because an unconfirmed target must never be reported off. */
 export function confirmation(context: FenceContext): FenceProgress {
-  const { proof, plan, shots, helped } = context;
+  const { proof, plan, powerOffResult, helped } = context;
   if (helped !== undefined) return { type: 'confirmed', helper: helped, ...helped.confirmation };
   if (proof === undefined || plan === undefined) throw new Error('confirmed without a proof');
   const { kind: _, agentMs, ...details } = proof;
@@ -145,8 +145,8 @@ export function confirmation(context: FenceContext): FenceProgress {
     method: plan.method,
     ...details,
     powerOn: restores(context),
-    agentMs: agentMs + (shots?.agentMs ?? 0),
-    shotMs: shots?.shotMs ?? 0,
+    agentMs: agentMs + (powerOffResult?.agentMs ?? 0),
+    shotMs: powerOffResult?.shotMs ?? 0,
   };
 }
 

@@ -32,7 +32,7 @@
  */
 import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import {
   backOff,
   confirmation,
@@ -77,7 +77,7 @@ export const fenceMachine = setup({
     output: {} as boolean,
   },
   actors: {
-    look: fromPromise<Look, FenceRequest>(notProvided),
+    checkPower: fromPromise<PowerCheck, FenceRequest>(notProvided),
     shortcut: fromPromise<string | undefined, FenceRequest>(notProvided),
     permit: fromPromise<string | undefined, FenceRequest>(notProvided),
     announce: fromPromise<boolean, FenceRequest>(notProvided),
@@ -86,7 +86,7 @@ export const fenceMachine = setup({
     letIn: fromPromise<void, FenceRequest>(notProvided),
     help: fromPromise<HelpAnswer, FenceContext>(notProvided),
     plan: fromPromise<MethodPlan | UnusableMethod, FenceMethod>(notProvided),
-    shoot: fromPromise<PowerOffResult | AttemptFailure, MethodPlan>(notProvided),
+    powerOff: fromPromise<PowerOffResult | AttemptFailure, MethodPlan>(notProvided),
     verify: fromPromise<Proof | AttemptFailure, FenceContext>(notProvided),
     powerOn: fromPromise<boolean, FenceContext>(notProvided),
   },
@@ -126,7 +126,7 @@ export const fenceMachine = setup({
     beginAttempt: assign({
       attempts: ({ context }) => context.attempts + 1,
       plan: undefined,
-      shots: undefined,
+      powerOffResult: undefined,
       helped: undefined,
     }),
   },
@@ -146,7 +146,7 @@ export const fenceMachine = setup({
   },
   delays: {
     delay: ({ context }) => context.request.delay,
-    lookLimit: ({ context: { request } }) =>
+    powerCheckTimeout: ({ context: { request } }) =>
       request.precheck === 'first' ? Math.max(PRECHECK_LIMIT, request.delay) : request.delay,
     backOff: ({ context }) => backOff(context.fruitless),
   },
@@ -186,11 +186,13 @@ export const fenceMachine = setup({
             precheck: {
               initial: 'deciding',
               states: {
-                deciding: { always: [{ guard: 'precheckWanted', target: 'looking' }, { target: 'over' }] },
-                looking: {
-                  after: { lookLimit: 'over' },
+                deciding: {
+                  always: [{ guard: 'precheckWanted', target: 'checkingPower' }, { target: 'over' }],
+                },
+                checkingPower: {
+                  after: { powerCheckTimeout: 'over' },
                   invoke: {
-                    src: 'look',
+                    src: 'checkPower',
                     input: ({ context }) => context.request,
                     onDone: [
                       { guard: 'leadsOn', target: '#fence.confirmed', actions: 'keep' },
@@ -268,7 +270,7 @@ export const fenceMachine = setup({
         },
         shooting: {
           invoke: {
-            src: 'shoot',
+            src: 'powerOff',
             input: ({ context }) => planned(context),
             onDone: [
               { guard: 'leadsOn', target: 'verifying', actions: 'keep' },

@@ -64,7 +64,7 @@ export interface Comeback {
   /** Whether the target could be a member of the next view if this job allowed it. */
   readonly returned: () => boolean;
   /** How long the job waits for the target to rejoin. */
-  readonly patience: Millis;
+  readonly timeout: Millis;
 }
 
 /** The other members of the view, because a device may be reachable from only some nodes. */

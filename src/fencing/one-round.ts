@@ -4,7 +4,7 @@
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { powerOn, shoot, verify } from '#src/fencing/attempt.ts';
+import { powerOff, powerOn, verify } from '#src/fencing/attempt.ts';
 import { planWith } from '#src/fencing/equip.ts';
 import type { Confirmation, FenceProgress, FenceRequest } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
@@ -51,7 +51,7 @@ export async function fenceOnce(
       failures.push(plan);
       continue;
     }
-    const commands = await shoot(attempt, plan, cancel);
+    const commands = await powerOff(attempt, plan, cancel);
     const isSent = commands.kind === 'shot' && !cancel.aborted;
     const proof = isSent ? await verify(attempt, plan, commands.readOff, cancel) : undefined;
     if (cancel.aborted) break;

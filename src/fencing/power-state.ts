@@ -10,7 +10,7 @@ import {
 } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { look } from './attempt.ts';
+import { checkPower } from './attempt.ts';
 import type { Liveness } from './fence-types.ts';
 import { planMethod } from './plan.ts';
 import { attemptPorts } from './readings.ts';
@@ -37,7 +37,7 @@ export async function readPower(
   const plans = node.fence.map((method) =>
     planMethod(method, 'off', (agent) => abilities.get(agent), doubted),
   );
-  const found = await look(attemptPorts(ports, node.name, liveness), plans, cancel);
+  const found = await checkPower(attemptPorts(ports, node.name, liveness), plans, cancel);
   if (found.kind === 'found') return { is: 'off', proof: found.proof.evidence };
   return found.device === undefined ? { is: 'unknown' } : { is: 'on', device: found.device };
 }

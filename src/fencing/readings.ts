@@ -81,7 +81,7 @@ export async function readAll(
       kind,
       ms,
       device: device.name,
-      reason: said(answer, ''),
+      reason: agentMessage(answer, ''),
       hopeless,
     };
   }
@@ -90,7 +90,7 @@ export async function readAll(
 }
 
 /** Describes a reading, to follow the word "status". `known` is a reason that the message already contains. */
-export function said(reading: AgentAnswer, known: string): string {
+export function agentMessage(reading: AgentAnswer, known: string): string {
   if (reading.kind === 'failed')
     return reading.reason === known ? 'cannot be read either' : `cannot be read: ${reading.reason}`;
   return 'still reads on';

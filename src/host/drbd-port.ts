@@ -3,7 +3,7 @@
 /** DRBD on this host. No call rejects, and all except `promote` return within seconds, even if the kernel hangs. */
 export interface Drbd {
   /** Returns all resources in the kernel, or why they cannot be listed (DRBD is missing or does not respond). */
-  look(): Promise<readonly DrbdResource[] | DrbdProblem>;
+  query(): Promise<readonly DrbdResource[] | DrbdProblem>;
   /** Resumes I/O that is suspended for fencing. Resolves with the failure, if any. */
   resumeIo(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Primary. Without its peer, DRBD first calls the fence-peer handler, which can take minutes. */

@@ -26,8 +26,8 @@ export class RpcRefused extends Error {
   /** The locale-independent error code; see refusal.ts. */
   readonly code: number;
 
-  constructor(code: number, words: string) {
-    super(words);
+  constructor(code: number, message: string) {
+    super(message);
     this.code = code;
   }
 }

@@ -8,9 +8,9 @@ import { isSilence, lastError } from './virsh-errors.ts';
 export type Answer =
   | ({ readonly kind: 'done'; readonly stdout: string } & Reading)
   /** libvirt returned an error. `words` is its last line. */
-  | ({ readonly kind: 'refused'; readonly words: string } & Refusal)
+  | ({ readonly kind: 'refused'; readonly message: string } & Refusal)
   /** libvirt did not respond. `missing` means virsh is not installed. With `late`, the call may still take effect. */
-  | { readonly kind: 'silent'; readonly words: string; readonly missing: boolean; readonly late: boolean };
+  | { readonly kind: 'silent'; readonly message: string; readonly missing: boolean; readonly late: boolean };
 
 export interface VirshPorts {
   readonly clock: Pick<Clock, 'now' | 'after'>;
@@ -55,13 +55,13 @@ export async function callVirsh(
   const end = ports.clock.now() + timeout;
   const direct = await askDaemon(ports, uri, args, timeout, cancel, input);
   if (direct !== undefined) return answerOf(args, direct, timeout);
-  const words = ['--quiet', '--connect', uri, ...args];
+  const argv = ['--quiet', '--connect', uri, ...args];
   const outcome = await ports.commands.run(
     {
       // virsh can open /dev/stdin only if standard input is a pipe.
       ...(input === undefined
-        ? { file: 'virsh', args: words }
-        : { file: 'sh', args: ['-c', 'cat | virsh "$@"', 'virsh', ...words], input }),
+        ? { file: 'virsh', args: argv }
+        : { file: 'sh', args: ['-c', 'cat | virsh "$@"', 'virsh', ...argv], input }),
       env: VIRSH_ENVIRONMENT,
       timeout: Math.max(1, end - ports.clock.now()),
       ...(started === undefined ? {} : { started }),
@@ -78,9 +78,9 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
       const { code, stdout, stderr, refusal, reading } = outcome;
       if (code === 0) return { kind: 'done', stdout, ...(reading ?? readingOf(verb, stdout)) };
       // A comparison that finds a difference fails without an error.
-      const words = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
-      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${words}`);
-      return { kind: 'refused', code: refusal, stderr, words };
+      const args = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
+      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${args}`);
+      return { kind: 'refused', code: refusal, stderr, message: args };
     }
     case 'signalled':
       return silent(`virsh was killed by ${outcome.signal}`, { late: true });
@@ -94,6 +94,6 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
   }
 }
 
-function silent(words: string, { missing = false, late = false } = {}): Answer {
-  return { kind: 'silent', words, missing, late };
+function silent(args: string, { missing = false, late = false } = {}): Answer {
+  return { kind: 'silent', message: args, missing, late };
 }

@@ -18,7 +18,7 @@ export interface AdmissionDeps {
   /** Returns the reason if a peer is currently barred from membership. */
   readonly barred: (peer: Member) => string | undefined;
   /** The state announced in the peer's last heartbeat. */
-  readonly says: (peer: NodeId) => Heartbeat['state'] | undefined;
+  readonly reportedState: (peer: NodeId) => Heartbeat['state'] | undefined;
   /** Whether the cluster is waiting for the peer's daemon to restart. */
   readonly held: (peer: NodeId) => boolean;
 }
@@ -80,7 +80,7 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const record = nodeRecord(deps.agreement().ledger, member.id);
     const left = record.standing === 'left' && sameIncarnation(record.incarnation, member.incarnation);
     const isMember = deps.agreement().view?.members.some(({ id }) => id === member.id) === true;
-    return left && (isMember || deps.says(member.id) !== 'member');
+    return left && (isMember || deps.reportedState(member.id) !== 'member');
   }
 
   return {

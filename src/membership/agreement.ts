@@ -285,7 +285,7 @@ export class Agreement {
         const request: Request = { type: 'replicate', epoch: view.epoch, version, changes };
         await Promise.all(others.map((member) => this.#ask(member, request, 'replicated')));
       },
-      inForce: () => this.#deps.host.ledgerStored(),
+      onCommitted: () => this.#deps.host.ledgerStored(),
       failed: (reason) => {
         const { log, host } = this.#deps;
         const fields = { epoch: showEpoch(view.epoch), reason };

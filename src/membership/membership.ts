@@ -120,7 +120,7 @@ export class Membership {
       agreement: () => this.agreement,
       session: (peer) => this.#sessions.openTo(peer),
       barred: (peer) => delegate.barred(peer),
-      says: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
+      reportedState: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
       held: (peer) => this.held(peer) !== undefined,
     });
     const { clock } = ports;
@@ -160,7 +160,7 @@ export class Membership {
       session: (peer) => this.#sessions.openTo(peer),
       held: (peer) => this.held(peer) !== undefined,
       confirmedDown: () => this.confirmedDown,
-      look: () => this.consider(),
+      recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
       quorate: () => delegate.quorate?.() !== false,
       unread: () =>
@@ -324,7 +324,7 @@ export class Membership {
     if (this.#stopped) return;
     moveSessions(this.#sessions, this.peers(), this.#deps.config);
     this.#proposing.consider();
-    this.#reminding.look();
+    this.#reminding.recheck();
   }
 
   async #handle(from: Member, request: Request): Promise<Reply> {
@@ -344,7 +344,7 @@ export class Membership {
       case 'confirm':
         return this.#stallCheck.answer(from, request.epoch);
       case 'restarting':
-        this.#restarting.says(from);
+        this.#restarting.announced(from);
         return { type: 'done' };
     }
   }

@@ -28,7 +28,7 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly barred: MembershipDelegate['barred'];
   readonly confirmedDown: () => readonly NodeId[];
   /** Triggers a full reevaluation, which calls `consider`. */
-  readonly look: () => void;
+  readonly recheck: () => void;
   readonly votePromised: () => boolean;
   readonly quorate: () => boolean;
   /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
@@ -202,7 +202,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       notBefore = hasWaited ? now : now + pause;
       deps.log.info({ reason: result.reason }, 'view proposal failed');
     }
-    deps.look();
+    deps.recheck();
   }
 
   function consider(): void {
@@ -225,7 +225,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     if (decision.kind === 'propose') return void propose(decision);
     const at = decision.kind === 'later' ? decision.at : now + config.keepalive;
     // Waits and missing sessions also time out, and checking once per keepalive is cheap.
-    timer = clock.after(Math.max(at - now, 1), deps.look);
+    timer = clock.after(Math.max(at - now, 1), deps.recheck);
   }
 
   return {

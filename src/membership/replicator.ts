@@ -21,7 +21,7 @@ export interface ReplicatorDeps {
   /** Resolves when every other member has stored it; rejects when one does not. */
   readonly send: (version: number, changes: readonly LedgerRecord[]) => Promise<void>;
   /** Called when a batch is committed. */
-  readonly inForce: () => void;
+  readonly onCommitted: () => void;
   readonly failed: (reason: string) => void;
 }
 
@@ -51,7 +51,7 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
     }
     busy = false;
     const committed = !stopped;
-    if (committed) deps.inForce();
+    if (committed) deps.onCommitted();
     for (const waiter of mine) waiter(committed);
     await pump();
   }

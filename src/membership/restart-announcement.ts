@@ -36,7 +36,7 @@ export interface Restarting {
   /** The peer's kernel reported that the port is closed. */
   refused(peer: NodeId): void;
   /** A peer announces its restart on its session. */
-  says(peer: Member): void;
+  announced(peer: Member): void;
   /** The hold of a peer that is restarting its daemon, if any. */
   held(peer: NodeId): Hold | undefined;
   /** Sends a request on the session. One that changes the ledger or a service waits for a peer that restarts. */
@@ -108,7 +108,7 @@ export function createRestarting(deps: RestartingDeps): Restarting {
       if (heartbeat.state === 'restarting') beginHold(peer);
     },
     refused: (peer) => recordSignOfLife(peer),
-    says: beginHold,
+    announced: beginHold,
     held,
     ask(to, body, timeout) {
       const waits = body.type === 'replicate' || body.type === 'perform';

@@ -48,11 +48,11 @@ export interface Resumed {
 
 export type StartUpDecision =
   | { readonly kind: 'form'; readonly why: string }
-  /** The wait ends `patience` ms after the daemon started listening. If `alone` is set, this node then continues. */
+  /** The wait ends `timeout` ms after the daemon started listening. If `alone` is set, this node then continues. */
   | {
       readonly kind: 'wait-initdead';
       readonly missing: readonly NodeId[];
-      readonly patience: Millis;
+      readonly timeout: Millis;
       readonly alone: boolean;
     }
   /** This wait ends only when the missing nodes join or an operator intervenes. */
@@ -71,7 +71,7 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   const timeout = resumed ? resumeTimeout(resumed, missing) : initdead;
   const then = withoutMissing(input, missing, resumed !== undefined);
   return input.waited < timeout
-    ? { kind: 'wait-initdead', missing, patience: timeout, alone: then.kind === 'form' }
+    ? { kind: 'wait-initdead', missing, timeout, alone: then.kind === 'form' }
     : then;
 }
 

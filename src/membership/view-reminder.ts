@@ -16,7 +16,7 @@ export interface RemindingDeps
 export interface Reminding {
   active(): void;
   /** Call this every keepalive. */
-  look(): void;
+  recheck(): void;
 }
 
 /** The number of keepalives within which a member should report its new view. */
@@ -39,7 +39,7 @@ export function createReminding(deps: RemindingDeps): Reminding {
     active() {
       due = clock.now() + GRACE * keepalive;
     },
-    look() {
+    recheck() {
       const { activeView: view, isCoordinator } = deps.agreement();
       const now = clock.now();
       if (view === undefined || !isCoordinator || now < due) return;

@@ -74,12 +74,12 @@ async function clockHere(ports: InspectPorts, ask: Ask): Promise<ClockFacts | un
     ports,
     TIME_KEEPERS.map(([unit]) => unit),
   );
-  const [by = '', mend] = TIME_KEEPERS.find(([unit]) => isActive(states?.get(unit))) ?? [];
+  const [by = '', remedy] = TIME_KEEPERS.find(([unit]) => isActive(states?.get(unit))) ?? [];
   return {
     synchronised: output['NTPSynchronized'] === 'yes',
     by,
     mend:
-      mend ?? (output['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports)),
+      remedy ?? (output['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports)),
   };
 }
 

@@ -25,7 +25,7 @@ export function migratable(service: ServiceConfig, registry: AgentRegistry): Mig
   const agent = registry.find(type);
   const override = actions.find(({ name }) => name === 'migrate');
   const migration = override?.timeout ?? agent?.migration?.timeout(attributes) ?? 0;
-  const shares = migrant.beneath.map((disk) => registry.find(disk.type)?.timing.startTimeout ?? 0);
+  const shares = migrant.underlying.map((disk) => registry.find(disk.type)?.timing.startTimeout ?? 0);
   const preparation = shares.reduce((sum, timeout) => sum + timeout, agent?.timing.startTimeout ?? 0);
   return { can: true, longest: preparation + migration };
 }
@@ -33,7 +33,7 @@ export function migratable(service: ServiceConfig, registry: AgentRegistry): Mig
 /** A service that can migrate: its guest and the underlying resources, in start order. */
 export interface Migrant {
   readonly guest: ResourceConfig;
-  readonly beneath: readonly ResourceConfig[];
+  readonly underlying: readonly ResourceConfig[];
 }
 
 /** Returns undefined if a resource can neither migrate live nor be used on both nodes during the migration. */
@@ -43,13 +43,14 @@ export function migrantOf(service: ServiceConfig, registry: AgentRegistry): Migr
   const storage = order.slice(0, -1);
   if (guest === undefined || registry.find(guest.type)?.migration === undefined) return undefined;
   const canWait = storage.every(({ type }) => registry.find(type)?.share !== undefined);
-  return canWait ? { guest, beneath: storage } : undefined;
+  return canWait ? { guest, underlying: storage } : undefined;
 }
 
 /** Whether the source must grant access to a resource before the target can use it. */
 export function mustLend(service: ServiceConfig, registry: AgentRegistry): boolean {
   return (
-    migrantOf(service, registry)?.beneath.some(({ type }) => registry.find(type)?.lend !== undefined) ?? false
+    migrantOf(service, registry)?.underlying.some(({ type }) => registry.find(type)?.lend !== undefined) ??
+    false
   );
 }
 

@@ -59,9 +59,9 @@ export interface ServiceEntry {
    */
   readonly cause?: (Cause & { readonly of: string }) | undefined;
   /** The operator who froze the service, if known. It only applies while the service is frozen. */
-  readonly frozenBy?: Said | undefined;
+  readonly frozenBy?: Attribution | undefined;
   /** The last operator command that set the desired state, if known. */
-  readonly told?: (Said & { readonly verb: string }) | undefined;
+  readonly told?: (Attribution & { readonly verb: string }) | undefined;
   /** Wall-clock ms of the last change of state. */
   readonly since: Millis;
   /** A one-line reason for the current state. */
@@ -69,7 +69,7 @@ export interface ServiceEntry {
 }
 
 /** `who` is the operator's name, or empty if unknown. `at` is in wall-clock ms. */
-export interface Said {
+export interface Attribution {
   readonly who: string;
   readonly at: Millis;
 }

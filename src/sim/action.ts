@@ -113,7 +113,7 @@ export type Action =
   /** Crashes all resources of a running service, or only `resource`. */
   | { readonly kind: 'crash'; readonly service: string; readonly resource?: string }
   /** An operator migrates a guest to `target` without Picket (`virsh migrate`). */
-  | { readonly kind: 'by-hand'; readonly service: string; readonly target: At }
+  | { readonly kind: 'manual-migration'; readonly service: string; readonly target: At }
   /** An operator starts the service, or only `resource`, on a node without Picket (`systemctl start`). */
   | { readonly kind: 'manual-start'; readonly service: string; readonly node: At; readonly resource?: string }
   | {

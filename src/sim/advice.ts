@@ -16,7 +16,7 @@ export interface AdviceParts extends OperatorParts {
   readonly invariants: Invariants;
   /** Calls `fn` after `delay`. */
   readonly after: (delay: Millis, fn: () => void) => void;
-  readonly tell: (text: string) => void;
+  readonly report: (text: string) => void;
 }
 
 const SALT = 0xad71ce;
@@ -52,7 +52,7 @@ function followOne(parts: AdviceParts, reader: number, steps: readonly Step[]): 
     if (!ensurePrecondition(parts, step)) return;
     parts.after(walk, () => {
       if (actOf(parts, at, step.command)?.() !== true) return;
-      parts.tell(`an operator follows advice at ${world.host(at).name}: ${commandLine(step)}`);
+      parts.report(`an operator follows advice at ${world.host(at).name}: ${commandLine(step)}`);
     });
   });
   return true;

@@ -60,7 +60,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'key':
       return giveKey(world.host(what.node), what);
     case 'reinstall':
-      parts.words.ledgerLost();
+      parts.directives.ledgerLost();
       world.host(what.node).reinstall();
       return true;
     case 'loss':
@@ -93,7 +93,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return what.by !== 0;
     case 'crash':
       return crash(world, what);
-    case 'by-hand':
+    case 'manual-migration':
       return applyManualMigration(world, what);
     case 'manual-start':
       return (
@@ -194,9 +194,9 @@ function breakSessions({ connections }: ActionParts, { node }: Of<'break-session
   return mine.length > 0;
 }
 
-function corrupt({ world, words }: ActionParts, node: number): boolean {
+function corrupt({ world, directives }: ActionParts, node: number): boolean {
   const done = world.host(node).disk.corrupt(LEDGER, world.dice);
-  if (done) words.ledgerLost();
+  if (done) directives.ledgerLost();
   return done;
 }
 
@@ -209,7 +209,7 @@ function crash(world: World, { service, resource }: Of<'crash'>): boolean {
 }
 
 /** Migrates a guest without Picket, if both hosts are running and can reach each other. */
-function applyManualMigration(world: World, { service, target }: Of<'by-hand'>): boolean {
+function applyManualMigration(world: World, { service, target }: Of<'manual-migration'>): boolean {
   const config = world.config.services.find(({ id }) => id === service);
   const isGuest = config !== undefined && startOrder(config).every(({ type }) => type === 'simguest');
   const [from] = world.where(service);

@@ -54,7 +54,7 @@ export interface WorldParts {
   readonly locks: LockWorld;
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
-  readonly told: (event: ClusterEvent, scope: EventScope) => void;
+  readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
 }
 
 export interface DaemonParts extends WorldParts {
@@ -94,7 +94,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     path: `${STATE}/events.jsonl`,
     start: incarnation.count,
   });
-  events.onEvent(parts.told);
+  events.onEvent(parts.onEvent);
   const node = new Node({
     version: 'sim',
     self,

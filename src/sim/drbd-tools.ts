@@ -26,7 +26,7 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice): Readon
           if (device === undefined) run.exit(1, '', 'not defined in your config (for this host).');
           else
             void drbdadm(world, node, device, run.command.args).then((refusal) => {
-              run.exit(refusal?.code ?? 0, '', refusal?.words);
+              run.exit(refusal?.code ?? 0, '', refusal?.message);
               world.changed();
             });
         });
@@ -48,13 +48,13 @@ function down(world: DrbdWorld, node: number, run: Run): void {
   const isUp = device !== undefined && world.side(device, node).up;
   const isHeld = isUp && world.isUsed(device, node);
   if (isUp && !isHeld) world.down(device, node);
-  run.exit(isHeld ? REFUSED : 0, '', isHeld ? HELD.words : '');
+  run.exit(isHeld ? REFUSED : 0, '', isHeld ? HELD.message : '');
   world.changed();
 }
 
 interface Refusal {
   readonly code: number;
-  readonly words: string;
+  readonly message: string;
 }
 
 /** Executes a command and resolves with the error from the tools or the kernel, if any. */
@@ -69,7 +69,7 @@ export async function drbdadm(
   /** A connected peer adopts the option. */
   const allow = (allowed: boolean): Refusal | undefined => {
     const bothPrimary = device.connected && mine.role === 'Primary' && peer.role === 'Primary';
-    if (bothPrimary && !allowed && mine.twoPrimaries) return { code: 10, words: BOTH };
+    if (bothPrimary && !allowed && mine.twoPrimaries) return { code: 10, message: BOTH };
     mine.twoPrimaries = allowed;
     if (device.connected) peer.twoPrimaries = allowed;
     return undefined;
@@ -83,9 +83,10 @@ export async function drbdadm(
       world.disconnect(device, node);
       return undefined;
     case 'connect':
-      if (!mine.standAlone) return { code: 10, words: 'Failure: (102) Local address(port) already in use.' };
+      if (!mine.standAlone)
+        return { code: 10, message: 'Failure: (102) Local address(port) already in use.' };
       if (option === '--discard-my-data' && mine.role === 'Primary')
-        return { code: 10, words: 'Failure: (123) --discard-my-data not allowed when primary.' };
+        return { code: 10, message: 'Failure: (123) --discard-my-data not allowed when primary.' };
       mine.standAlone = false;
       mine.discardMine = option === '--discard-my-data';
       return undefined;
@@ -101,7 +102,7 @@ export async function drbdadm(
       if (mine.frozen) world.resume(device, node);
       return undefined;
     default:
-      return { code: 1, words: 'unknown command' };
+      return { code: 1, message: 'unknown command' };
   }
 }
 
@@ -136,7 +137,7 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
 }
 
 function refused(message: string): Refusal {
-  return { code: REFUSED, words: `0: State change failed: ${message}` };
+  return { code: REFUSED, message: `0: State change failed: ${message}` };
 }
 
 const HELD = refused('(-12) Device is held open by someone');

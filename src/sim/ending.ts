@@ -358,8 +358,9 @@ function admitExcluded({ hosts, power, config }: World): boolean {
     for (const wait of daemon.status().conditions ?? []) {
       const { node, nodes: [other] = [] } = wait;
       if (!hasCode(wait, 'fence.loop') || node === undefined) continue;
-      const powerOffs = power.shots.filter(
-        (shot) => /^(off|reboot) /.test(shot) && [node, other].some((name) => shot.endsWith(` ${name}`)),
+      const powerOffs = power.powerCommands.filter(
+        (command) =>
+          /^(off|reboot) /.test(command) && [node, other].some((name) => command.endsWith(` ${name}`)),
       );
       if (powerOffs.length <= loopLimit(config)) continue;
       admitted = true;

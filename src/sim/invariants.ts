@@ -15,7 +15,7 @@ export class Violation extends Error {
   /** Simulated time. */
   readonly at: Millis;
   /** Description of the violation in one line. */
-  readonly words: string;
+  readonly detail: string;
   constructor(
     rule: string,
     at: Millis,
@@ -25,7 +25,7 @@ export class Violation extends Error {
     super(message);
     this.rule = rule;
     this.at = at;
-    this.words = description;
+    this.detail = description;
   }
 }
 
@@ -155,7 +155,12 @@ export function createInvariants(now: () => Millis): Invariants {
     check() {
       const [first] = broken;
       if (first === undefined) return;
-      throw new Violation(first.rule, first.at, first.words, broken.map(({ message }) => message).join('\n'));
+      throw new Violation(
+        first.rule,
+        first.at,
+        first.detail,
+        broken.map(({ message }) => message).join('\n'),
+      );
     },
   };
 }

@@ -21,8 +21,8 @@ export type Typed = Of<'operator' | 'standby' | 'restrict' | 'reboot' | 'fence' 
 
 export interface OperatorParts {
   readonly world: World;
-  readonly words: DirectiveInvariants;
-  readonly shots: FencingInvariants;
+  readonly directives: DirectiveInvariants;
+  readonly fencing: FencingInvariants;
   /** Called with the result of a service command. */
   readonly answered?: (result: CommandResult) => void;
   /** The commands suggested by the last error on each node, kept until an operator follows one. */
@@ -67,7 +67,7 @@ function command(
       // The result only confirms that the reboot has started, so there is nothing for an invariant to check.
       return daemon.restrict({ verb: 'reboot', node: nameOf(parts, what.target), who: 'root' });
     case 'fence':
-      parts.shots.asked(what.target);
+      parts.fencing.asked(what.target);
       return daemon.fence({ node: nameOf(parts, what.target), action: what.action });
     case 'confirm-down':
       return confirmDown(parts, daemon, what, overrides);
@@ -84,7 +84,7 @@ async function commandService(
   { node, verb, service, target }: Of<'operator'>,
   { althoughUnclear = false }: Although,
 ): Promise<CommandResult> {
-  const answered = parts.words.asked(node, verb, service);
+  const answered = parts.directives.asked(node, verb, service);
   const wanted = target === undefined ? {} : { node: nameOf(parts, target) };
   const result = await daemon.service({
     verb,
@@ -107,7 +107,7 @@ function standby(
 }
 
 async function restrict(
-  { words: directives }: OperatorParts,
+  { directives }: OperatorParts,
   daemon: Daemon,
   node: number,
   key: string,
@@ -126,7 +126,7 @@ function restrictedKey(verb: Of<'restrict'>['verb']): string {
 }
 
 async function confirmDown(
-  { world, words: directives }: OperatorParts,
+  { world, directives }: OperatorParts,
   daemon: Daemon,
   { node, target }: Of<'confirm-down'>,
   { althoughPowerIsOn = false }: Although,

@@ -10,9 +10,9 @@ import type { ReportViolation } from './invariants.ts';
 
 export interface PeerInvariants {
   /** The daemon of that node reported an event. */
-  told(node: number, event: ClusterEvent): void;
+  onEvent(node: number, event: ClusterEvent): void;
   /** Call this periodically. */
-  look(): void;
+  observe(): void;
 }
 
 export interface PeerInvariantsDeps {
@@ -39,7 +39,7 @@ export function createPeerInvariants({
   const find = (id: number): SimHost | undefined => hosts.find((one) => one.id === id);
 
   return {
-    told(node, { name, node: about }) {
+    onEvent(node, { name, node: about }) {
       const observer = find(node);
       const peer = hosts.find((one) => one.name === about);
       if (observer === undefined || peer === undefined) return;
@@ -54,7 +54,7 @@ export function createPeerInvariants({
       if (silent > deadtime + keepalive + flight() && now() - observer.lastStill > DRAIN_MS)
         report('S9', `node ${node} declared node ${peer.id} up, but its daemon has not run for ${silent} ms`);
     },
-    look() {
+    observe() {
       const { deadtime, initdead, restartHold } = config().heartbeat;
       const longest = 2 * deadtime + initdead + restartHold + DRAIN_MS;
       for (const observer of hosts) {

@@ -40,9 +40,9 @@ export interface PowerWorld {
   /** Whether `by` can reach the device of `node`. True if that changed. */
   setPath(node: number, by: number, up: boolean): boolean;
   /** Whether the node's device has a pending power command. */
-  told(node: number): boolean;
+  isSwitching(node: number): boolean;
   /** All commands sent to the devices, such as `off node1`, in order and whether or not they were executed. */
-  readonly shots: readonly string[];
+  readonly powerCommands: readonly string[];
   /** The fence agent as that host runs it. */
   program(by: number): Program;
   timerReader(by: number): ReadTimer;
@@ -92,7 +92,7 @@ interface AgentCall {
   readonly target: Powered;
   readonly by: number;
   readonly action: string;
-  readonly looks: boolean;
+  readonly isQuery: boolean;
 }
 
 export interface PowerParts {
@@ -179,10 +179,10 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     }
     if (action === 'off' && !MUTE.includes(mode(target.id)))
       commandedAt.set(`${by}>${target.id}`, timeline.now);
-    BEHAVIORS[mode(target.id)]({ run, target, by, action, looks: isQuery });
+    BEHAVIORS[mode(target.id)]({ run, target, by, action, isQuery });
   }
 
-  function lie({ run, target, by, looks: isQuery }: AgentCall): void {
+  function lie({ run, target, by, isQuery }: AgentCall): void {
     // The host may really be off.
     if (isQuery && !target.powered) {
       answer(run, target);
@@ -194,7 +194,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
   }
 
   const honest = (call: AgentCall): void => {
-    if (call.looks) answer(call.run, call.target);
+    if (call.isQuery) answer(call.run, call.target);
     else switchPower(call.run, call.target, call.action, call.by);
   };
 
@@ -207,17 +207,17 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     'wrong-password': ({ run }) => run.exit(1, '', 'Unable to connect/login to fencing device\n'),
     lies: lie,
     restarts: lie,
-    late({ run, target, looks: isQuery, action, by }) {
+    late({ run, target, isQuery, action, by }) {
       if (isQuery) return answer(run, target);
       const took = delays.get(target.id) ?? LATE_MS;
       switchPower(run, target, action, by, took);
       if (took > LONGEST_SWITCH_MS) run.exit(0);
     },
-    'reads-on': ({ run, target, looks: isQuery, action, by }) => {
+    'reads-on': ({ run, target, isQuery, action, by }) => {
       if (isQuery) run.exit(0, 'Status: ON\n');
       else switchPower(run, target, action, by);
     },
-    'does-nothing': ({ run, target, looks: isQuery }) => (isQuery ? answer(run, target) : run.exit(0)),
+    'does-nothing': ({ run, target, isQuery }) => (isQuery ? answer(run, target) : run.exit(0)),
   };
 
   return {
@@ -239,8 +239,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       else blocked.add(path);
       return was !== up;
     },
-    told: (node) => switching.has(node),
-    shots: commands,
+    isSwitching: (node) => switching.has(node),
+    powerCommands: commands,
     timerReader: (by) => (node, answer) => {
       const target = hosts().find(({ id }) => id === node);
       if (target === undefined || isSilent(by, target) || [...MUTE, 'restarts'].includes(mode(node))) {

@@ -16,7 +16,7 @@ import { readLedger } from './ledger-file.ts';
 
 export interface ViewInvariants {
   /** Call this after every step. */
-  look(): void;
+  observe(): void;
   /** An agent is about to start the service on that node. If `excused`, the start is recorded but not checked. */
   startBegins(service: string, node: number, excused: boolean): void;
   /** The service has migrated to that node, which is its owner from now on as if it had been started there. */
@@ -144,7 +144,7 @@ export function createViewInvariants({
   }
 
   return {
-    look() {
+    observe() {
       for (const { id, daemon } of hosts) {
         const before = seen.get(id);
         const view = daemon?.activeView;

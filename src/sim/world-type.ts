@@ -57,7 +57,7 @@ export interface World {
    * Repairs all faults and runs until all nodes are in one view and all enabled services are running; see ending.ts.
    * Rejects with Violation if that takes too long (L1) or a directive was lost (S8).
    */
-  mend(): Promise<void>;
+  repair(): Promise<void>;
   /** Nodes on which the service is really active. */
   where(service: string): readonly number[];
   /** An operator has confirmed that the node is off. */

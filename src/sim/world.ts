@@ -290,9 +290,9 @@ export function createWorldFrom(
         count('tear');
         directives.ledgerLost();
       },
-      told(event, scope) {
+      onEvent(event, scope) {
         recordEvent(self.name, `${event.name} ${event.message}`);
-        peers.told(self.id, event);
+        peers.onEvent(self.id, event);
         heard?.(self.id, event, scope);
       },
       failed: (error) => failures.push(error),
@@ -317,7 +317,7 @@ export function createWorldFrom(
   function check(): void {
     if (failures.length > 0) throw failures[0];
     if (!judged) return;
-    views.look();
+    views.observe();
     invariants.check();
   }
 
@@ -342,12 +342,12 @@ export function createWorldFrom(
   function withContext(error: unknown): Error {
     const message = `seed ${seed}: ${explain(error)}\n${log.tail(LOG_TAIL)}`;
     return error instanceof Violation
-      ? new Violation(error.rule, error.at, error.words, message)
+      ? new Violation(error.rule, error.at, error.detail, message)
       : new Error(message);
   }
 
   function checkPeers(): void {
-    peers.look();
+    peers.observe();
     timeline.after(PEERS_EVERY_MS, checkPeers);
   }
   checkPeers();
@@ -387,7 +387,7 @@ export function createWorldFrom(
         await run(POLL_MS);
       }
     },
-    async mend() {
+    async repair() {
       log.note('scenario', 'everything is repaired');
       repair(world, invariants);
       if (await meet(world)) directives.met();
@@ -413,13 +413,13 @@ export function createWorldFrom(
   const parts = {
     world,
     invariants,
-    words: directives,
-    shots: fencing,
+    directives,
+    fencing,
     intruders,
     connections: sessions.connections,
     refusals: new Map(),
     after: timeline.after,
-    tell: (text: string) => recordEvent('world', text),
+    report: (text: string) => recordEvent('world', text),
   };
   return world;
 }

@@ -12,7 +12,7 @@ export interface Palette {
   readonly dim: Paint;
 }
 
-export interface Look {
+export interface OutputStyle {
   /** The column at which to wrap; Infinity disables wrapping. */
   readonly width: number;
   readonly palette: Palette;

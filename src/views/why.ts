@@ -2,13 +2,17 @@
 import type { Why } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { columns, type Look, wrap } from './columns.ts';
+import { columns, type OutputStyle, wrap } from './columns.ts';
 import { clockTime, since as sinceText } from './times.ts';
 
 const INDENT = 2;
 
 /** Returns several lines without a final newline. `now` is wall-clock ms. */
-export function whyText({ name, is, since, because, next, known }: Why, now: Millis, view: Look): string {
+export function whyText(
+  { name, is, since, because, next, known }: Why,
+  now: Millis,
+  view: OutputStyle,
+): string {
   const { heading, careful, dim } = view.palette;
   const from = since === null ? '' : ` since ${sinceText(since, now)}`;
   const causes = because.length === 0 ? '' : `: ${oneLine(because.join('; '))}`;

@@ -22,6 +22,6 @@ export function dialog(...turns: readonly (readonly [question: string, answer: s
     left: () => open.map(([question]) => question),
     ask: async (question, proposal) => next(question) || (proposal ?? ''),
     secret: async (question) => next(question),
-    say: (text) => void said.push(text),
+    print: (text) => void said.push(text),
   };
 }

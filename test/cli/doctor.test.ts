@@ -1,7 +1,7 @@
 /** `picket doctor` lists problems first, each with a command, and then one line for each healthy area. */
 
 import { describe, expect, test } from 'vitest';
-import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
+import type { DoctorNode, MemberDiagnostics } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -26,7 +26,7 @@ const HOST: HostFacts = {
   silent: [],
 };
 
-function look(changes: Partial<MemberLook> = {}): MemberLook {
+function diagnostics(changes: Partial<MemberDiagnostics> = {}): MemberDiagnostics {
   return {
     came: NOW,
     left: NOW,
@@ -39,12 +39,12 @@ function look(changes: Partial<MemberLook> = {}): MemberLook {
   };
 }
 
-const FIRST: DoctorNode = { node: 'node1', problem: '', look: look(), clock: null };
-const second = (changes: Partial<MemberLook> = {}, ahead = 3): DoctorNode => ({
+const FIRST: DoctorNode = { node: 'node1', problem: '', look: diagnostics(), clock: null };
+const second = (changes: Partial<MemberDiagnostics> = {}, ahead = 3): DoctorNode => ({
   node: 'node2',
   problem: '',
   clock: { ahead, unsure: 2 },
-  look: look({ status: healthy({ node: 'node2', nodeId: 2 }), ...changes }),
+  look: diagnostics({ status: healthy({ node: 'node2', nodeId: 2 }), ...changes }),
 });
 
 /** As `SEVERITY NODES: TEXT | on NODE: COMMAND`. */
@@ -127,7 +127,7 @@ describe('a node', () => {
 
   test('whose clock is unsynchronized gets the remedy when two clocks differ', () => {
     const clock = { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] };
-    const loose = { ...FIRST, look: look({ host: { ...HOST, clock } }) };
+    const loose = { ...FIRST, look: diagnostics({ host: { ...HOST, clock } }) };
     expect(judged(loose, second({}, 5_000))[0]).toBe(
       'error node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
     );
@@ -211,7 +211,7 @@ describe('a node', () => {
       message: 'systemd "s": web.service is enabled',
       hint: 'systemctl disable web.service',
     };
-    const all = [{ ...FIRST, look: look({ problems: [problem] }) }, second({ problems: [problem] })];
+    const all = [{ ...FIRST, look: diagnostics({ problems: [problem] }) }, second({ problems: [problem] })];
     expect(judged(...all)).toEqual([
       'warning node1,node2: systemd "s": web.service is enabled | on node1 and node2: systemctl disable web.service',
     ]);

@@ -6,14 +6,14 @@ import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
 import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
-import { look } from '#test/setup/hosts.ts';
+import { inventory } from '#test/setup/hosts.ts';
 import { dialog } from './dialog.ts';
 
-const N1 = look('n1', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24'], {
+const N1 = inventory('n1', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24'], {
   gateways: ['10.0.0.254'],
   bmc: '10.9.0.1',
 });
-const OWN: SetupHost = { name: 'n1', ips: [], reach: undefined, look: N1, shell: undefined };
+const OWN: SetupHost = { name: 'n1', ips: [], reach: undefined, inventory: N1, shell: undefined };
 
 /** The output of the inventory script on n2. */
 const TOLD = `== name\nn2\n== user\n0\n== interfaces

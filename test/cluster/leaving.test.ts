@@ -36,7 +36,7 @@ test('a node that may be running a service that it does not own cannot leave unt
   expect(left).toEqual({ words: undefined });
   await world.run(10_000);
   expect(statusOf(world, 1).nodes[1]?.standing).toBe('left');
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.starts).toEqual(['service:web@1']);
 });
 

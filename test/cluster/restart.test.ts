@@ -41,7 +41,7 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
     world.host(node).startDaemon();
     await world.until('both are members', () => isWhole(world));
     await world.run(60_000);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     expect([starts(world), world.services.stops]).toEqual([before, []]);
     expect(statusOf(world, 3 - node).waits).toEqual([]);
   });
@@ -50,12 +50,12 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
     const world = await runningCluster(TWO);
     await endsToRestart(world, node);
     await world.run(28_000);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     const other = 3 - node;
     await world.until('all runs on the other', () =>
       ['a', 'b'].every((name) => world.where(`service:${name}`).includes(other)),
     );
-    expect(world.power.shots).not.toEqual([]);
+    expect(world.power.powerCommands).not.toEqual([]);
   });
 
   test('repeatedly, and is never fenced as long as it comes back', async () => {
@@ -67,7 +67,7 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
       world.host(node).startDaemon();
       await world.until('both are members', () => isWhole(world));
     }
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     expect([starts(world), world.services.stops]).toEqual([before, []]);
   });
 });
@@ -80,7 +80,7 @@ test('a restarting node is waited for even if a firewall drops the port-unreacha
   world.network.heal();
   world.host(1).startDaemon();
   await world.until('both are members', () => isWhole(world));
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.stops).toEqual([]);
 });
 
@@ -92,7 +92,7 @@ test('services keep running when both nodes restart their daemons concurrently',
   for (const host of world.hosts) host.startDaemon();
   await world.until('both are members', () => isWhole(world));
   await world.run(60_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect([starts(world), world.services.stops]).toEqual([before, []]);
 });
 
@@ -110,7 +110,7 @@ test('a command given during the restart is executed when the node is back', asy
   expect(done).toBe(false);
   world.host(2).startDaemon();
   await world.until('it is stopped', () => world.where('service:a').length === 0);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
 });
 
 describe('another node dies while one restarts its daemon', () => {
@@ -158,7 +158,7 @@ describe('another node dies while one restarts its daemon', () => {
 test('restart_hold="0" treats a restart like any other outage', async () => {
   const world = await runningCluster({ ...TWO, heartbeat: { restartHold: 0 } });
   await endsToRestart(world, 2);
-  await world.until('node 2 is fenced', () => world.power.shots.length > 0, 10_000);
+  await world.until('node 2 is fenced', () => world.power.powerCommands.length > 0, 10_000);
 });
 
 test('an operator who does not want to wait can have a restarting node fenced', async () => {

@@ -14,7 +14,7 @@ describe('a daemon that was killed', () => {
     world.host(node).startDaemon();
     await world.until('both are members', () => isWhole(world));
     await world.run(10_000);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     expect(world.services.starts).toHaveLength(2);
     expect(world.services.stops).toEqual([]);
   });
@@ -61,7 +61,7 @@ describe('after both nodes lose power', () => {
     world.host(1).powerOn();
     await world.run(120_000);
     expect(world.services.starts).toHaveLength(2);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     const [wait] = statusOf(world, 1).waits;
     expect(wait?.ends).toContain('picket confirm-down node2');
     world.host(2).powerOn();

@@ -7,11 +7,11 @@ test('a node that sends heartbeats but is still probing its services when initde
   const world = await runningCluster({ nodes: 3, services: [{ name: 'a' }, { name: 'b' }], heartbeat });
   // The daemons restart on all nodes, and each probe on node 3 takes 5 s.
   for (const service of ['service:a', 'service:b']) world.services.behave(service, 3, { monitor: 'hang' });
-  const before = world.power.shots.length;
+  const before = world.power.powerCommands.length;
   for (const host of world.hosts) host.killDaemon();
   for (const host of world.hosts) host.startDaemon();
   await world.run(6_000);
   for (const service of ['service:a', 'service:b']) world.services.behave(service, 3, {});
   await world.until('all nodes are in one view', () => isWhole(world), 60_000);
-  expect(world.power.shots.slice(before)).toEqual([]);
+  expect(world.power.powerCommands.slice(before)).toEqual([]);
 });

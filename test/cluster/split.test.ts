@@ -24,8 +24,8 @@ describe.each([1, 2])('a two-node partition in which node %i has the higher fenc
     world.network.cut(1, 2);
     await world.until('all runs on the heavier', () => world.where('service:small').includes(heavy));
     expect(world.where('service:big')).toEqual([heavy]);
-    expect(world.power.shots[0]).toBe(`off node${light}`);
-    expect(world.power.shots).not.toContain(`off node${heavy}`);
+    expect(world.power.powerCommands[0]).toBe(`off node${light}`);
+    expect(world.power.powerCommands).not.toContain(`off node${heavy}`);
   });
 
   test('the lower-priority node fences after its delay if its peer cannot', async () => {
@@ -34,7 +34,7 @@ describe.each([1, 2])('a two-node partition in which node %i has the higher fenc
     world.network.cut(1, 2);
     await world.until('the lighter is on its own', () => statusOf(world, light).view?.members.length === 1);
     const alone = world.now;
-    await world.until('it fences', () => world.power.shots.includes(`off node${heavy}`));
+    await world.until('it fences', () => world.power.powerCommands.includes(`off node${heavy}`));
     expect(world.now - alone).toBeGreaterThan(1_900);
     await world.until('all runs on the lighter', () => world.where('service:big').includes(light));
   });
@@ -53,7 +53,7 @@ test('the loss of one of two links is detected and changes nothing', async () =>
   const world = await pair(1);
   world.network.cut(1, 2, { link: 0 });
   await world.run(60_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.starts).toHaveLength(2);
   const links = statusOf(world, 1).nodes.find(({ name }) => name === 'node2')?.links;
   expect(links?.map(({ up }) => up)).toEqual([false, true]);
@@ -72,7 +72,7 @@ test('a short outage is tolerated', async () => {
   await world.run(3_000);
   world.network.heal();
   await world.run(30_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.starts).toHaveLength(2);
 });
 
@@ -123,7 +123,7 @@ test('a partition at any point during a move leaves one survivor', async () => {
     await world.run(delay);
     world.network.cut(1, 2);
     await world.run(45_000);
-    const targets = new Set(world.power.shots.filter((sent) => sent.startsWith('off')));
+    const targets = new Set(world.power.powerCommands.filter((sent) => sent.startsWith('off')));
     expect([...targets], `cut ${delay} ms after the command\n${world.log.tail(60)}`).toHaveLength(1);
     expect(['big', 'small'].map((name) => world.where(`service:${name}`).length)).toEqual([1, 1]);
   }
@@ -140,7 +140,7 @@ describe('three nodes', () => {
     world.network.cut(3, 1);
     world.network.cut(3, 2);
     await world.run(60_000);
-    const powerCommands = world.power.shots.filter((sent) => !sent.endsWith('node3'));
+    const powerCommands = world.power.powerCommands.filter((sent) => !sent.endsWith('node3'));
     expect(powerCommands).toEqual([]);
     const status = statusOf(world, 3);
     expect(status.view).toMatchObject({ members: ['node3'], quorate: false, mayStart: false });
@@ -155,7 +155,9 @@ describe('three nodes', () => {
     const world = await runningCluster(three);
     world.network.cut(1, 2);
     await world.run(60_000);
-    expect(world.power.shots.filter((sent) => sent.startsWith('off')).length).toBeGreaterThanOrEqual(1);
+    expect(world.power.powerCommands.filter((sent) => sent.startsWith('off')).length).toBeGreaterThanOrEqual(
+      1,
+    );
     world.network.heal();
     await world.until('all are members again', () => isWhole(world), 120_000);
     expect(serviceOn(world, 3, 'service:c').state).toBe('started');
@@ -172,7 +174,7 @@ describe('three nodes', () => {
         both ||= !world.host(1).powered && !world.host(2).powered;
       }
       expect(both).toBe(false);
-      expect(new Set(world.power.shots.filter((sent) => sent.startsWith('off'))).size).toBe(1);
+      expect(new Set(world.power.powerCommands.filter((sent) => sent.startsWith('off'))).size).toBe(1);
     },
   );
 });

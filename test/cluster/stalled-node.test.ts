@@ -24,7 +24,7 @@ test('when all daemons stall (a suspended host), they confirm each other and the
     expect(hasLogged(world, id, 'view confirmed; resuming operations'), `node ${id}`).toBe(true);
     expect(statusOf(world, id).view?.epoch).toBe(epoch);
   }
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect([world.services.starts.length, world.services.stops]).toEqual([services.length, []]);
 });
 
@@ -51,16 +51,16 @@ test('a coordinator that was removed during its stall does not execute its pendi
   );
   world.host(1).stopDaemon(30_000);
   await world.until('node 5 is off by the hand of another', () =>
-    world.power.shots.some((command) => command === 'off node5'),
+    world.power.powerCommands.some((command) => command === 'off node5'),
   );
   await world.run(1_000);
-  const attempts = world.power.shots.filter((command) => command === 'off node5').length;
+  const attempts = world.power.powerCommands.filter((command) => command === 'off node5').length;
   await world.until('node 1 wakes up', () =>
     hasLogged(world, 1, 'suspending operations until its view is confirmed'),
   );
   await world.run(10_000);
   expect(hasLogged(world, 1, 'view confirmed; resuming operations')).toBe(false);
-  expect(world.power.shots.filter((command) => command === 'off node5')).toHaveLength(attempts);
+  expect(world.power.powerCommands.filter((command) => command === 'off node5')).toHaveLength(attempts);
 });
 
 test('a command queued in the socket of a stalled member is executed only if its view is still active', async () => {

@@ -19,7 +19,7 @@ test('a node that stored the first view without activating it keeps waiting when
   expect(storedOn(world, 2).view?.members).toHaveLength(2);
   expect(statusOf(world, 2).view).toBeNull();
   await world.run(90_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.starts).toEqual([]);
   expect(
     statusOf(world, 2)

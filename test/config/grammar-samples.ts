@@ -85,7 +85,7 @@ function examples(rule: ValueRule): readonly string[] {
     case 'integer':
       return Number.isFinite(rule.max) ? [String(rule.min), String(rule.max)] : ['-5'];
     case 'choice':
-      return [...rule.words, ...rule.words.map((word) => word.toUpperCase())];
+      return [...rule.choices, ...rule.choices.map((word) => word.toUpperCase())];
     case 'time':
       return rule.style === 'plain' ? ['7', '30s', '1.5min', '100 MS'] : ['7', '1h30m', '2W'];
     case 'either':

@@ -18,7 +18,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.end());
 
-const folder = (node: string): string => join(cluster.folder, node);
+const folder = (node: string): string => join(cluster.directory, node);
 
 /** Starts a process on the node, in its own process group and with its output in the node's directory. */
 function launch(node: string, script: string): ChildProcess {
@@ -29,9 +29,9 @@ function launch(node: string, script: string): ChildProcess {
 }
 
 function fence(parameters: Readonly<Record<string, string>>): Promise<RunResult> {
-  const all = { port: 'node1', folder: cluster.folder, nodename: 'node1', ...parameters };
+  const all = { port: 'node1', folder: cluster.directory, nodename: 'node1', ...parameters };
   const input = Object.entries(all).map(([key, value]) => `${key}=${value}\n`);
-  return run([join(cluster.folder, 'fence_demo')], { input: input.join('') });
+  return run([join(cluster.directory, 'fence_demo')], { input: input.join('') });
 }
 
 test('off kills all processes of the node, even those that ignore SIGTERM or start a new session', async () => {
@@ -63,7 +63,7 @@ test('the agent rejects invalid input with an error message', async () => {
   const unknown = await fence({ action: 'explode' });
   expect([unknown.code, unknown.stderr]).toEqual([1, 'Failed: unknown action explode\n']);
   expect((await fence({ action: 'off', port: '' })).code).toBe(1);
-  const metadata = await run([join(cluster.folder, 'fence_demo'), '-o', 'metadata']);
+  const metadata = await run([join(cluster.directory, 'fence_demo'), '-o', 'metadata']);
   expect(metadata.code).toBe(0);
   expect(metadata.stdout).toContain('<resource-agent name="fence_demo"');
   expect(parseParameters('# comment\n\naction=off\nvalue=a=b\n')).toEqual(
@@ -79,11 +79,11 @@ test('ending a demo stops all of its nodes and removes its directory', async () 
   const gone = new Promise((resolve) => child.once('exit', resolve));
   await cluster.end();
   await gone;
-  expect(existsSync(cluster.folder)).toBe(false);
+  expect(existsSync(cluster.directory)).toBe(false);
 });
 
 test('the cleanup program removes only demo directories', async () => {
-  const stranger = join(cluster.folder, 'precious');
+  const stranger = join(cluster.directory, 'precious');
   mkdirSync(stranger);
   const clear = join(import.meta.dirname, '../../src/apps/cli/demo/clear-demo.ts');
   expect((await run([process.execPath, clear, stranger])).code).not.toBe(0);

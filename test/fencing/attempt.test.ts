@@ -1,6 +1,6 @@
 /** Which readings qualify as the first of the two that confirm a fence. */
 import { expect, test } from 'vitest';
-import { shoot, verify } from '#src/fencing/attempt.ts';
+import { powerOff, verify } from '#src/fencing/attempt.ts';
 import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import type { MethodPlan } from '#src/fencing/plan.ts';
 import type { AttemptPorts } from '#src/fencing/readings.ts';
@@ -48,7 +48,7 @@ test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
   ],
   ['the agent is one whose readings are not believed', plan(1, false), [OFF_AND_READ], false],
 ])('%s', async (_, method, answers, expected) => {
-  expect(await shoot(answering(...answers), method, never)).toMatchObject({
+  expect(await powerOff(answering(...answers), method, never)).toMatchObject({
     kind: 'shot',
     readOff: expected,
   });
@@ -56,7 +56,7 @@ test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
 
 test('an unresponsive device is not queried again, because it received no command', async () => {
   const ports = answering(SILENT);
-  expect(await shoot(ports, plan(1), never)).toEqual({
+  expect(await powerOff(ports, plan(1), never)).toEqual({
     kind: 'failed',
     device: 'd1',
     reason: 'no answer',

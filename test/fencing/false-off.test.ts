@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
-import { look, shoot, verify } from '#src/fencing/attempt.ts';
+import { checkPower, powerOff, verify } from '#src/fencing/attempt.ts';
 import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import { longestRound } from '#src/fencing/one-round.ts';
 import { type MethodPlan, planMethod } from '#src/fencing/plan.ts';
@@ -48,14 +48,14 @@ function setUp(aliveUntil = 0, onUntil = 0) {
     return work;
   };
   const attempt = async (plan: MethodPlan) => {
-    const shots = await shoot(ports, plan, never);
+    const shots = await powerOff(ports, plan, never);
     return shots.kind === 'shot' ? verify(ports, plan, shots.readOff, never) : shots;
   };
   return {
     readAt,
     contradicted,
     fence: (plan: MethodPlan) => finish(attempt(plan)),
-    look: (plan: MethodPlan) => finish(look(ports, [plan], never)),
+    checkPower: (plan: MethodPlan) => finish(checkPower(ports, [plan], never)),
   };
 }
 
@@ -93,8 +93,8 @@ describe('a host that responds after the reading', () => {
   });
 
   test('is not "already off"', async () => {
-    expect(await setUp(Infinity).look(planOf(BMC, POWER))).toEqual({ kind: 'nothing' });
-    expect(await setUp().look(planOf(BMC, POWER))).toMatchObject({ kind: 'found' });
+    expect(await setUp(Infinity).checkPower(planOf(BMC, POWER))).toEqual({ kind: 'nothing' });
+    expect(await setUp().checkPower(planOf(BMC, POWER))).toMatchObject({ kind: 'found' });
   });
 });
 
@@ -113,7 +113,7 @@ describe('power_wait', () => {
 
   test('passes between the readings of a node that is found off', async () => {
     const bed = setUp();
-    await bed.look(planOf(waiting, POWER));
+    await bed.checkPower(planOf(waiting, POWER));
     expect(bed.readAt).toEqual([0, 30_000]);
   });
 

@@ -28,12 +28,12 @@ afterEach(() => {
 
 async function failMethod(at: Stage, name: string): Promise<void> {
   await at.answer('plan', planFor(name));
-  await at.answer('shoot', FAILED);
+  await at.answer('powerOff', FAILED);
 }
 
 async function confirm(at: Stage): Promise<void> {
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('shoot', SHOT);
+  await at.answer('powerOff', SHOT);
   await at.answer('verify', PROVEN);
 }
 
@@ -61,7 +61,7 @@ test('a shortcut ends the delay and the concurrent precheck, but permission is s
   const looking = at.last();
   await at.cutShort('it cannot be fencing');
   expect(at.told).toEqual(['wait 3000', 'skipped: it cannot be fencing']);
-  expect([looking?.name, looking?.signal.aborted, at.last()?.name]).toEqual(['look', true, 'permit']);
+  expect([looking?.name, looking?.signal.aborted, at.last()?.name]).toEqual(['checkPower', true, 'permit']);
 });
 
 test('a shortcut that finds nothing does not change the delay', async () => {
@@ -77,7 +77,7 @@ test('a shortcut that finds nothing does not change the delay', async () => {
 test('an unverified attempt confirms nothing, and the next method follows immediately', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('shoot', SHOT);
+  await at.answer('powerOff', SHOT);
   expect(at.step()).toBe('verifying');
   await at.answer('verify', { ...FAILED, reason: 'still reads on' });
   expect(at.told).toEqual(['wait 0', 'failed still reads on round 1 wait null']);
@@ -91,12 +91,12 @@ test('an unusable method is skipped with its reason', async () => {
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
 });
 
-test.each(['plan', 'shoot', 'verify'] as const)(
+test.each(['plan', 'powerOff', 'verify'] as const)(
   'an internal error in %s fails the attempt, not the job',
   async (name) => {
     const at = begin();
     if (name !== 'plan') await at.answer('plan', planFor('ipmi'));
-    if (name === 'verify') await at.answer('shoot', SHOT);
+    if (name === 'verify') await at.answer('powerOff', SHOT);
     await at.breakDown();
     expect(at.told.at(-1)).toBe('failed internal error: disk on fire round 1 wait null');
     expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
@@ -146,7 +146,7 @@ test('new methods do not interrupt an attempt, and are used after it fails', asy
   await at.answer('plan', planFor('ipmi'));
   at.actor.send({ type: 'replace-methods', methods: [PDU] });
   expect(at.last()?.signal.aborted).toBe(false);
-  await at.answer('shoot', FAILED);
+  await at.answer('powerOff', FAILED);
   expect(at.told.at(-1)).toBe('failed no answer round 1 wait null');
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
   await failMethod(at, 'pdu');
@@ -164,15 +164,15 @@ test('new methods during the delay are the ones that are tried', async () => {
 test('a target that is already off is confirmed without a command, even during the delay', async () => {
   const at = stage({ delay: 5_000, precheck: 'first' });
   stages.push(at);
-  await at.answer('look', FOUND);
+  await at.answer('checkPower', FOUND);
   expect(at.step()).toBe('confirmed');
-  expect(at.asked.map(({ name }) => name)).toEqual(['look']);
+  expect(at.asked.map(({ name }) => name)).toEqual(['checkPower']);
 });
 
 test('a precheck that proves nothing does not shorten the delay', async () => {
   const at = stage({ delay: 5_000, precheck: 'first' });
   stages.push(at);
-  await at.answer('look', { kind: 'nothing' });
+  await at.answer('checkPower', { kind: 'nothing' });
   expect(at.step()).toBe('waiting');
   at.clock.advance(5_000);
   expect(at.last()?.name).toBe('plan');
@@ -184,7 +184,7 @@ test('a precheck times out after 5 s, and its agent is killed', () => {
   at.clock.advance(4_999);
   expect(at.step()).toBe('waiting');
   at.clock.advance(1);
-  expect(at.asked.map(({ name }) => name)).toEqual(['look', 'plan']);
+  expect(at.asked.map(({ name }) => name)).toEqual(['checkPower', 'plan']);
   expect(at.asked[0]?.signal.aborted).toBe(true);
 });
 
@@ -194,7 +194,7 @@ test('a concurrent precheck ends with the delay and does not postpone the attemp
   at.clock.advance(999);
   expect(at.step()).toBe('waiting');
   at.clock.advance(1);
-  expect(at.asked.map(({ name }) => name)).toEqual(['look', 'plan']);
+  expect(at.asked.map(({ name }) => name)).toEqual(['checkPower', 'plan']);
   expect(at.asked[0]?.signal.aborted).toBe(true);
 });
 
@@ -209,7 +209,7 @@ test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
   async (when) => {
     const at = begin({ methods: [IPMI], precheck: when === 'waiting' ? 'first' : 'none' });
     if (when === 'shooting' || when === 'verifying') await at.answer('plan', planFor('ipmi'));
-    if (when === 'verifying') await at.answer('shoot', SHOT);
+    if (when === 'verifying') await at.answer('powerOff', SHOT);
     if (when === 'backing off') await failMethod(at, 'ipmi');
     const running = at.last()?.signal;
     at.actor.send({ type: 'cancel' });
@@ -224,7 +224,7 @@ test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
 test('a proof that arrives after the cancellation is ignored', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('shoot', SHOT);
+  await at.answer('powerOff', SHOT);
   at.actor.send({ type: 'cancel' });
   await at.answer('verify', PROVEN);
   expect(at.step()).toBe('cancelled');
@@ -247,7 +247,7 @@ test('power-on before the fence is confirmed does nothing', async () => {
   at.actor.send({ type: 'power-on' });
   await at.answer('plan', planFor('ipmi'));
   at.actor.send({ type: 'power-on' });
-  expect(at.last()?.name).toBe('shoot');
+  expect(at.last()?.name).toBe('powerOff');
 });
 
 test.each<[FenceRequest['action'], string]>([
@@ -256,7 +256,7 @@ test.each<[FenceRequest['action'], string]>([
 ])('a target that was found off, action %s: power-on leads to %s', async (action, step) => {
   const at = stage({ precheck: 'first', action });
   stages.push(at);
-  await at.answer('look', FOUND);
+  await at.answer('checkPower', FOUND);
   at.actor.send({ type: 'power-on' });
   expect(at.step()).toBe(step);
 });
@@ -328,7 +328,7 @@ test('an announcement that did not reach all members is repeated before any comm
 
 /** A target whose heartbeats the test controls. */
 function comeback(): { heard: boolean; readonly comeback: NonNullable<FenceRequest['comeback']> } {
-  const one = { heard: false, comeback: { returned: () => one.heard, patience: 30_000 } };
+  const one = { heard: false, comeback: { returned: () => one.heard, timeout: 30_000 } };
   return one;
 }
 
@@ -366,7 +366,7 @@ test('a target that returns after an attempt is admitted once the attempt is ove
   const at = begin({ comeback: target.comeback });
   await at.answer('plan', planFor('ipmi'));
   target.heard = true;
-  await at.answer('shoot', FAILED);
+  await at.answer('powerOff', FAILED);
   expect(at.step()).toBe('settling');
   expect(at.told.at(-1)).toBe('failed no answer round 1 wait null');
   await at.answer('settle', 'status of ipmi2 reads on');

@@ -232,7 +232,7 @@ function normalize(answer: Answer | undefined): string {
   if (answer?.kind === 'refused' && isAbsent(answer)) return 'absent';
   return answer?.kind === 'done'
     ? answer.stdout.trim().replaceAll(/ +/g, ' ')
-    : `${answer?.kind}: ${answer?.words}`;
+    : `${answer?.kind}: ${answer?.message}`;
 }
 
 describe('changes outside Picket', () => {

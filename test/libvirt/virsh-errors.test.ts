@@ -113,8 +113,8 @@ describe('a migration that failed', () => {
     ],
     ['error: internal error: something new\n', 'internal error: something new'],
     ['', 'virsh gave no reason'],
-  ])('%s', (text, words) => {
-    expect(migrationText({ stderr: text })).toBe(words);
+  ])('%s', (text, args) => {
+    expect(migrationText({ stderr: text })).toBe(args);
   });
 
   it.each([

@@ -18,7 +18,7 @@ function node1() {
     agreement: () => agreement,
     session: () => incarnation(2),
     barred: () => undefined,
-    says: () => undefined,
+    reportedState: () => undefined,
     held: () => false,
   });
   const peer: PeerView = {

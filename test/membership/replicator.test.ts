@@ -32,7 +32,7 @@ function setUp(): {
       sent.push({ version, changes, acknowledge: resolve, fail: reject });
       return promise;
     },
-    inForce: () => void notified.push(replicator.inDoubt === undefined),
+    onCommitted: () => void notified.push(replicator.inDoubt === undefined),
     failed: (reason) => {
       failures.push(reason);
       replicator.stop();

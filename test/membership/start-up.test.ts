@@ -28,7 +28,7 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
   [
     'a node is still probing its services: wait for another initdead',
     { configured: [1, 2, 3], joining: [2], arriving: [2, 3], quorateByVotes: true, waited: 39_999 },
-    { kind: 'wait-initdead', missing: [3], patience: 40_000 },
+    { kind: 'wait-initdead', missing: [3], timeout: 40_000 },
   ],
   [
     'a node sends heartbeats but can never join: the wait is limited',
@@ -112,17 +112,17 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
   [
     'the same, but the deadtime has not expired',
     { resumes: { ...RESUMES }, waited: 9_999 },
-    { kind: 'wait-initdead', missing: [2], patience: 10_000 },
+    { kind: 'wait-initdead', missing: [2], timeout: 10_000 },
   ],
   [
     'the same, but its host is up, and its daemon may restart as well',
     { resumes: { ...RESUMES, refusing: [2] }, waited: 29_999 },
-    { kind: 'wait-initdead', missing: [2], patience: 30_000 },
+    { kind: 'wait-initdead', missing: [2], timeout: 30_000 },
   ],
   [
     'the same, but the peer is still probing its services',
     { resumes: { ...RESUMES }, arriving: [2], waited: 10_000 },
-    { kind: 'wait-initdead', missing: [2], patience: 40_000 },
+    { kind: 'wait-initdead', missing: [2], timeout: 40_000 },
   ],
   [
     'the same, but no node could have continued without quorum',

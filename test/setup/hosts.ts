@@ -17,7 +17,7 @@ export function interfaces(...lines: readonly string[]): readonly Interface[] {
   });
 }
 
-export function look(
+export function inventory(
   name: string,
   lines: readonly string[],
   more: Partial<HostInventory> = {},

@@ -1,12 +1,12 @@
 /** Detects the networks that the hosts have in common. */
 import { expect, test } from 'vitest';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
-import { look } from './hosts.ts';
+import { inventory } from './hosts.ts';
 
 const host = (name: string, lines: readonly string[], ...ips: readonly string[]) => ({
   name,
   ips,
-  look: look(name, lines),
+  inventory: inventory(name, lines),
 });
 
 test.each([

@@ -131,7 +131,7 @@ describe('intruders', () => {
   test('cannot change anything with replayed or forged datagrams', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'reset', node: 3 });
-    await world.mend();
+    await world.repair();
     const lines = eventsOf(world, 1).length;
     for (const node of [1, 2, 3]) {
       world.apply({ kind: 'replay', node });
@@ -168,8 +168,12 @@ describe('fence devices', () => {
   test('execute a command even if its sender has died', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'fence', node: 2, target: 3, action: 'off' });
-    await world.until('it is shot', () => world.power.shots.length > 0);
-    await world.until('the device was told', () => world.power.told(3) || !world.host(3).powered, 1_000);
+    await world.until('it is shot', () => world.power.powerCommands.length > 0);
+    await world.until(
+      'the device was told',
+      () => world.power.isSwitching(3) || !world.host(3).powered,
+      1_000,
+    );
     for (const node of [1, 2]) world.apply({ kind: 'power-off', node });
     await world.run(1_000);
     expect(world.host(3).powered).toBe(false);

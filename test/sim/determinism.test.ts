@@ -17,7 +17,7 @@ const PROGRAM = `
       await world.run(Math.max(0, at - world.now));
       world.apply(what);
     }
-    await world.mend();
+    await world.repair();
     const all = JSON.stringify([world.log.lines, world.events, [...world.faults], world.counts, world.now]);
     digests.push(all.length + ' ' + createHash('sha256').update(all).digest('hex'));
   }

@@ -59,9 +59,9 @@ describe('S3', () => {
   test('is violated by a start that a member has not stored', async () => {
     const world = await startingCluster();
     tamper(world.host(3), 'service:a', (value) => ({ ...value, state: 'disabled', owner: 0 }));
-    const { rule, words } = await violationOf(world.run(5_000));
+    const { rule, detail } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toContain('node 3 has stored disabled on 0 instead of that start');
+    expect(detail).toContain('node 3 has stored disabled on 0 instead of that start');
   });
 
   test('holds if a member has stored the start and a later stop', async () => {
@@ -74,18 +74,18 @@ describe('S3', () => {
   test('is violated by a start if a member has stored only an earlier stop', async () => {
     const world = await startingCluster();
     tamper(world.host(3), 'service:a', (value) => ({ ...value, state: 'stopping' }), -1);
-    const { rule, words } = await violationOf(world.run(5_000));
+    const { rule, detail } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toMatch(/node 3 has stored stopping on \d instead of that start$/);
+    expect(detail).toMatch(/node 3 has stored stopping on \d instead of that start$/);
   });
 
   test('is violated by a member that acknowledges a change that is not on its disk', async () => {
     const world = await runningCluster(THREE);
     world.host(3).disk.put = () => {};
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
-    const { rule, words } = await violationOf(world.run(5_000));
+    const { rule, detail } = await violationOf(world.run(5_000));
     expect(rule).toBe('S3');
-    expect(words).toMatch(/^node 3 reports that it has version \d+ of view .* that is not on its disk$/);
+    expect(detail).toMatch(/^node 3 reports that it has version \d+ of view .* that is not on its disk$/);
   });
 
   test('is violated by a start without quorum', async () => {
@@ -116,10 +116,10 @@ describe('S4', () => {
       report: invariants.report,
       granted: () => false,
     });
-    views.look();
+    views.observe();
     for (const [index, [, second]] of seen.entries())
       (daemons[index] as { activeView: View }).activeView = second;
-    views.look();
+    views.observe();
     try {
       invariants.check();
     } catch (error) {
@@ -136,9 +136,9 @@ describe('S4', () => {
     const world = createWorld(1, THREE);
     world.host(3).disk.put = () => {};
     world.powerOnAll();
-    const { rule, words } = await violationOf(world.run(30_000));
+    const { rule, detail } = await violationOf(world.run(30_000));
     expect(rule).toBe('S4');
-    expect(words).toMatch(/^node 3 reports that it accepts epoch .* no such promise is on its disk$/);
+    expect(detail).toMatch(/^node 3 reports that it accepts epoch .* no such promise is on its disk$/);
   });
 
   test('is violated by an epoch with two different sets of members', () => {
@@ -179,9 +179,9 @@ describe('S8', () => {
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
     await stepUntil(world, () => entryOn(world.host(2), 'service:a')['frozen'] === true);
     tamper(world.host(2), 'service:a', (value) => ({ ...value, frozen: false }));
-    const { rule, words } = await violationOf(world.run(5_000));
+    const { rule, detail } = await violationOf(world.run(5_000));
     expect(rule).toBe('S8');
-    expect(words).toContain('the freeze of service:a was acknowledged, but the disk of node 2');
+    expect(detail).toContain('the freeze of service:a was acknowledged, but the disk of node 2');
   });
 
   test('is violated if a directive is lost by the end of the run', async () => {
@@ -189,9 +189,9 @@ describe('S8', () => {
     world.apply({ kind: 'operator', node: 1, verb: 'disable', service: 'service:a' });
     await world.run(5_000);
     tamper(world.host(2), 'service:a', (value) => ({ ...value, state: 'stopped' }));
-    const { rule, words } = await violationOf(world.mend());
+    const { rule, detail } = await violationOf(world.repair());
     expect(rule).toBe('S8');
-    expect(words).toContain('at the end node 2 records it as stopped');
+    expect(detail).toContain('at the end node 2 records it as stopped');
   });
 
   test('holds through a power failure on all nodes', async () => {
@@ -199,7 +199,7 @@ describe('S8', () => {
     world.apply({ kind: 'operator', node: 1, verb: 'disable', service: 'service:a' });
     await world.run(5_000);
     for (const node of [1, 2, 3]) world.apply({ kind: 'reset', node });
-    await world.mend();
+    await world.repair();
     expect(world.where('service:a')).toEqual([]);
   });
 });
@@ -220,8 +220,8 @@ describe('S9', () => {
       now,
       report: invariants.report,
     });
-    for (const name of names) peers.told(1, { sequence: 1, at: 0, name, node: 'node2', message: '' });
-    peers.look();
+    for (const name of names) peers.onEvent(1, { sequence: 1, at: 0, name, node: 'node2', message: '' });
+    peers.observe();
     return invariants.check;
   }
 
@@ -243,9 +243,9 @@ describe('L1', () => {
     disk.writes = 'fail';
     disk.become = () => false;
     world.apply({ kind: 'kill-daemon', node: 3, restart: false });
-    const { rule, words } = await violationOf(world.mend());
+    const { rule, detail } = await violationOf(world.repair());
     expect(rule).toBe('L1');
-    expect(words).toMatch(/node/);
+    expect(detail).toMatch(/node/);
   });
 
   test('holds after a failed stop once an operator has cleaned up', async () => {
@@ -254,7 +254,7 @@ describe('L1', () => {
     world.apply({ kind: 'behave', service: 'service:a', node: owner, operation: 'stop', manner: 'fail' });
     world.apply({ kind: 'operator', node: 1, verb: 'relocate', service: 'service:a' });
     await world.run(10_000);
-    await world.mend();
+    await world.repair();
     expect(world.counts.freed).toBe(1);
     expect(isWhole(world)).toBe(true);
   });
@@ -264,9 +264,9 @@ describe('L2', () => {
   test('is violated if an isolated node fences another node', async () => {
     const world = await isolatedThird();
     world.power.program(3)(startManually([], 'nodename=node1\naction=off\n'));
-    const { rule, words } = await violationOf(world.run(10));
+    const { rule, detail } = await violationOf(world.run(10));
     expect(rule).toBe('L2');
-    expect(words).toMatch(/node 3 is fencing node 1 although its view .* has no quorum/);
+    expect(detail).toMatch(/node 3 is fencing node 1 although its view .* has no quorum/);
   });
 
   test.each([

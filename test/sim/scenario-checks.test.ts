@@ -4,7 +4,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { type DurableState, NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
 import type { Epoch } from '#src/membership/types.ts';
 import { judge, readCheck, type Witnessed, writeCheck } from '#src/sim/scenario/checks.ts';
-import { type Names, wordsOf } from '#src/sim/scenario/forms.ts';
+import { type Names, tokenize } from '#src/sim/scenario/forms.ts';
 
 const NAMES: Names = {
   nodes: [1, 2, 3].map((id) => ({ id, name: `node${id}` })),
@@ -67,7 +67,7 @@ const WORLD: Witnessed = {
   ],
   services: ['service:web', 'service:db'],
   where: (service) => (service === 'service:web' ? [2] : []),
-  shots: ['off node3', 'reboot node3', 'on node3'],
+  powerCommands: ['off node3', 'reboot node3', 'on node3'],
   events: [
     { who: 'node1', name: 'node.lost' },
     { who: 'node2', name: 'node.lost' },
@@ -76,8 +76,8 @@ const WORLD: Witnessed = {
 };
 
 function verdict(claim: string): string | undefined {
-  const check = readCheck(wordsOf(claim), NAMES);
-  expect(readCheck(wordsOf(writeCheck(check, NAMES)), NAMES)).toEqual(check);
+  const check = readCheck(tokenize(claim), NAMES);
+  expect(readCheck(tokenize(writeCheck(check, NAMES)), NAMES)).toEqual(check);
   return judge(check, WORLD);
 }
 
@@ -91,18 +91,18 @@ describe('a check', () => {
     'node3 is off',
     'node1 is on',
     'exactly one of node1 node3 is on',
-    'exactly one of node1 node3 was shot',
+    'exactly one of node1 node3 was fenced',
     'daemon of node1 runs',
     'daemon of node3 is-down',
-    'shots at node3 2',
-    'shots at node1 0',
+    'fences of node3 2',
+    'fences of node1 0',
     'node3 is lost',
-    'node1 says node2 is member',
+    'node1 reports node2 is member',
     'view is node2 node1',
     'view has 2 members',
     'node1 has view node1 node2',
     'node1 waits',
-    'status of node1 says "does not answer"',
+    'status of node1 shows "does not answer"',
     'status of node2 lacks "the fence of node3"',
     'disk of node1 has view node1 node2',
     'disk of node1 has promised another view',
@@ -127,23 +127,23 @@ describe('a check', () => {
     ['node1 is off', 'it is on'],
     ['exactly one of node1 node2 is on', 'node1 and node2 are on'],
     ['exactly one of node3 is on', 'all are off'],
-    ['exactly one of node1 node2 was shot', 'no node was fenced'],
+    ['exactly one of node1 node2 was fenced', 'no node was fenced'],
     ['daemon of node3 runs', 'the daemon is down'],
     ['daemon of node1 is-down', 'the daemon is running'],
-    ['shots at node3 1', '2'],
-    ['shots: none', 'off node3, reboot node3'],
+    ['fences of node3 1', '2'],
+    ['fences: none', 'off node3, reboot node3'],
     ['node3 is fenced', 'node1 reports lost; node2 reports lost'],
-    ['node1 says node3 is left', 'lost'],
-    ['node3 says node1 is member', 'its daemon is not running'],
+    ['node1 reports node3 is left', 'lost'],
+    ['node3 reports node1 is member', 'its daemon is not running'],
     ['view is node1', 'node1 reports node1 node2; node2 reports node1 node2'],
     ['view is node1 node3', 'node1 reports node1 node2; node2 reports node1 node2'],
     ['view has 3 members', 'node1 reports node1 node2; node2 reports node1 node2'],
     ['node1 has view node1', 'node1 node2'],
     ['node1 has no view', 'its view is node1 node2'],
     ['node2 waits', 'it reports no waits'],
-    ['nobody waits', 'node1: the fence of node3'],
+    ['no node waits', 'node1: the fence of node3'],
     ['status of node2 lacks "does not answer"', 'its status is'],
-    ['status of node1 says "all is well"', 'its status is'],
+    ['status of node1 shows "all is well"', 'its status is'],
     ['disk of node1 has view node1 node3', 'the disk has node1 node2'],
     ['disk of node2 has promised another view', 'the last promised view is installed'],
     ['disk of node1 has service web started', 'the disk has starting'],
@@ -159,7 +159,7 @@ describe('a check', () => {
 
   test('on the quorate views fails if there is none', () => {
     const nodes = WORLD.nodes.map((node) => ({ ...node, status: undefined }));
-    const check = readCheck(wordsOf('node3 is lost'), NAMES);
+    const check = readCheck(tokenize('node3 is lost'), NAMES);
     expect(judge(check, { ...WORLD, nodes })).toBe('no node is in a quorate view');
   });
 });

@@ -72,7 +72,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   clock: one('clock', { node: NODE, by: fc.integer({ min: -10_000_000, max: 10_000_000 }) }),
   crash: one('crash', { service: SERVICE }, { resource: fc.constantFrom('web-part', 'disk') }),
   'manual-start': one('manual-start', { service: SERVICE, node: NODE }),
-  'by-hand': one('by-hand', { service: SERVICE, target: NODE }),
+  'manual-migration': one('manual-migration', { service: SERVICE, target: NODE }),
   behave: one('behave', {
     service: SERVICE,
     node: NODE,
@@ -149,7 +149,7 @@ describe('a scenario', () => {
     const text = printSimulation(given, `Seed ${seed}.`);
     const scenario = read(text);
     expect(scenario.simulation).toEqual(given);
-    expect(scenario.ending).toBe('mend');
+    expect(scenario.ending).toBe('repair');
     expect(printScenario(scenario, namesOf(scenario.config))).toBe(text);
   });
 });
@@ -161,7 +161,7 @@ describe('a scenario file', () => {
     '  30s    cut node1 -> node2 on sn',
     '  30s    operator node1 relocate web to node2',
     '  60s    check service web runs on node2',
-    '  60s    check status of node1 says "node2 is late"',
+    '  60s    check status of node1 shows "node2 is late"',
     '  1.5min end',
     '',
     'expect',
@@ -185,7 +185,7 @@ describe('a scenario file', () => {
     ]);
     expect(scenario.steps.slice(4)).toEqual([
       { at: 60_000, line: 8, check: { kind: 'runs-on', service: 'service:web', node: 2 } },
-      { at: 60_000, line: 9, check: { kind: 'status-says', node: 1, text: 'node2 is late' } },
+      { at: 60_000, line: 9, check: { kind: 'status-shows', node: 1, text: 'node2 is late' } },
     ]);
     expect(scenario.expected).toEqual(['30.0s  node1  peer.late  node2 is late']);
   });
@@ -199,7 +199,7 @@ describe('a scenario file', () => {
   test.each([
     [
       simulation('  0s  bot node1', '1s end'),
-      'a.scenario:4: unknown keyword "bot"; expected one of: behave, break-sessions, by-hand, clock,',
+      'a.scenario:4: unknown keyword "bot"; expected one of: behave, break-sessions, clock,',
     ],
     [
       simulation('  0s  power-off node3', '1s end'),
@@ -220,7 +220,7 @@ describe('a scenario file', () => {
       'a.scenario:5: 8s is earlier than the previous line (9s)',
     ],
     [simulation('  soon  heal', '10s end'), 'a line must start with a time such as 500ms or 30s, not "soon"'],
-    [simulation('  9s  heal'), 'the scenario has no end; add a line such as "90s end" or "90s mend"'],
+    [simulation('  9s  heal'), 'the scenario has no end; add a line such as "90s end" or "90s repair"'],
     [simulation('  9s  check service db runs nowhere', '10s end'), 'unknown service "db" (web)'],
     [
       simulation('  9s  check node1 is dead', '10s end'),

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Trouble, Words } from '#src/views/web/model.ts';
+import type { RichText, Trouble } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
-import { wordsOf } from '#src/views/web/words.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
 
-const plain = (words: Words): string =>
+const plain = (words: RichText): string =>
   words.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
 
 /** A problem as plain lines of text. */
@@ -159,11 +159,11 @@ test('an earlier failover is described like the most recent one', () => {
 
 test('commands are matched in full, and a command that the text does not mention is appended', () => {
   const steps = [picket('enable', 'service:web'), picket('enable', 'service:web2'), picket('unlock')];
-  const words = wordsOf('try picket enable service:web2, then picket enable service:web.', steps);
+  const words = richTextOf('try picket enable service:web2, then picket enable service:web.', steps);
   expect(plain(words)).toBe(
     'try [picket enable service:web2], then [picket enable service:web].[picket unlock]',
   );
-  const [, command] = wordsOf('on node2: systemctl start picket', [
+  const [, command] = richTextOf('on node2: systemctl start picket', [
     { command: ['systemctl', 'start', 'picket'], on: 'node2' },
   ]);
   expect(command).toMatchObject({ on: 'node2', given: false });

@@ -91,7 +91,7 @@ test('every form is parsed with the names from a file, regardless of whitespace'
     TARGET: '10.0.0.254',
     CHECK: 'lan',
   };
-  const written = FORMS.map(({ words }) =>
+  const written = FORMS.map(({ syntax: words }) =>
     words
       .split(' ')
       .map((word) => (word in names ? names[word as keyof typeof names] : word))
@@ -112,7 +112,7 @@ test('every form is parsed with the names from a file, regardless of whitespace'
 
 test('any text is either parsed or rejected with a message', () => {
   const word = fc.constantFrom(
-    ...FORMS.flatMap(({ words }) => words.split(' ')),
+    ...FORMS.flatMap(({ syntax: words }) => words.split(' ')),
     'node1',
     'web',
     'at',

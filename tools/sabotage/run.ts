@@ -82,10 +82,10 @@ function tryOne({ name }: Sabotage, seed: number | undefined): Promise<Trial> {
   child.on('close', (code) => {
     const last = output.trimEnd().split('\n').at(-1) ?? '';
     if (code === 0) return resolve(JSON.parse(last) as Trial);
-    const words = errors.trim().split('\n').at(-1) ?? '';
+    const detail = errors.trim().split('\n').at(-1) ?? '';
     const ms = performance.now() - began;
-    const others = { [`process exited: ${words}`]: 1 };
-    resolve({ name, rule: undefined, words: '', where: '', seed: undefined, simulations: 0, ms, others });
+    const others = { [`process exited: ${detail}`]: 1 };
+    resolve({ name, rule: undefined, detail: '', where: '', seed: undefined, simulations: 0, ms, others });
   });
   return promise;
 }

@@ -21,14 +21,14 @@ function trial(broken: Broken | undefined, where: string, seed?: number): Trial 
   const { name } = sabotage;
   const rule = broken?.rule as Rule | undefined;
   const ms = performance.now() - began;
-  return { name, rule, words: broken?.words ?? '', where, seed, simulations, ms, others };
+  return { name, rule, detail: broken?.detail ?? '', where, seed, simulations, ms, others };
 }
 
 /** Returns the violation if it is of an expected rule. */
 function expected(broken: Broken | undefined): Broken | undefined {
   if (broken === undefined || sabotage.rules.some((rule) => rule === broken.rule)) return broken;
   others[broken.rule] = (others[broken.rule] ?? 0) + 1;
-  if (process.env['PICKET_TELL'] === 'all') console.log(broken.rule, broken.words);
+  if (process.env['PICKET_TELL'] === 'all') console.log(broken.rule, broken.detail);
   return undefined;
 }
 
@@ -42,7 +42,7 @@ async function tryScenario(name: string): Promise<Broken | undefined> {
   const [claim] = refuted;
   const [rule] = sabotage.rules;
   if (claim === undefined || rule === undefined) return expected(violation);
-  return expected(violation) ?? { rule, at: 0, words: `line ${claim.line}: ${claim.words}` };
+  return expected(violation) ?? { rule, at: 0, detail: `line ${claim.line}: ${claim.detail}` };
 }
 
 async function trySeed(seed: number): Promise<Broken | undefined> {

@@ -51,7 +51,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/controller.ts',
-        find: '(guardsDisks() && deps.local.groundwork.mayBeUp())',
+        find: '(guardsDisks() && deps.local.prerequisites.mayBeUp())',
         replace: 'false',
       },
     ],

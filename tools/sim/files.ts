@@ -29,8 +29,8 @@ export async function playFile(path: string, options?: WorldOptions): Promise<Fi
   const outcome = await runScenario(scenario, options);
   const { violation, refuted, log } = outcome;
   const broken =
-    violation === undefined ? [] : [`${path}: ${violation.rule} broken at ${violation.at} ms: ${violation.words}`];
-  const wrong = refuted.map(({ line, words }) => `${path}:${line}: ${words}`);
+    violation === undefined ? [] : [`${path}: ${violation.rule} broken at ${violation.at} ms: ${violation.detail}`];
+  const wrong = refuted.map(({ line, detail }) => `${path}:${line}: ${detail}`);
   return { ...outcome, complaints: [...broken, ...wrong, ...differences(path, scenario.expected, log)] };
 }
 

@@ -122,7 +122,7 @@ async function work(options: SeedOptions, take: () => number | undefined, totals
     count(totals, played);
     if (options.trace) console.log(simulation(played, options.nodes));
     if (played.violation === undefined) continue;
-    const { rule, at, words: what } = played.violation;
+    const { rule, at, detail: what } = played.violation;
     console.log(`seed ${seed}: ${rule} broken at ${(at / 1000).toFixed(1)}s: ${what}`);
   }
   worker?.disconnect();
@@ -166,7 +166,7 @@ function cpuMs({ pid }: ChildProcess): number {
 function hung(seed: number, what: string): Played {
   return {
     seed,
-    violation: { rule: 'hang', at: 0, words: what },
+    violation: { rule: 'hang', at: 0, detail: what },
     log: [],
     faults: {},
     counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, bites: 0, freed: 0, migrations: 0 },
@@ -224,7 +224,7 @@ async function show({ seed, violation }: Played, { nodes, shrinkSeconds }: SeedO
     breaks: async (candidate) => (await runSimulation(candidate)).violation?.rule === violation.rule,
   });
   const { violation: last, log } = await runSimulation(small);
-  const title = `Seed ${seed}, shrunk: violates ${violation.rule}.\n${(last ?? violation).words.split('\n')[0]}`;
+  const title = `Seed ${seed}, shrunk: violates ${violation.rule}.\n${(last ?? violation).detail.split('\n')[0]}`;
   console.log(`\n${printSimulation(small, title)}`);
   console.log(`End of the log:\n${log.slice(-60).join('\n')}\n`);
 }

@@ -67,8 +67,8 @@ export function unready(resource: DrbdResource, node: string): Unready {
     return { start: why, move: why };
   }
   if (found.kind === 'no') {
-    const byHand = disks.length === 0 || disks.some((disk) => NO_DISK.has(disk));
-    return { start: found.why, move: found.why, ...(byHand && { byHand }) };
+    const needsOperator = disks.length === 0 || disks.some((disk) => NO_DISK.has(disk));
+    return { start: found.why, move: found.why, ...(needsOperator && { needsOperator }) };
   }
   const isCurrent = ({ state, peerDisks }: DrbdConnection): boolean =>
     state === 'Connected' && peerDisks.length > 0 && peerDisks.every((disk) => disk === 'UpToDate');

@@ -89,11 +89,11 @@ export function createDrbd(
     return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
   }
 
-  const asJson = (): ReturnType<Drbd['look']> => status(['--json'], parseStatusJson);
-  const asText = (): ReturnType<Drbd['look']> => status([], parseStatusText);
+  const asJson = (): ReturnType<Drbd['query']> => status(['--json'], parseStatusJson);
+  const asText = (): ReturnType<Drbd['query']> => status([], parseStatusText);
 
   return {
-    async look() {
+    async query() {
       // A concurrent call may change `form`.
       const isJson = form === 'json';
       const first = await (isJson ? asJson() : asText());

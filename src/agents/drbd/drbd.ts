@@ -48,12 +48,12 @@ export function createDrbdAgent(): Agent {
   }
 
   /** A monitor that timed out would be treated as a failure, which would stop everything that uses the device. */
-  async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['look']> {
+  async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['query']> {
     const { ports, timeout } = operation;
     const done = new AbortController();
     const problem = `DRBD did not respond within ${formatDuration(timeout)}`;
     const late = pause(ports.clock, timeout, done.signal).then(() => ({ problem }));
-    const found = await Promise.race([watching(operation).look(resourceOf(operation)), late]);
+    const found = await Promise.race([watching(operation).query(resourceOf(operation)), late]);
     done.abort();
     return found;
   }
@@ -85,7 +85,7 @@ export function createDrbdAgent(): Agent {
 
   async function checkReadiness(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
-    const found = await watching(operation).look(name);
+    const found = await watching(operation).query(name);
     if (found !== undefined && !('problem' in found)) {
       const replica = replicaState(found);
       return { ...unready(found, operation.nodeName), ...(replica && { replica }) };
@@ -115,12 +115,12 @@ export function createDrbdAgent(): Agent {
             ),
           ],
     timing: TIMING,
-    start: (operation) => promote(operation, watch?.look),
+    start: (operation) => promote(operation, watch?.query),
     stop: demote,
     monitor,
     watch: (operation, changed) => watching(operation).listen(changed),
     share,
-    groundwork: { restore, look: checkReadiness, takeDown },
+    prerequisites: { restore, check: checkReadiness, takeDown },
   };
 }
 

@@ -51,8 +51,8 @@ export function toolsFor(operation: Operation): DrbdTools {
   return createDrbd(operation.ports.commands, agentEnvironment(operation)['PATH'], operation.cancel);
 }
 
-/** `look` returns the cached state, so that concurrent starts do not each run drbdsetup. */
-export async function promote(operation: Operation, look?: DrbdWatch['look']): Promise<OperationResult> {
+/** `query` returns the cached state, so that concurrent starts do not each run drbdsetup. */
+export async function promote(operation: Operation, query?: DrbdWatch['query']): Promise<OperationResult> {
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
   const { clock } = operation.ports;
@@ -62,7 +62,7 @@ export async function promote(operation: Operation, look?: DrbdWatch['look']): P
 
   /** Returns undefined once the resource is Primary, or else the obstacle. */
   async function attempt(): Promise<Obstacle | undefined> {
-    const found = await (look === undefined ? queryResource(tools, name) : look(name));
+    const found = await (query === undefined ? queryResource(tools, name) : query(name));
     if (found !== undefined && 'problem' in found) return { kind: 'wait', why: found.problem };
     if (found === undefined) {
       const why = (await tools.adjust(name))?.reason;
@@ -177,7 +177,7 @@ async function queryResource(
   tools: DrbdTools,
   name: string,
 ): Promise<DrbdResource | DrbdProblem | undefined> {
-  const all = await tools.look();
+  const all = await tools.query();
   return 'problem' in all ? all : all.find((resource) => resource.name === name);
 }
 

@@ -16,7 +16,7 @@ import { type ResyncPace, resyncDone } from './condition.ts';
 
 export interface DrbdWatch {
   /** Returns the current state, undefined if the resource is not up, or the reason why the query failed. */
-  look(name: string): Promise<DrbdResource | DrbdProblem | undefined>;
+  query(name: string): Promise<DrbdResource | DrbdProblem | undefined>;
   /** Progress of the resource's resync; undefined without one. */
   pace(name: string): ResyncPace | undefined;
   /** `changed` is called after each change of any resource, and when some may have been missed. */
@@ -39,7 +39,7 @@ const STEADY_MS: Millis = 10_000;
 
 interface Query {
   readonly at: Millis;
-  readonly answer: ReturnType<Drbd['look']>;
+  readonly answer: ReturnType<Drbd['query']>;
   open: boolean;
 }
 
@@ -53,7 +53,7 @@ interface Progress {
 
 export function createDrbdWatch(
   { clock, commands }: DrbdWatchPorts,
-  drbd: Pick<Drbd, 'look'>,
+  drbd: Pick<Drbd, 'query'>,
   env: Readonly<Record<string, string>>,
   log: Log,
 ): DrbdWatch {
@@ -113,10 +113,10 @@ export function createDrbdWatch(
     return following && (progress.size === 0 || clock.now() - at < RESYNC_AGE_MS);
   }
 
-  async function queryAll(name: string): ReturnType<Drbd['look']> {
+  async function queryAll(name: string): ReturnType<Drbd['query']> {
     if (last !== undefined && isCurrent(last) && !changed.has(name)) return last.answer;
     changed.clear();
-    const query: Query = { at: clock.now(), answer: drbd.look(), open: true };
+    const query: Query = { at: clock.now(), answer: drbd.query(), open: true };
     last = query;
     const answer = await query.answer;
     query.open = false;
@@ -143,7 +143,7 @@ export function createDrbdWatch(
 
   follow();
   return {
-    async look(name) {
+    async query(name) {
       const all = await queryAll(name);
       return 'problem' in all ? all : all.find((resource) => resource.name === name);
     },

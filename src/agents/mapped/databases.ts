@@ -4,9 +4,9 @@ import {
   doubtful,
   needless,
   passed,
-  patience,
   refused,
   SERVICE_NAME,
+  waitAttribute,
   wrong,
 } from './attribute-kinds.ts';
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
@@ -32,8 +32,8 @@ export const MYSQL: MappedType = {
     passed('binary', 'binary', 'Path to mysqld_safe. By default, PATH is searched.', { type: 'path' }),
     attribute('listen_address', 'Address to listen on.', { shapes: 'additional_parameters' }),
     attribute('mysqld_options', 'Additional options for mysqld.', { shapes: 'additional_parameters' }),
-    patience('startup_wait', 'start'),
-    patience('shutdown_wait', 'stop'),
+    waitAttribute('startup_wait', 'start'),
+    waitAttribute('shutdown_wait', 'stop'),
     SERVICE_NAME,
   ],
   derived: {
@@ -88,7 +88,7 @@ export const POSTGRES: MappedType = {
     }),
     passed('postmaster_user', 'pgdba', 'User to run the server as.', { default: 'postgres' }),
     passed('postmaster_options', 'start_opt', 'Additional options for the server.'),
-    patience('startup_wait', 'start'),
+    waitAttribute('startup_wait', 'start'),
     passed(
       'shutdown_wait',
       'stop_escalate',

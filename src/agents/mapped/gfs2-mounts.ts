@@ -1,7 +1,7 @@
 /** Reads the state of GFS2 mounts from the kernel. This takes no locks, so it works while a file system is blocked. */
 import type { Operation } from '../agent.ts';
 import { readMounts } from './mount-table.ts';
-import { folderOf } from './unmounting.ts';
+import { directoryOf } from './unmounting.ts';
 
 /** Contains one directory per GFS2 mount, named after its lock table. */
 const SYSFS_DIRECTORY = '/sys/fs/gfs2';
@@ -21,7 +21,7 @@ export async function gfs2Mount(operation: Operation): Promise<Gfs2Mount | undef
   if (names.length === 0) return undefined;
   const mounts = await readMounts(files).catch(() => []);
   const written = operation.resource.attributes['mountpoint']?.trim().replace(/\/+$/, '');
-  const path = mounts.find((one) => one.path === written)?.path ?? (await folderOf(operation));
+  const path = mounts.find((one) => one.path === written)?.path ?? (await directoryOf(operation));
   const device = mounts.findLast((one) => one.path === path)?.device;
   for (const name of names) {
     if ((await read(`${SYSFS_DIRECTORY}/${name}/id`)) !== device) continue;

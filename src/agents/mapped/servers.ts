@@ -7,9 +7,9 @@ import {
   doubtful,
   ignored,
   passed,
-  patience,
   refused,
   SERVICE_NAME,
+  waitAttribute,
   wrong,
 } from './attribute-kinds.ts';
 import { given, type MappedType } from './mapped-type.ts';
@@ -41,7 +41,7 @@ export const APACHE: MappedType = {
       'URL that the monitor requests. Defaults to http://localhost:PORT/server-status.',
     ),
     passed('testregex', 'testregex', 'Regular expression that the response must match.'),
-    patience('shutdown_wait', 'stop'),
+    waitAttribute('shutdown_wait', 'stop'),
     SERVICE_NAME,
   ],
   derived: {
@@ -84,7 +84,7 @@ export const NAMED: MappedType = {
       'BIND no longer supports SDB drivers',
       'configure the database as a DLZ in config_file',
     ),
-    patience('shutdown_wait', 'stop'),
+    waitAttribute('shutdown_wait', 'stop'),
     SERVICE_NAME,
   ],
 };

@@ -27,7 +27,7 @@ export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
         const { clock } = operation.ports;
         const end = clock.now() + operation.timeout;
         const left = (): Operation => ({ ...operation, timeout: Math.max(end - clock.now(), 1) });
-        const own = await folderOf(operation);
+        const own = await directoryOf(operation);
         const others = also === 'none' ? [] : elsewhere(await readMounts(operation.ports.files), own);
         const force = isOn(operation.resource.attributes['force_unmount'], false);
         const spared = also === 'subvolume' && force;
@@ -43,7 +43,7 @@ export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
     monitor: async (operation, depth) => {
       const result = await agent.monitor(operation, depth);
       if (result.status !== 'not-running') return result;
-      const isThere = await isMounted(operation, await folderOf(operation));
+      const isThere = await isMounted(operation, await directoryOf(operation));
       return isThere ? { status: 'running', reason: '' } : result;
     },
   };
@@ -75,7 +75,7 @@ function elsewhere(mounts: readonly Mount[], own: string): readonly (Mount & { r
 }
 
 /** The mount point as the kernel lists it, without symbolic links. */
-export async function folderOf(operation: Operation): Promise<string> {
+export async function directoryOf(operation: Operation): Promise<string> {
   const directory = operation.resource.attributes['mountpoint']?.trim() ?? '';
   const outcome = await runProgram(operation, 'readlink', [
     '--canonicalize-missing',

@@ -27,7 +27,7 @@ export async function findDefinition(
   const { files } = guest.operation.ports;
   const { xmlfile, path } = guestSettings(guest.operation.resource.attributes);
   const { ownFiles } = guest.driver;
-  const directories = path.length === 0 && !known && ownFiles !== undefined ? [ownFiles.folder] : path;
+  const directories = path.length === 0 && !known && ownFiles !== undefined ? [ownFiles.directory] : path;
   const suffixes = ownFiles === undefined ? ['', '.xml'] : ['', '.xml', '.cfg'];
   const candidates =
     xmlfile === undefined
@@ -67,10 +67,10 @@ export async function defineGuest(guest: Guest, known: boolean): Promise<string 
     return 'the guest is not defined in libvirt on this node, and no definition was found through xmlfile or path';
   if (found !== undefined) {
     const answer = await guest.call(['define', '/dev/stdin'], QUERY_MS, found.xml);
-    if (answer.kind !== 'done') return `cannot define the guest from ${found.file}: ${answer.words}`;
+    if (answer.kind !== 'done') return `cannot define the guest from ${found.file}: ${answer.message}`;
   }
   const answer = await guest.call(['autostart', '--disable', guest.name]);
-  return answer.kind === 'silent' ? answer.words : undefined;
+  return answer.kind === 'silent' ? answer.message : undefined;
 }
 
 /**
@@ -93,8 +93,8 @@ async function translate(
   for (const format of formats) {
     const answer = await guest.call(['domxml-from-native', format, '/dev/stdin'], TRANSLATE_MS, text);
     if (answer.kind === 'done') return { xml: await corrected(guest, text, answer.stdout) };
-    if (answer.kind === 'silent') return { why: `cannot convert ${file}: ${answer.words}` };
-    why ||= answer.words;
+    if (answer.kind === 'silent') return { why: `cannot convert ${file}: ${answer.message}` };
+    why ||= answer.message;
   }
   return {
     why: `libvirt cannot parse ${file}: ${why}. Write a domain XML file for the guest, and run virsh --connect ${guest.uri} define FILE on each node`,

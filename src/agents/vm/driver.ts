@@ -26,7 +26,7 @@ export interface Driver {
    */
   readonly finalStates: boolean;
   /** Location and formats of the hypervisor's native configuration files. */
-  readonly ownFiles?: { readonly folder: string; readonly formats: readonly string[] };
+  readonly ownFiles?: { readonly directory: string; readonly formats: readonly string[] };
   /** Whether a start can discard saved memory (`--force-boot`). */
   readonly forcesBoot: boolean;
   /** Whether the QEMU monitor and the guest agent can be queried. */
@@ -59,7 +59,7 @@ const XEN: Driver = {
   cancels: false,
   finalStates: false,
   // xen-xm covers the older disk syntax.
-  ownFiles: { folder: '/etc/xen', formats: ['xen-xl', 'xen-xm'] },
+  ownFiles: { directory: '/etc/xen', formats: ['xen-xl', 'xen-xm'] },
   forcesBoot: false,
   hasMonitor: false,
   ownsGuests: true,

@@ -31,7 +31,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
   let calmSince = ports.clock.now();
   for (;;) {
     const answer = await guest.call(['domjobinfo', guest.name]);
-    if (answer.kind === 'silent') return { why: answer.words };
+    if (answer.kind === 'silent') return { why: answer.message };
     const job = answer.kind === 'done' ? answer.job : undefined;
     if (job === undefined || !isOutgoing(job)) return 'none';
     if (job.processed !== sent) calmSince = ports.clock.now();
@@ -44,7 +44,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
       return 'none';
     }
     const abort = await guest.call(['domjobabort', guest.name]);
-    if (abort.kind === 'refused' && isInPostCopy(await guest.look())) return 'post-copy';
+    if (abort.kind === 'refused' && isInPostCopy(await guest.observe())) return 'post-copy';
     if (abort.kind === 'done' && !accepted) {
       accepted = true;
       calmSince = ports.clock.now();
@@ -61,7 +61,7 @@ async function waitForJob(guest: Guest): Promise<MigrationEnd> {
   for (let end: MigrationEnd | undefined; ; end = MAY_BE_MIGRATING) {
     const answer = await guest.call(['domjobinfo', guest.name]);
     // After a timeout, the previous result is more informative.
-    if (answer.kind === 'silent') return end ?? { why: answer.words };
+    if (answer.kind === 'silent') return end ?? { why: answer.message };
     if (answer.kind === 'refused' || answer.job === undefined || !isBusy(answer.job)) return 'none';
     if (guest.cancelled() || guest.left() <= 0) return MAY_BE_MIGRATING;
     await guest.wait(JOB_POLL_MS);

@@ -17,7 +17,7 @@ export type Observation =
   /** libvirt responded, and the guest is not defined. */
   | { readonly kind: 'absent' }
   /** With `missing`, virsh is not installed. */
-  | { readonly kind: 'silent'; readonly words: string; readonly missing: boolean };
+  | { readonly kind: 'silent'; readonly message: string; readonly missing: boolean };
 
 export interface Guest {
   readonly name: string;
@@ -27,7 +27,7 @@ export interface Guest {
   /** Time until the operation's deadline. */
   left(): Millis;
   cancelled(): boolean;
-  look(): Promise<Observation>;
+  observe(): Promise<Observation>;
   /** Runs `virsh ARGS` for at most `limit` ms (default 10 s), within the deadline. `input` is sent to /dev/stdin. */
   call(args: readonly string[], limit?: Millis, input?: string): Promise<Answer>;
   /** Sleeps, but returns early at the deadline or on cancellation. */
@@ -49,11 +49,12 @@ export async function openGuest(operation: Operation): Promise<Guest> {
     operation,
     left,
     cancelled: () => operation.cancel.aborted,
-    async look() {
+    async observe() {
       // libvirt's previous error is more informative than a timeout.
-      if (left() <= 0 && lastError !== undefined) return { kind: 'silent', words: lastError, missing: false };
+      if (left() <= 0 && lastError !== undefined)
+        return { kind: 'silent', message: lastError, missing: false };
       const observation = driver.finalStates ? await queryState(guest) : await queryStableState(guest);
-      lastError = observation.kind === 'silent' ? observation.words : undefined;
+      lastError = observation.kind === 'silent' ? observation.message : undefined;
       return markUnaccepted(operation, observation);
     },
     call: (args, limit = QUERY_MS, input) =>
@@ -97,7 +98,7 @@ async function queryStableState(guest: Guest): Promise<Observation> {
     if (observation.kind !== 'known' || kindOf(observation.domain) === 'running') return observation;
     const { domain } = observation;
     const answer = await guest.call(['domjobinfo', guest.name]);
-    if (answer.kind === 'silent') return { kind: 'silent', words: answer.words, missing: answer.missing };
+    if (answer.kind === 'silent') return { kind: 'silent', message: answer.message, missing: answer.missing };
     if (answer.kind === 'done' && answer.job !== undefined && isBusy(answer.job))
       return { kind: 'known', domain: { ...domain, kind: 'busy' } };
     observation = await queryState(guest);
@@ -118,22 +119,22 @@ async function isStalePause({ driver, name, operation }: Guest, { state }: Guest
 
 function toObservation(answer: Answer, name: string): Observation {
   if (isAmbiguous(name)) {
-    const words = `virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`;
-    return { kind: 'silent', words, missing: false };
+    const message = `virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`;
+    return { kind: 'silent', message, missing: false };
   }
   switch (answer.kind) {
     case 'done':
       if (answer.state !== undefined) return { kind: 'known', domain: answer.state };
       return {
         kind: 'silent',
-        words: `unexpected output from virsh domstate: "${answer.stdout.trim()}"`,
+        message: `unexpected output from virsh domstate: "${answer.stdout.trim()}"`,
         missing: false,
       };
     case 'refused':
       if (isAbsent(answer)) return { kind: 'absent' };
-      return { kind: 'silent', words: answer.words, missing: false };
+      return { kind: 'silent', message: answer.message, missing: false };
     case 'silent':
-      return { kind: 'silent', words: answer.words, missing: answer.missing };
+      return { kind: 'silent', message: answer.message, missing: answer.missing };
   }
 }
 
@@ -142,7 +143,7 @@ export async function queryWithRetry(guest: Guest, within: Millis): Promise<Obse
   const { clock } = guest.operation.ports;
   const end = clock.now() + within;
   for (;;) {
-    const observation = await guest.look();
+    const observation = await guest.observe();
     if (observation.kind !== 'silent' || observation.missing) return observation;
     if (guest.cancelled() || clock.now() >= end || guest.left() <= 0) return observation;
     await guest.wait(500);

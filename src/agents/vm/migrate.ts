@@ -36,8 +36,8 @@ export async function migrateGuest(
   progress: (progress: MigrationProgress) => void,
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
-  const observation = await guest.look();
-  if (observation.kind === 'silent') return failed(observation.words);
+  const observation = await guest.observe();
+  if (observation.kind === 'silent') return failed(observation.message);
   if (observation.kind === 'absent') return failed('the guest is not defined in libvirt on this node');
   if (!isHere(observation))
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
@@ -50,7 +50,7 @@ export async function migrateGuest(
   }
   // libvirt also reports success when it fails to destroy the source.
   const steady = await uncancelled(guest);
-  const after = await steady.look();
+  const after = await steady.observe();
   if (after.kind === 'silent' || (after.kind === 'known' && kindOf(after.domain) !== 'off')) return result;
   await writeHandoverNote(operation, { role: 'source', guest: state, gone: true });
   const why =
@@ -104,7 +104,7 @@ async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
     await guest.wait(POLL_MS)
   ) {
     if (guest.left() <= 0) break;
-    if ((await busyWith(guest)) !== undefined || !isHere(await guest.look())) continue;
+    if ((await busyWith(guest)) !== undefined || !isHere(await guest.observe())) continue;
     const there = await callVirsh(guest.operation, uri, ['domstate', '--reason', guest.name], QUERY_MS);
     if (there.kind !== 'done') return there.kind === 'refused' && isAbsent(there);
     if (there.state !== undefined && kindOf(there.state) === 'off') return true;
@@ -124,7 +124,7 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
     const answer = await callVirsh(operation, uri, ['resume', guest.name], Math.min(QUERY_MS, guest.left()));
     // A refusal means that the guest is gone or already running.
     if (answer.kind !== 'silent') return undefined;
-    why = answer.words;
+    why = answer.message;
   }
   return `the guest is paused on ${target.nodeName}, where libvirt does not respond: ${why}`;
 }
@@ -153,6 +153,6 @@ function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {
   if (ended !== undefined) return failed(ended);
   if (answer.kind === 'refused') return failed(migrationText(answer));
   return answer.missing
-    ? failed(answer.words)
-    : timedOutResult(`${answer.words}; the migration may still be in progress`);
+    ? failed(answer.message)
+    : timedOutResult(`${answer.message}; the migration may still be in progress`);
 }

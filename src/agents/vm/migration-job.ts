@@ -83,8 +83,11 @@ export async function runMigration(
         return { answer: await job, ended, goesOn: describeEnd(how), hasSent: watch.hasSent(), tooSlow };
       }
     }
-    const { percent, words } = watch.progress();
-    progress({ percent, words: switched ? `running on the target, transferring memory: ${words}` : words });
+    const { percent, words: message } = watch.progress();
+    progress({
+      percent,
+      words: switched ? `running on the target, transferring memory: ${message}` : message,
+    });
     // A cancellation that cannot take effect must not turn this into a busy loop.
     const wakes = guest.driver.cancels ? [over.signal, cancel] : [over.signal];
     await pause(clock, settings.postcopy && !switched ? SWITCH_RETRY_MS : REPORT_MS, AbortSignal.any(wakes));
@@ -101,7 +104,7 @@ export async function runMigration(
  */
 async function switchOver(guest: Guest): Promise<boolean> {
   await guest.call(['migrate-postcopy', guest.name]);
-  return isInPostCopy(await guest.look());
+  return isInPostCopy(await guest.observe());
 }
 
 function describeEnd(end: MigrationEnd): string | undefined {

@@ -26,13 +26,13 @@ const PROBE_PAUSE_MS: Millis = 500;
 /** Has no side effects, except that a probe aborts an unsupervised migration, which would invalidate its result. */
 export async function monitorGuest(operation: Operation, depth: number): Promise<MonitorResult> {
   const guest = await openGuest(operation);
-  let observation = await guest.look();
+  let observation = await guest.observe();
   if (operation.passive === true) return judgePassively(guest, observation);
   let result = await judge(guest, observation);
   // A probe decides where the guest may start, so it waits for transient states to settle.
   while (operation.probe === true && result.status === 'unknown' && isTransient(guest, observation)) {
     await guest.wait(PROBE_PAUSE_MS);
-    observation = await guest.look();
+    observation = await guest.observe();
     result = await judge(guest, observation);
   }
   if (operation.probe === true && result.status === 'not-running') return withHandover(guest, result);
@@ -69,7 +69,7 @@ async function endHandover(guest: Guest): Promise<void> {
   const { operation } = guest;
   const { coordinatorResumes, leftFor } = operation;
   const isSource = leftFor !== undefined && (await readHandoverNote(operation))?.role === 'source';
-  if (isSource && !coordinatorResumes && isHere(await guest.look())) await discardOnTarget(guest, leftFor);
+  if (isSource && !coordinatorResumes && isHere(await guest.observe())) await discardOnTarget(guest, leftFor);
   await removeHandoverNote(operation);
 }
 
@@ -78,7 +78,7 @@ function judgePassively(guest: Guest, observation: Observation): MonitorResult {
   if (observation.kind === 'known') return judgeKnown(guest, observation.domain);
   return observation.kind === 'absent'
     ? { status: 'not-running', reason: '' }
-    : { status: 'unknown', reason: observation.words };
+    : { status: 'unknown', reason: observation.message };
 }
 
 /** Whether a retry may be conclusive, because libvirt may be starting up or about to finish a job. */
@@ -99,8 +99,8 @@ async function judge(guest: Guest, observation: Observation): Promise<MonitorRes
     case 'absent':
       return crossCheck(guest, { status: 'not-running', reason: 'the guest is not defined in libvirt' });
     case 'silent':
-      if (observation.missing) return { status: 'unknown', reason: observation.words, notInstalled: true };
-      return withoutLibvirt(guest, observation.words);
+      if (observation.missing) return { status: 'unknown', reason: observation.message, notInstalled: true };
+      return withoutLibvirt(guest, observation.message);
   }
 }
 
@@ -111,7 +111,7 @@ async function judgeStaying(guest: Guest): Promise<MonitorResult> {
     return { status: 'unknown', reason: why, ...(migrating && { migrating }) };
   }
   await clearStalePause(guest);
-  const observation = await guest.look();
+  const observation = await guest.observe();
   return observation.kind === 'known'
     ? crossCheck(guest, judgeKnown(guest, observation.domain))
     : judge(guest, observation);
@@ -198,10 +198,10 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   const limit = Math.min(QEMU_MS, guest.left() / 2);
   const answer = await guest.call(['domstats', '--iothread', guest.name], limit);
   if (answer.kind === 'done') return undefined;
-  const after = await judge(guest, await guest.look());
+  const after = await judge(guest, await guest.observe());
   // The guest or libvirt may have exited during the query.
   if (after.status !== 'running') return after;
-  if (answer.kind === 'silent' && !answer.late) return { status: 'degraded', reason: answer.words };
+  if (answer.kind === 'silent' && !answer.late) return { status: 'degraded', reason: answer.message };
   if (answer.kind === 'refused' && !isJobLockTimeout(answer)) return undefined;
   const busy = await busyWith(guest);
   if (busy !== undefined)
@@ -211,7 +211,7 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
     };
   return {
     status: 'failed',
-    reason: `QEMU is hung: libvirt reports the guest as running, but the QEMU monitor does not respond (${answer.words})`,
+    reason: `QEMU is hung: libvirt reports the guest as running, but the QEMU monitor does not respond (${answer.message})`,
   };
 }
 
@@ -232,6 +232,6 @@ async function checkAgent(guest: Guest): Promise<MonitorResult | undefined> {
   if (answer.kind === 'done') return undefined;
   return {
     status: 'degraded',
-    reason: `the guest agent does not respond, so the guest may be hung (${answer.words})`,
+    reason: `the guest agent does not respond, so the guest may be hung (${answer.message})`,
   };
 }

@@ -38,12 +38,12 @@ async function removeLeftovers(guest: Guest): Promise<string | undefined> {
   const end = clock.now() + COPY_MS;
   let observation = await queryWithRetry(guest, LIBVIRT_MS);
   for (;;) {
-    if (observation.kind === 'silent') return observation.words;
+    if (observation.kind === 'silent') return observation.message;
     if (observation.kind === 'absent') return undefined;
     const kind = kindOf(observation.domain);
     if (kind === 'off') {
       const answer = await guest.call(['autostart', '--disable', guest.name]);
-      return answer.kind === 'silent' ? answer.words : undefined;
+      return answer.kind === 'silent' ? answer.message : undefined;
     }
     const state = stateText(observation.domain);
     if (kind !== 'copy' && kind !== 'held') return `the guest is already on this node: ${state}`;
@@ -54,7 +54,7 @@ async function removeLeftovers(guest: Guest): Promise<string | undefined> {
       await guest.call(['destroy', guest.name], 30_000);
     }
     await guest.wait(POLL_MS);
-    observation = await guest.look();
+    observation = await guest.observe();
   }
 }
 

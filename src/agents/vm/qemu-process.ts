@@ -69,10 +69,10 @@ export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
   for (const pid of pids) {
     const found = await processOf(files, pid);
     if (found === undefined) continue;
-    if (guestOf(found.words) === name) return { kind: 'lives', pid: Number(pid) };
+    if (guestOf(found.args) === name) return { kind: 'lives', pid: Number(pid) };
     if (isStarter(found)) why ??= `${found.program} (pid ${pid}) is running and may be about to start it`;
     // Once its main thread has exited, a QEMU process has no command line, but its other threads may still write.
-    if (found.words.length === 0 && isQemu(found.program)) why ??= `a QEMU process is exiting (pid ${pid})`;
+    if (found.args.length === 0 && isQemu(found.program)) why ??= `a QEMU process is exiting (pid ${pid})`;
   }
   return why === undefined ? { kind: 'gone' } : { kind: 'unclear', why };
 }
@@ -80,30 +80,30 @@ export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
 interface Process {
   readonly program: string;
   /** The command line, which is empty for zombies and kernel threads. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
 }
 
 /** Returns undefined if the process has exited. */
 async function processOf(files: Pick<Files, 'read'>, pid: string): Promise<Process | undefined> {
   const name = await textOf(files, `/proc/${pid}/comm`);
   if (name === undefined) return undefined;
-  return { program: name.trimEnd(), words: await commandLineOf(files, pid) };
+  return { program: name.trimEnd(), args: await commandLineOf(files, pid) };
 }
 
 async function commandLineOf(files: Pick<Files, 'read'>, pid: string): Promise<readonly string[]> {
   const line = await textOf(files, `/proc/${pid}/cmdline`);
-  return (line ?? '').split('\0').filter((word) => word !== '');
+  return (line ?? '').split('\0').filter((arg) => arg !== '');
 }
 
 /** libvirt's form: `-name guest=NAME,debug-threads=on`, with each comma of the name doubled. */
-function guestOf(words: readonly string[]): string | undefined {
-  const value = words.includes('-name') ? words[words.indexOf('-name') + 1] : undefined;
+function guestOf(args: readonly string[]): string | undefined {
+  const value = args.includes('-name') ? args[args.indexOf('-name') + 1] : undefined;
   return /^guest=((?:[^,]|,,)*)/.exec(value ?? '')?.[1]?.replaceAll(',,', ',');
 }
 
 /** Also checks the command line, because a forked child has the name of a libvirt thread until it executes QEMU. */
-function isStarter({ program, words }: Process): boolean {
-  return STARTERS.has(program) || STARTERS.has(words[0]?.split('/').at(-1) ?? '');
+function isStarter({ program, args }: Process): boolean {
+  return STARTERS.has(program) || STARTERS.has(args[0]?.split('/').at(-1) ?? '');
 }
 
 function isQemu(program: string): boolean {

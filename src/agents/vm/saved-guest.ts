@@ -45,7 +45,7 @@ export async function restoreGuest(guest: Guest): Promise<true | undefined | str
   }
   const answer = await guest.call(['restore', used], guest.left());
   if (answer.kind !== 'done') {
-    log.warn({ reason: answer.words, image: used }, 'cannot restore the saved guest; booting instead');
+    log.warn({ reason: answer.message, image: used }, 'cannot restore the saved guest; booting instead');
     return undefined;
   }
   await ports.files.remove(used).catch(() => log.info({ image: used }, 'cannot remove a used image'));
@@ -78,7 +78,7 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
   const image = `${snapshot}/${guest.name}`;
   const answer = await guest.call(['save', guest.name, image], Math.min(limit, LONG_MS));
   if (answer.kind === 'done') return;
-  log.warn({ reason: answer.words }, 'cannot save the guest; shutting it down instead');
+  log.warn({ reason: answer.message }, 'cannot save the guest; shutting it down instead');
   if (answer.kind === 'silent' && (await isSavedAfterAll(guest))) return;
   await ports.files
     .remove(image)
@@ -89,7 +89,7 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
 async function isSavedAfterAll(given: Guest): Promise<boolean> {
   const guest = await uncancelled(given);
   for (;;) {
-    const observation = await guest.look();
+    const observation = await guest.observe();
     const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
     if (kind !== 'passing') return kind !== 'running';
     if (guest.left() <= 0) return true;

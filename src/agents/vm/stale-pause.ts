@@ -9,7 +9,7 @@ import type { Guest } from './guest.ts';
 /** Corrects libvirt's state. libvirt resumes only a guest that really is paused, so the guest is paused briefly. */
 export async function clearStalePause(guest: Guest): Promise<void> {
   if (!guest.driver.ownsGuests) return;
-  const observation = await guest.look();
+  const observation = await guest.observe();
   if (
     observation.kind !== 'known' ||
     observation.domain.state !== 'paused' ||

@@ -13,7 +13,7 @@ import { restoreGuest } from './saved-guest.ts';
 import { guestSettings } from './settings.ts';
 import { runStatusProgram } from './status-program.ts';
 import { strayGuest } from './stray-guest.ts';
-import { endJob, PATIENCE_MS } from './stuck-job.ts';
+import { endJob, JOB_TIMEOUT_MS } from './stuck-job.ts';
 
 /** How long to wait for libvirt, which may be restarting. */
 const LIBVIRT_MS: Millis = 10_000;
@@ -45,7 +45,7 @@ async function afterMigration(guest: Guest, observation: Observation): Promise<O
   if (!isRunning(observation)) return observation;
   const end = await endMigration(guest);
   if (typeof end === 'object') return end.why;
-  const now = await guest.look();
+  const now = await guest.observe();
   const gone = now.kind === 'known' && now.domain.reason === 'migrated' && !isRunning(now);
   return gone ? 'the guest has just migrated to another host' : now;
 }
@@ -54,8 +54,8 @@ async function afterMigration(guest: Guest, observation: Observation): Promise<O
 async function clearObstacles(guest: Guest, observation: Observation): Promise<Observation | string> {
   const { log, ports } = guest.operation;
   const began = ports.clock.now();
-  for (let now = observation; ; now = await guest.look()) {
-    if (now.kind === 'silent') return now.words;
+  for (let now = observation; ; now = await guest.observe()) {
+    if (now.kind === 'silent') return now.message;
     if (now.kind === 'absent') return now;
     const kind = kindOf(now.domain);
     if (kind === 'running' || kind === 'off') return now;
@@ -64,7 +64,7 @@ async function clearObstacles(guest: Guest, observation: Observation): Promise<O
     const description = stateText(now.domain);
     if (guest.left() <= 0) return `the guest is ${description}`;
     const waited = ports.clock.now() - began;
-    if ((kind === 'busy' && waited < PATIENCE_MS) || (kind === 'passing' && waited < ENDING_MS)) {
+    if ((kind === 'busy' && waited < JOB_TIMEOUT_MS) || (kind === 'passing' && waited < ENDING_MS)) {
       await guest.wait(POLL_MS);
     } else if (kind === 'busy') {
       await endJob(guest);
@@ -72,7 +72,7 @@ async function clearObstacles(guest: Guest, observation: Observation): Promise<O
       // A paused guest is never resumed here: the disks may have been written on another node since it was paused.
       log.warn({ state: description }, 'destroying a leftover instance of the guest before starting it');
       const answer = await guest.call(['destroy', guest.name], 30_000);
-      if (answer.kind === 'silent') return `the guest is ${description}; ${answer.words}`;
+      if (answer.kind === 'silent') return `the guest is ${description}; ${answer.message}`;
       await guest.wait(POLL_MS);
     }
   }
@@ -88,15 +88,15 @@ async function boot(guest: Guest): Promise<true | string> {
   if (fresh.length === 0) {
     const removed = await guest.call(['managedsave-remove', guest.name]);
     if (removed.kind !== 'done')
-      return `cannot discard the saved memory, which may be older than the disk: ${removed.words}`;
+      return `cannot discard the saved memory, which may be older than the disk: ${removed.message}`;
   }
   for (let attempt = 1; ; attempt += 1) {
     const answer = await guest.call(['start', guest.name, ...fresh], guest.left());
     if (answer.kind === 'done') return true;
-    if (answer.kind === 'silent') return answer.words;
-    if (!isActive(answer) || attempt > 2) return answer.words;
+    if (answer.kind === 'silent') return answer.message;
+    if (!isActive(answer) || attempt > 2) return answer.message;
     // Either the guest was started concurrently, or a migration copy is in the way and could still disappear.
-    const observation = await clearObstacles(guest, await guest.look());
+    const observation = await clearObstacles(guest, await guest.observe());
     if (typeof observation === 'string') return observation;
     if (isRunning(observation)) return true;
   }
@@ -105,7 +105,7 @@ async function boot(guest: Guest): Promise<true | string> {
 /** virsh returns once the guest's CPUs are started, but only the state that libvirt then reports confirms it. */
 async function untilRunning(guest: Guest): Promise<OperationResult> {
   for (;;) {
-    const observation = await guest.look();
+    const observation = await guest.observe();
     if (isRunning(observation)) return { ok: true };
     const description = describeFailure(observation);
     if (guest.left() <= 0) return timedOutResult(description);
@@ -123,7 +123,7 @@ function describeFailure(observation: Observation): string {
     case 'absent':
       return 'the guest disappeared after it was started';
     case 'silent':
-      return `cannot determine whether the guest is running: ${observation.words}`;
+      return `cannot determine whether the guest is running: ${observation.message}`;
   }
 }
 
@@ -138,7 +138,7 @@ async function untilHealthy(guest: Guest): Promise<OperationResult> {
     if (guest.left() <= PROGRAM_PAUSE_MS)
       return timedOutResult(`the guest is running but not healthy: ${why}`);
     await guest.wait(PROGRAM_PAUSE_MS);
-    const observation = await guest.look();
+    const observation = await guest.observe();
     if (
       observation.kind === 'absent' ||
       (observation.kind === 'known' && kindOf(observation.domain) !== 'running')

@@ -14,7 +14,7 @@ import { findQemu } from './qemu-process.ts';
 import { saveGuest } from './saved-guest.ts';
 import { type GuestSettings, guestSettings } from './settings.ts';
 import { isLocalQemu, strayGuest } from './stray-guest.ts';
-import { endJob, PATIENCE_MS } from './stuck-job.ts';
+import { endJob, JOB_TIMEOUT_MS } from './stuck-job.ts';
 
 /** Time allowed for destroying a guest. libvirt waits 10 s for a hung QEMU and then kills it. */
 export const DESTROY_MS: Millis = 45_000;
@@ -45,12 +45,12 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   const button = createPowerButton(guest, () => Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)));
   const { clock } = operation.ports;
   const began = clock.now();
-  let observation = await guest.look();
+  let observation = await guest.observe();
   let seen = false;
   let ready = false;
   let unanswered = 0;
   // After the deadline, the last known state is more informative than another query.
-  for (; ; observation = guest.left() > 0 ? await guest.look() : observation) {
+  for (; ; observation = guest.left() > 0 ? await guest.observe() : observation) {
     if (resident && isMovedExternally(observation))
       return { ok: false, reason: MOVED_EXTERNALLY, timedOut: false, movedAway: true };
     const over = await conclude(guest, observation);
@@ -61,7 +61,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     if (over !== undefined) return over;
     const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
     seen ||= kind !== undefined;
-    if (kind === 'busy' && clock.now() - began >= PATIENCE_MS) {
+    if (kind === 'busy' && clock.now() - began >= JOB_TIMEOUT_MS) {
       await endJob(guest);
       continue;
     }
@@ -127,10 +127,10 @@ async function conclude(guest: Guest, observation: Observation): Promise<Operati
     case 'silent': {
       if (isLocalQemu(guest.uri) && (await findQemu(guest.operation.ports.files, guest.name)).kind === 'gone')
         return { ok: true };
-      if (guest.cancelled()) return failed(`canceled; ${observation.words}`);
-      if (observation.missing) return failed(observation.words);
+      if (guest.cancelled()) return failed(`canceled; ${observation.message}`);
+      if (observation.missing) return failed(observation.message);
       return guest.left() <= 0
-        ? timedOutResult(`cannot determine whether the guest has stopped: ${observation.words}`)
+        ? timedOutResult(`cannot determine whether the guest has stopped: ${observation.message}`)
         : undefined;
     }
   }
@@ -175,7 +175,7 @@ function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButt
     next = clock.now() + PRESS_AGAIN_MS;
     if (answer.kind !== 'silent') presses += 1;
     if (answer.kind !== 'silent' || guest.cancelled()) return;
-    const answers = (await guest.look()).kind !== 'silent';
+    const answers = (await guest.observe()).kind !== 'silent';
     hangs = plain && !busy && answer.late && answers;
     if (hangs) guest.operation.log.warn({}, 'QEMU is hung and did not accept the power button press');
     if (!answers && presses === 0) end = undefined;

@@ -9,7 +9,7 @@ import { kindOf } from './domain-state.ts';
 import type { Guest } from './guest.ts';
 
 /** How long a start or stop waits for a libvirt job. A reboot takes only seconds. */
-export const PATIENCE_MS: Millis = 20_000;
+export const JOB_TIMEOUT_MS: Millis = 20_000;
 /** Time for libvirt to detect that the copy is gone, and to finish a job that is not stuck. */
 const NOTICE_MS: Millis = 5_000;
 const POLL_MS: Millis = 500;
@@ -28,7 +28,7 @@ export async function endJob(guest: Guest): Promise<void> {
 }
 
 async function isBusy(guest: Guest): Promise<boolean> {
-  const observation = await guest.look();
+  const observation = await guest.observe();
   return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
 }
 

@@ -79,9 +79,9 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
       const isIdle =
         answer.kind === 'done' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
       // A suspend that timed out may have taken effect, and a reported failure gets the other copy paused too.
-      return isIdle || isPaused(await guest.look()) ? { ok: true } : failed(answer.words);
+      return isIdle || isPaused(await guest.observe()) ? { ok: true } : failed(answer.message);
     }
-    if (answer.kind !== 'done') return failed(answer.words);
+    if (answer.kind !== 'done') return failed(answer.message);
   }
   await removeHandoverNote(operation);
   return { ok: true };

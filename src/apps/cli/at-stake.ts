@@ -1,6 +1,6 @@
 /** Lists the services that may be running on a node before it is fenced or confirmed down. */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { firstOf } from '#src/conditions/words.ts';
+import { firstOf } from '#src/conditions/format.ts';
 
 const MOST_NAMES = 5;
 

@@ -49,11 +49,11 @@ function memberTable(view: ClustatView, { width, member }: TextOptions): readonl
 }
 
 function memberState(view: ClustatView, member: ClustatMember): string {
-  const words = [member.online ? 'Online' : 'Offline'];
-  if (member.local) words.push('Local');
-  if (member.online && view.manages) words.push('rgmanager');
-  if (member.standby) words.push('Standby');
-  return words.join(', ');
+  const labels = [member.online ? 'Online' : 'Offline'];
+  if (member.local) labels.push('Local');
+  if (member.online && view.manages) labels.push('rgmanager');
+  if (member.standby) labels.push('Standby');
+  return labels.join(', ');
 }
 
 function serviceLines(view: ClustatView, options: TextOptions): readonly string[] {
@@ -83,11 +83,11 @@ function stateText(service: ClustatService): string {
 }
 
 function longLines(service: ClustatService): readonly string[] {
-  const { sum, words } = flagsOf(service);
+  const { sum, labels } = flagsOf(service);
   return [
     `Service Name      : ${service.name}`,
     `  Current State   : ${service.stateText} (${service.state})`,
-    `  Flags           : ${words.join(', ') || 'none'} (${sum})`,
+    `  Flags           : ${labels.join(', ') || 'none'} (${sum})`,
     `  Owner           : ${service.owner}`,
     `  Last Owner      : ${service.lastOwner}`,
     `  Last Transition : ${ctime(service.transition)}`,

@@ -94,10 +94,10 @@ const UNKNOWN = [115, 'uninitialized'] as const;
 /** The names of the flags that are set, in rgmanager's order, and the sum of their values. */
 export function flagsOf({ frozen, partial }: ClustatService): {
   readonly sum: number;
-  readonly words: readonly string[];
+  readonly labels: readonly string[];
 } {
-  const words = [...(frozen ? ['frozen'] : []), ...(partial ? ['partial'] : [])];
-  return { sum: (frozen ? 1 : 0) + (partial ? 2 : 0), words };
+  const labels = [...(frozen ? ['frozen'] : []), ...(partial ? ['partial'] : [])];
+  return { sum: (frozen ? 1 : 0) + (partial ? 2 : 0), labels };
 }
 
 /** Whether the owner column shows the last owner, in brackets. */

@@ -56,7 +56,7 @@ function group(service: ClustatService): string {
     state: service.state,
     state_str: service.stateText,
     flags: flags.sum,
-    flags_str: flags.words.join(' '),
+    flags_str: flags.labels.join(' '),
     owner: service.owner,
     last_owner: service.lastOwner,
     restarts: service.restarts,

@@ -77,16 +77,16 @@ async function runDemo(options: DemoOptions): Promise<number> {
   const clock = createClock();
   const cluster = await prepareCluster(DEMO_CLUSTER, { clock, random: createRandom() });
   const observer = observe(clock);
-  const teller = createDemoPrinter({ clock, print, paint: palette(), width: width(), nodes: NODES });
-  observer.onSeen(teller.hear);
+  const printer = createDemoPrinter({ clock, print, paint: palette(), width: width(), nodes: NODES });
+  observer.onSeen(printer.hear);
   const interrupted = new Promise<number>((resolve) => {
     process.once('SIGINT', () => resolve(130));
     process.once('SIGTERM', () => resolve(143));
   });
   try {
-    return await Promise.race([interrupted, runScenario({ clock, cluster, observer, teller }, options)]);
+    return await Promise.race([interrupted, runScenario({ clock, cluster, observer, printer }, options)]);
   } catch (error) {
-    teller.flush();
+    printer.flush();
     const logs = cluster.nodes.map((node) => `--- last lines of ${node.name}'s log\n${node.logTail(15)}`);
     throw new CliError(`the demo failed: ${errorMessage(error)}\n${logs.join('\n')}`);
   } finally {
@@ -99,11 +99,11 @@ interface Stage {
   readonly clock: Clock;
   readonly cluster: Cluster;
   readonly observer: Observer;
-  readonly teller: DemoPrinter;
+  readonly printer: DemoPrinter;
 }
 
 async function runScenario(stage: Stage, options: DemoOptions): Promise<number> {
-  const { clock, cluster, observer, teller } = stage;
+  const { clock, cluster, observer, printer } = stage;
   const [victim, survivor] = cluster.nodes as readonly [LocalNode, LocalNode];
   const mayDie = new Set<LocalNode>();
   const boot = (node: LocalNode): void => {
@@ -113,8 +113,8 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
     observer.attach(node);
   };
 
-  teller.say(OPENING(cluster.folder));
-  teller.open(FORMING, clock.wall());
+  printer.print(OPENING(cluster.directory));
+  printer.open(FORMING, clock.wall());
   for (const node of cluster.nodes) boot(node);
   const run = SERVICES.map((service) => ({ service, home: service === 'service:files' ? SURVIVOR : VICTIM }));
   await observer.until('the services start on their preferred nodes', STEP_TIMEOUT_MS, () =>
@@ -125,8 +125,8 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   const moved = run.filter(({ home }) => home === VICTIM).map(({ service }) => service);
   mayDie.add(victim);
   const killed = clock.wall();
-  teller.open(DYING, killed);
-  teller.note('kill', killed, `${VICTIM} is down, and ${SURVIVOR} has not detected it yet`);
+  printer.open(DYING, killed);
+  printer.note('kill', killed, `${VICTIM} is down, and ${SURVIVOR} has not detected it yet`);
   await victim.kill();
   await observer.until(`the services of ${VICTIM} start on ${SURVIVOR}`, STEP_TIMEOUT_MS, () =>
     moved.every((service) => startOn(observer.all, killed, service, SURVIVOR)) ? true : undefined,
@@ -136,17 +136,17 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   );
   await closeAct(stage);
 
-  teller.open(RETURNING, killed);
+  printer.open(RETURNING, killed);
   boot(victim);
   const result = await observer.until(`the services move back to ${VICTIM}`, STEP_TIMEOUT_MS, () =>
     outcome(observer.all, killed, moved),
   );
-  await teller.close();
+  await printer.close();
   const status = await createControlClient(survivor.socket).status();
   print('');
   for (const line of endingTable(status, result, SERVICES)) print(line);
   print('');
-  teller.say(endingText(result));
+  printer.print(endingText(result));
   if (options.keep) print(demoUsageHints(cluster.nodes));
   if (options.json) print(JSON.stringify(result));
   if (!options.keep) return result.ok ? 0 : 1;
@@ -160,8 +160,8 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
 }
 
 /** Finishes an act. On a terminal, it pauses to give the user time to read. */
-async function closeAct({ clock, observer, teller }: Stage): Promise<void> {
-  await teller.close();
+async function closeAct({ clock, observer, printer }: Stage): Promise<void> {
+  await printer.close();
   if (process.stdout.isTTY) await pause(clock, READING_MS, observer.closed);
   // Nothing may be started once the cleanup has begun.
   if (observer.closed.aborted) throw new Error(String(observer.closed.reason));

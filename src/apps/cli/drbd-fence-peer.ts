@@ -27,13 +27,13 @@ const TRY_AGAIN_AFTER = 250;
 const clock = createClock();
 
 await run(NAME, async () => {
-  const patience = timeoutOf(process.argv.slice(2)) * 1_000;
+  const timeout = timeoutOf(process.argv.slice(2)) * 1_000;
   const call = drbdCall(process.env);
   if (call === undefined)
     throw new CliError('DRBD_RESOURCE is not set. This handler must be called by DRBD (see docs/drbd.md)', 1);
   const path = socketPath();
   const client = createControlClient(path);
-  const answer = await ask(client, { ...call, patience }).catch(async (error: unknown) => {
+  const answer = await ask(client, { ...call, patience: timeout }).catch(async (error: unknown) => {
     await saveRequest(path, call);
     throw error;
   });

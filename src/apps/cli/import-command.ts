@@ -70,7 +70,7 @@ export async function importCommand(options: ImportCommandOptions): Promise<numb
       systemd: options.systemd === true,
       noFencing: options.fencing === false,
       stonithFile: await readStonithFile(files, haCf),
-      folder: CONFIG_DIRECTORY,
+      directory: CONFIG_DIRECTORY,
     },
   );
   const notes = [...result.notes];

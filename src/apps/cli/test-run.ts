@@ -17,7 +17,7 @@ import { createFiles } from '#src/host/files.ts';
 import { errorMessage, type Files, type Log } from '#src/host/ports.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
-import { lookAt, startTree, stopTree } from '#src/resources/node/tree-runner.ts';
+import { monitorResource, startTree, stopTree } from '#src/resources/node/tree-runner.ts';
 import { readHostname } from './hostname.ts';
 import { CliError } from './run.ts';
 import { print, printError } from './terminal.ts';
@@ -130,9 +130,9 @@ function createBench(options: {
     },
     status: async (service) => {
       const cancel = interruptible();
-      const probes: (Awaited<ReturnType<typeof lookAt>> & { readonly resource: string })[] = [];
+      const probes: (Awaited<ReturnType<typeof monitorResource>> & { readonly resource: string })[] = [];
       for (const resource of startOrder(service)) {
-        const probed = await lookAt(deps, service.id, resource, cancel, { probe: true });
+        const probed = await monitorResource(deps, service.id, resource, cancel, { probe: true });
         probes.push({ ...probed, resource: resource.id });
         const reason = probed.reason === '' ? '' : ` (${probed.reason})`;
         if (!json) print(oneLine(`[status] ${resource.id}: ${probed.status.replace('-', ' ')}${reason}`));

@@ -20,10 +20,10 @@ export function parse(text: string, name: string): Promise<ReadFile> {
 export function complete(
   text: string,
   name: string,
-  inForce: string | undefined,
+  activeText: string | undefined,
   isNew: boolean,
 ): Promise<ReadFile> {
-  return read({ text, name, restore: { inForce, isNew } });
+  return read({ text, name, restore: { inForce: activeText, isNew } });
 }
 
 /** See {@link questionsFor}. Never rejects. */

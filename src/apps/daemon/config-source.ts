@@ -19,7 +19,7 @@ export const DEFAULT_CONFIG = '/etc/picket/cluster.xml';
 const NEW_MODE = 0o640;
 
 /**
- * `path` is the file, and `folder` stores the versions. The last active version takes precedence over a newer file,
+ * `path` is the file, and `directory` stores the versions. The last active version takes precedence over a newer file,
  * which must be pushed first. Throws SettingsError if there is no usable configuration, and LaterFormatError if the
  * stored data was written by a newer version of Picket.
  */
@@ -27,14 +27,14 @@ export async function openConfiguration(
   files: Files,
   log: Log,
   path: string,
-  folder: string,
+  directory: string,
   { records }: DurableState,
 ): Promise<ConfigurationSource> {
-  const store = createConfigStore(files, folder, log);
+  const store = createConfigStore(files, directory, log);
   await store.open();
-  const inForce = await storedVersion(store.get, configRecord(toLedger(records))?.digest);
-  const file = await readFile(files, path, inForce?.text);
-  const first = inForce ?? file.configuration;
+  const activeText = await storedVersion(store.get, configRecord(toLedger(records))?.digest);
+  const file = await readFile(files, path, activeText?.text);
+  const first = activeText ?? file.configuration;
   if (first === undefined) throw new SettingsError(file.problems);
   const { mode = 0 } = (await files.stat(path)) ?? {};
   const exposed = file.hasSecrets === true ? exposure(path, mode) : undefined;
@@ -61,7 +61,7 @@ async function storedVersion(
 }
 
 /** Reads and validates cluster.xml. If the default file is missing, it falls back to cluster.conf. Never rejects. */
-async function readFile(files: Files, path: string, inForce: string | undefined): Promise<ReadFile> {
+async function readFile(files: Files, path: string, activeText: string | undefined): Promise<ReadFile> {
   try {
     let name = path;
     let bytes = await files.read(path);
@@ -69,7 +69,7 @@ async function readFile(files: Files, path: string, inForce: string | undefined)
       name = OLD_CONFIG;
       bytes = await files.read(OLD_CONFIG);
     }
-    if (bytes !== undefined) return complete(decodeText(bytes), name, inForce, false);
+    if (bytes !== undefined) return complete(decodeText(bytes), name, activeText, false);
     const problem = `${path} does not exist. Create it (see cluster.xml.example), or use --config FILE`;
     return { configuration: undefined, problems: [problem] };
   } catch (error) {

@@ -10,7 +10,7 @@ export interface Contents {
   readonly cluster: string;
   readonly span: Span;
   /** The directory and the collected part of each node. */
-  readonly parts: readonly { readonly folder: string; readonly part: HostPart }[];
+  readonly parts: readonly { readonly directory: string; readonly part: HostPart }[];
   readonly missing: readonly Missing[];
   readonly hasTimeline: boolean;
   readonly stamp: (at: number) => string;
@@ -34,9 +34,9 @@ export function readme(contents: Contents): string {
     'names and addresses of hosts and guests.',
     '',
     'Nodes',
-    ...parts.map(({ folder, part }) => {
-      const name = folder === part.node ? '' : ` (${part.node})`;
-      return `  ${folder}/${name}  Picket ${part.version}, collected at ${second(part.at)} (that node's clock)`;
+    ...parts.map(({ directory, part }) => {
+      const name = directory === part.node ? '' : ` (${part.node})`;
+      return `  ${directory}/${name}  Picket ${part.version}, collected at ${second(part.at)} (that node's clock)`;
     }),
     ...missing.map(({ node, why }) => `  ${node}  MISSING: ${why}`),
   ];
@@ -59,7 +59,7 @@ function filesOf(parts: Contents['parts']): readonly (readonly [string, string])
   return [...names].map(([name, what]) => {
     const having = parts.filter(({ part }) => part.files.some((file) => file.name === name));
     const where =
-      having.length === parts.length ? '' : ` (only ${having.map(({ folder }) => folder).join(', ')})`;
+      having.length === parts.length ? '' : ` (only ${having.map(({ directory }) => directory).join(', ')})`;
     return [name, `${what}${where}`];
   });
 }

@@ -1,9 +1,9 @@
 /** The files that every cluster host needs: cluster.xml, the key, and the files that fence devices read. */
 import type { ClusterConfig } from '#src/config/model.ts';
-import { FOLDER } from './inventory.ts';
+import { CONFIG_DIRECTORY } from './inventory.ts';
 
-export const CLUSTER_FILE = `${FOLDER}/cluster.xml`;
-export const KEY_FILE = `${FOLDER}/authkey`;
+export const CLUSTER_FILE = `${CONFIG_DIRECTORY}/cluster.xml`;
+export const KEY_FILE = `${CONFIG_DIRECTORY}/authkey`;
 
 /** The paths other than cluster.xml: the key file first, then password files and password scripts. */
 export function supportingFiles({
@@ -17,5 +17,5 @@ export function supportingFiles({
   );
   const args = scripts.flatMap((script) => script?.split(/\s+/) ?? []);
   // System programs such as /bin/cat already exist on the other hosts.
-  return [...new Set([heartbeat.auth, ...args.filter((word) => word.startsWith('/etc/'))])];
+  return [...new Set([heartbeat.auth, ...args.filter((arg) => arg.startsWith('/etc/'))])];
 }

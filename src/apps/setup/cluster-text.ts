@@ -2,7 +2,7 @@
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
 import { compatibleDriver } from '#src/fencing/drivers/select.ts';
-import { FOLDER } from './inventory.ts';
+import { CONFIG_DIRECTORY } from './inventory.ts';
 import type { HostFile } from './place-files.ts';
 
 export interface ClusterAnswers {
@@ -123,5 +123,5 @@ function deviceName(node: string): string {
 }
 
 function passwordFile(node: string): string {
-  return `${FOLDER}/fence-${deviceName(node)}.passwd`;
+  return `${CONFIG_DIRECTORY}/fence-${deviceName(node)}.passwd`;
 }

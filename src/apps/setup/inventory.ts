@@ -26,7 +26,7 @@ export interface HostInventory {
 }
 
 /** The configuration directory on every host. */
-export const FOLDER = '/etc/picket';
+export const CONFIG_DIRECTORY = '/etc/picket';
 
 /** Sets the standard PATH for root, which may be incomplete over SSH. */
 export const PATH_LINE =
@@ -47,13 +47,13 @@ part watchdog ls /dev/watchdog
 part program sh -c 'command -v picketd'
 part unit systemctl is-active picket.service
 part old ls /etc/cluster/cluster.conf
-part files ls ${FOLDER}
+part files ls ${CONFIG_DIRECTORY}
 true`;
 /** Up to four parts may each hang for 10 s. */
 const PROBE_TIMEOUT_MS: Millis = 60_000;
 
 /** Inspects the shell's host. `login` is extra time in ms for an interactive login. Rejects with HostError. */
-export async function lookAt(shell: Shell, login: Millis = 0): Promise<HostInventory> {
+export async function readInventory(shell: Shell, login: Millis = 0): Promise<HostInventory> {
   return parseHostInventory((await shell.run(SCRIPT, PROBE_TIMEOUT_MS + login)).stdout);
 }
 

@@ -47,7 +47,7 @@ export interface PlacedHost {
   readonly name: string;
   /** The specified addresses, one per network. Empty if they must be detected. */
   readonly ips: readonly string[];
-  readonly look: Pick<HostInventory, 'interfaces'> | undefined;
+  readonly inventory: Pick<HostInventory, 'interfaces'> | undefined;
 }
 
 /** The specified heartbeat networks, completed from the hosts' addresses, or else all shared networks. */
@@ -56,12 +56,12 @@ export function heartbeatNetworks(
 ): readonly SharedNetwork[] | { readonly problem: string } {
   const model = hosts.find(({ ips }) => ips.length > 0);
   if (model === undefined) {
-    const found = sharedNetworks(hosts.map(({ look }) => look ?? { interfaces: [] }));
+    const found = sharedNetworks(hosts.map(({ inventory }) => inventory ?? { interfaces: [] }));
     if (found.length > 0) return found;
     return { problem: `${hosts.map(({ name }) => name).join(' and ')} have no network in common` };
   }
   const rows: (readonly string[])[] = [];
-  for (const { name, ips, look } of hosts) {
+  for (const { name, ips, inventory } of hosts) {
     if (ips.length > 0 && ips.length !== model.ips.length)
       return {
         problem: `${name} has ${ips.length} addresses, but ${model.name} has ${model.ips.length}. Specify one address per network`,
@@ -69,7 +69,7 @@ export function heartbeatNetworks(
     const row: readonly (string | undefined)[] =
       ips.length > 0
         ? ips
-        : model.ips.map((ip) => (look === undefined ? undefined : addressToward(look, ip)));
+        : model.ips.map((ip) => (inventory === undefined ? undefined : addressToward(inventory, ip)));
     const gap = row.indexOf(undefined);
     if (gap >= 0) return { problem: `${name} has no address in the network of ${model.ips[gap]}` };
     rows.push(row.filter((ip) => ip !== undefined));
@@ -78,7 +78,7 @@ export function heartbeatNetworks(
     const ips = rows.map((row) => row[index] ?? '');
     return {
       name: networkName(
-        hosts.map(({ look }, host) => interfaceOf(look, ips[host])),
+        hosts.map(({ inventory }, host) => interfaceOf(inventory, ips[host])),
         index,
       ),
       ips,
@@ -86,8 +86,8 @@ export function heartbeatNetworks(
   });
 }
 
-function interfaceOf(look: PlacedHost['look'], ip: string | undefined): string | undefined {
-  return look?.interfaces.find(({ addresses }) => addresses.some((address) => address.ip === ip))?.name;
+function interfaceOf(inventory: PlacedHost['inventory'], ip: string | undefined): string | undefined {
+  return inventory?.interfaces.find(({ addresses }) => addresses.some((address) => address.ip === ip))?.name;
 }
 
 /** Uses the interface name if it is the same on all reachable hosts. */

@@ -95,6 +95,6 @@ function write(path: string, text: string): string {
   return `base64 -d >${quoted(path)} <<'${END}'\n${lines}\n${END}\n`;
 }
 
-function quoted(word: string): string {
-  return commandLine({ command: [word] });
+function quoted(arg: string): string {
+  return commandLine({ command: [arg] });
 }

@@ -21,7 +21,7 @@ export interface FileSystem {
 export type ServicePart = 'address' | 'fileSystem' | 'unit';
 
 export interface ServiceKind {
-  readonly word: string;
+  readonly name: string;
   readonly summary: string;
   /** The required part. */
   readonly needs: ServicePart;
@@ -34,17 +34,17 @@ export interface ServiceKind {
 const NO_UNIT = /^$/;
 
 export const SERVICE_KINDS: readonly ServiceKind[] = [
-  { word: 'address', summary: 'a floating IP address', needs: 'address', offers: [], units: NO_UNIT },
-  { word: 'filesystem', summary: 'a file system', needs: 'fileSystem', offers: ['address'], units: NO_UNIT },
+  { name: 'address', summary: 'a floating IP address', needs: 'address', offers: [], units: NO_UNIT },
+  { name: 'filesystem', summary: 'a file system', needs: 'fileSystem', offers: ['address'], units: NO_UNIT },
   {
-    word: 'web',
+    name: 'web',
     summary: 'a web server',
     needs: 'unit',
     offers: ['address', 'fileSystem'],
     units: /^(?:nginx|apache2|httpd|lighttpd|caddy|haproxy|varnish)$/,
   },
   {
-    word: 'database',
+    name: 'database',
     summary: 'a database',
     needs: 'unit',
     offers: ['address', 'fileSystem'],

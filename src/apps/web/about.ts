@@ -9,7 +9,7 @@ import { commandLine } from '#src/conditions/step.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import { clockTime, since } from '#src/views/times.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
-import { wordsOf } from '#src/views/web/words.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
 
 /** `known` is the latest status. Rejects with ControlError if the name is unknown or picketd does not respond. */
 export async function describeSubject(
@@ -48,7 +48,7 @@ function describeWhy(
   return {
     is: from === null ? is : `${is} since ${since(from, now)}`,
     because: because.join('; '),
-    next: next.map(({ text, steps }) => wordsOf(text, steps)),
+    next: next.map(({ text, steps }) => richTextOf(text, steps)),
     known: known.map(({ at, text }) => ({ time: clockTime(at, now), text })),
   };
 }

@@ -4,8 +4,8 @@ import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
 import type { EventView, Live } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
-import { wordsOf } from '#src/views/web/words.ts';
-import type { Desk } from './orders/desk.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
+import type { CommandHandler } from './orders/handler.ts';
 import type { Seen, Watcher } from './watcher.ts';
 
 export interface LiveStreams {
@@ -22,13 +22,17 @@ export interface LiveStreams {
 const BACKLOG_LIMIT = 4 * 1024 * 1024;
 const EVENTS_SHOWN = 100;
 
-export function createLiveStreams(watcher: Watcher, desk: Desk, clock: Clock): LiveStreams {
+export function createLiveStreams(
+  watcher: Watcher,
+  commandHandler: CommandHandler,
+  clock: Clock,
+): LiveStreams {
   const open = new Map<ServerResponse, Cancel>();
   let leave: (() => void) | undefined;
   const show = (): void => {
     if (open.size === 0) return;
     // The message is built once for all browsers.
-    const text = message(watcher.seen, desk);
+    const text = message(watcher.seen, commandHandler);
     for (const response of open.keys()) {
       response.write(text);
       if (response.writableLength > BACKLOG_LIMIT) response.destroy();
@@ -37,7 +41,7 @@ export function createLiveStreams(watcher: Watcher, desk: Desk, clock: Clock): L
   return {
     join(response, until) {
       response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
-      response.write(message(watcher.seen, desk));
+      response.write(message(watcher.seen, commandHandler));
       open.set(
         response,
         clock.after(until - clock.wall(), () => response.end()),
@@ -59,12 +63,12 @@ export function createLiveStreams(watcher: Watcher, desk: Desk, clock: Clock): L
   };
 }
 
-function message(seen: Seen, desk: Desk): string {
+function message(seen: Seen, commandHandler: CommandHandler): string {
   const { status, events, error } = seen;
   const live: Live = {
-    problem: error === undefined ? null : wordsOf(error.message, error.steps),
+    problem: error === undefined ? null : richTextOf(error.message, error.steps),
     view: status === undefined ? null : pageView(status, events),
-    orders: desk.view(events),
+    orders: commandHandler.view(events),
     events: events
       .slice(-EVENTS_SHOWN)
       .reverse()
@@ -77,7 +81,7 @@ function message(seen: Seen, desk: Desk): string {
 }
 
 /** Returns the events of one failover, with times relative to the first. */
-export function storyOf({ events }: Seen, failover: string): readonly EventView[] {
+export function timelineOf({ events }: Seen, failover: string): readonly EventView[] {
   const own = events.filter((event) => event.failover === failover);
   const begin = own[0]?.at ?? 0;
   return own.map(({ sequence, at, name, message: text }) => {

@@ -10,11 +10,11 @@ import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
-import type { AboutView, EventView, ExamView, SessionView, WhatIfView } from '#src/views/web/model.ts';
+import type { AboutView, DoctorView, EventView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import type { Access, Pass } from './access.ts';
 import { cookieOf, objection, type Place } from './guard.ts';
 import type { LiveStreams } from './live-streams.ts';
-import type { Desk } from './orders/desk.ts';
+import type { CommandHandler } from './orders/handler.ts';
 import type { PageFile } from './page-files.ts';
 
 export interface WebOptions {
@@ -26,12 +26,12 @@ export interface WebOptions {
   readonly page: ReadonlyMap<string, PageFile>;
   readonly access: Access;
   readonly audience: LiveStreams;
-  readonly desk: Desk;
+  readonly commandHandler: CommandHandler;
   readonly about: (name: string) => Promise<AboutView>;
   /** Returns the events of the failover with this ID. */
-  readonly story: (failover: string) => readonly EventView[];
+  readonly timeline: (failover: string) => readonly EventView[];
   /** Returns the findings of `picket doctor`. */
-  readonly exam: () => Promise<ExamView>;
+  readonly doctor: () => Promise<DoctorView>;
   /** Returns the results of `picket simulate --all`. */
   readonly whatIf: () => Promise<WhatIfView>;
   readonly clock: Clock;
@@ -147,7 +147,7 @@ async function dispatch(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const { page, audience, place, desk } = options;
+  const { page, audience, place, commandHandler } = options;
   const { method = 'GET', headers, url = '/' } = request;
   const why = objection(method, headers, place);
   if (why !== undefined) throw new ProblemError(problem(403, why));
@@ -174,11 +174,11 @@ async function dispatch(
     }
     case 'GET /story': {
       passOf(options, request);
-      return send(response, { events: options.story(new URLSearchParams(search).get('id') ?? '') });
+      return send(response, { events: options.timeline(new URLSearchParams(search).get('id') ?? '') });
     }
     case 'POST /exam':
       operatorOf(options, request);
-      return send(response, await options.exam());
+      return send(response, await options.doctor());
     case 'POST /what-if':
       operatorOf(options, request);
       return send(response, await options.whatIf());
@@ -186,7 +186,11 @@ async function dispatch(
       const { who } = operatorOf(options, request);
       const body = await readBody(request, BODY_LIMIT);
       onlyFields(body, ['words', 'answer']);
-      const question = await desk.give(parseCommandLine(body['words']), textField(body, 'answer'), who);
+      const question = await commandHandler.give(
+        parseCommandLine(body['words']),
+        textField(body, 'answer'),
+        who,
+      );
       return send(response, { question: question ?? null });
     }
     default:
@@ -241,9 +245,7 @@ function sessionOf({ right, who, expires }: Pass, clock: Clock): SessionView {
 
 function parseCommandLine(value: unknown): readonly string[] {
   const isLine =
-    Array.isArray(value) &&
-    value.length > 0 &&
-    value.every((word) => typeof word === 'string' && word !== '');
+    Array.isArray(value) && value.length > 0 && value.every((arg) => typeof arg === 'string' && arg !== '');
   if (!isLine)
     throw new ProblemError(problem(400, '"words" must be a list of strings: a command and its arguments'));
   return value as readonly string[];

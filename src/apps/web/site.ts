@@ -1,13 +1,14 @@
 /** Assembles the site: one picketd watcher shared by all browsers, the command handler, and the web server. */
 import type { ControlClient } from '#src/api/client.ts';
 import { describeSubject } from './about.ts';
-import { createExam } from './exam.ts';
-import { createLiveStreams, storyOf } from './live-streams.ts';
-import { createDesk } from './orders/desk.ts';
+import { createDoctor } from './doctor.ts';
+import { createLiveStreams, timelineOf } from './live-streams.ts';
+import { createCommandHandler } from './orders/handler.ts';
 import { serveWeb, type WebOptions, type WebServer } from './server.ts';
 import { createWatcher } from './watcher.ts';
 
-export interface SiteOptions extends Omit<WebOptions, 'audience' | 'desk' | 'about' | 'story' | 'exam'> {
+export interface SiteOptions
+  extends Omit<WebOptions, 'audience' | 'commandHandler' | 'about' | 'timeline' | 'doctor'> {
   /** Client for queries. It uses the public socket, which is not served by the heartbeat thread. */
   readonly reader: ControlClient;
   readonly commander: ControlClient;
@@ -17,17 +18,17 @@ export interface SiteOptions extends Omit<WebOptions, 'audience' | 'desk' | 'abo
 export function openSite({ reader, commander, ...options }: SiteOptions): Promise<WebServer> {
   const { clock } = options;
   const watcher = createWatcher(reader, clock);
-  const desk = createDesk(commander, clock, () => {
+  const commandHandler = createCommandHandler(commander, clock, () => {
     audience.show();
     watcher.hurry();
   });
-  const audience = createLiveStreams(watcher, desk, clock);
+  const audience = createLiveStreams(watcher, commandHandler, clock);
   return serveWeb({
     ...options,
     audience,
-    desk,
+    commandHandler,
     about: (name) => describeSubject(reader, name, watcher.seen.status),
-    exam: createExam(commander, clock),
-    story: (failover) => storyOf(watcher.seen, failover),
+    doctor: createDoctor(commander, clock),
+    timeline: (failover) => timelineOf(watcher.seen, failover),
   });
 }

@@ -15,7 +15,7 @@ import { MASK } from '#src/config/secrets/secrets.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 import type { WhatIfView } from '#src/views/web/model.ts';
 import { TONES, tableOf } from '#src/views/web/tones.ts';
-import { once } from './exam.ts';
+import { once } from './doctor.ts';
 
 export interface WhatIfOptions {
   readonly client: ControlClient;

@@ -32,7 +32,7 @@ export interface ClusterRpc {
     timeout: Millis,
   ): Promise<Reply | Error>;
   /** As a member, sends a report to the coordinator. Resolves with false if it was not delivered. */
-  tell(report: ReportRequest): Promise<boolean>;
+  sendReport(report: ReportRequest): Promise<boolean>;
   /** As a member, forwards an operator's command to the coordinator. Never rejects. */
   forward(command: string, argument: object): Promise<CommandResult>;
   /** Sends a query that any member answers locally. Resolves with an Error if there is no reply. Never rejects. */

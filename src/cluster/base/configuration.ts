@@ -35,13 +35,13 @@ export interface ConfigurationSource {
   readonly parse: (text: string, name: string) => Promise<ReadFile>;
   /**
    * Like `parse`, for a text that is about to be applied. The checks are stricter, and masked values are filled in from
-   * `inForce`, the text of the active version. Never rejects.
+   * `activeText`, the text of the active version. Never rejects.
    */
-  readonly complete: (text: string, name: string, inForce: string) => Promise<ReadFile>;
+  readonly complete: (text: string, name: string, activeText: string) => Promise<ReadFile>;
   /** Returns the text with a different config_version, or undefined if it has no such attribute. */
   readonly withVersion: (text: string, version: number) => string | undefined;
-  /** `inForce`: see `complete`. */
-  readonly readFile: (inForce: string) => Promise<ReadFile>;
+  /** `activeText`: see `complete`. */
+  readonly readFile: (activeText: string) => Promise<ReadFile>;
   /** Replaces the file, preserving any draft that it contained. Rejects with HostError. */
   readonly writeFile: (text: string) => Promise<void>;
   /** Path of the file. */

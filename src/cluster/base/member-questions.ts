@@ -20,7 +20,7 @@ export const USE_DATA_QUESTION = 'drbd-use-data';
 export const LOCKSPACES_QUESTION = 'lockspaces';
 /** Asks for the health of the member and its host; see node-doctor.ts. */
 export const DOCTOR_QUESTION = 'doctor';
-/** Asks a member to collect its part of a report and return it in chunks; see report/desk.ts. */
+/** Asks a member to collect its part of a report and return it in chunks; see report/exchange.ts. */
 export const REPORT_QUESTION = 'report';
 
 const MEMBER_QUESTIONS = [

@@ -28,7 +28,7 @@ export interface DirectiveCommandsDeps extends RebootCommandsDeps {
 
 export interface DirectiveCommands {
   /** Issues an operator directive. Never rejects. */
-  say(command: RestrictCommand): Promise<CommandResult>;
+  issue(command: RestrictCommand): Promise<CommandResult>;
   /** Handles a directive as coordinator, including one forwarded by another node. */
   handleAsCoordinator(command: DirectiveCommand): Promise<CommandResult>;
   readonly reboots: RebootCommands;
@@ -44,7 +44,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   async function handleAsCoordinator(command: DirectiveCommand): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
-    return coordinator.told(await record(coordinator, command));
+    return coordinator.annotate(await record(coordinator, command));
   }
 
   async function record(coordinator: Coordinator, command: DirectiveCommand): Promise<CommandResult> {
@@ -66,8 +66,8 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
       case 'lock':
       case 'unlock': {
         const on = command.verb === 'lock';
-        const { already, inForce } = directives.say(LOCK, directiveRecord(on));
-        if (!(await inForce)) return viewChanged();
+        const { already, committed } = directives.issue(LOCK, directiveRecord(on));
+        if (!(await committed)) return viewChanged();
         if (already) return result('SUCCESS', `the cluster is already ${on ? 'locked' : 'unlocked'}`);
         const response = on
           ? 'the cluster is locked: no service will start until you run picket unlock'
@@ -77,8 +77,8 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
       case 'maintenance-on':
       case 'maintenance-off': {
         const on = command.verb === 'maintenance-on';
-        const { already, inForce } = directives.say(MAINTENANCE, directiveRecord(on));
-        if (!(await inForce)) return viewChanged();
+        const { already, committed } = directives.issue(MAINTENANCE, directiveRecord(on));
+        if (!(await committed)) return viewChanged();
         if (already) return result('SUCCESS', `maintenance is already ${on ? 'on' : 'off'}`);
         return result('SUCCESS', on ? MAINTENANCE_BEGINS : 'maintenance is off: services are managed again');
       }
@@ -91,7 +91,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     { who = '', wait, stop }: RestrictCommand,
   ): Promise<CommandResult> {
     const directiveRecord = { on: true, who, since: clock.wall(), ...(stop === true && { stop }) };
-    if (!(await directives.say(standbyKey(id), directiveRecord).inForce)) return viewChanged();
+    if (!(await directives.issue(standbyKey(id), directiveRecord).committed)) return viewChanged();
     const left = wait === true ? await drain.done(id) : drain.left(id);
     if (left === undefined) return viewChanged();
     if (directives.standby(id) === undefined)
@@ -105,15 +105,15 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     directiveRecord: DirectiveRecord,
   ): Promise<CommandResult> {
     if (rebooting.isGoing(id)) {
-      if (!(await directives.say(standbyKey(id), directiveRecord).inForce)) return viewChanged();
+      if (!(await directives.issue(standbyKey(id), directiveRecord).committed)) return viewChanged();
       const back = 'it will accept services again automatically when it rejoins';
       return result('FAIL', `${name} is already leaving to reboot; ${back}`);
     }
     const invitation = deps.loops().invite(id, directiveRecord.who);
     if (invitation !== undefined && !(await letIn(id, invitation))) return viewChanged();
-    const updates = [standbyKey(id), rebootKey(id)].map((key) => directives.say(key, directiveRecord));
-    const inForce = await Promise.all(updates.map((response) => response.inForce));
-    if (inForce.includes(false)) return viewChanged();
+    const updates = [standbyKey(id), rebootKey(id)].map((key) => directives.issue(key, directiveRecord));
+    const committed = await Promise.all(updates.map((response) => response.committed));
+    if (committed.includes(false)) return viewChanged();
     if (invitation !== undefined)
       return result('SUCCESS', `${name} is admitted: its earlier fences no longer count against it`);
     if (updates.every(({ already }) => already)) return result('SUCCESS', `${name} is not in standby`);
@@ -127,8 +127,8 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   return {
     handleAsCoordinator,
     reboots,
-    async say(command) {
-      if (!isDirectiveCommand(command)) return reboots.say(command);
+    async issue(command) {
+      if (!isDirectiveCommand(command)) return reboots.issue(command);
       const deadline = clock.now() + FORWARD_MS;
       for (;;) {
         const here = deps.coordinator() !== undefined;

@@ -13,7 +13,7 @@ export function createCommandDispatcher(deps: ServiceCommandsDeps): CommandDispa
   const queue = createCommandQueue({
     // The preferred node is resolved when the command starts, because the node may have joined or left by then.
     run: async (command, overruled) =>
-      coordinator.told(await commands.run(withPreferred(coordinator, command), overruled)),
+      coordinator.annotate(await commands.run(withPreferred(coordinator, command), overruled)),
     entry: (service) => coordinator.services.entry(service),
     nodeName: (id) => nameOfNode(deps.nodes(), id),
     clock,

@@ -205,10 +205,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded))
       return recordedAsDown(node, recorded.why);
     const why = confirmationReason(command);
-    const inForce = coordinator.fences.confirmDown(node.id, why);
-    if (inForce === undefined)
+    const committed = coordinator.fences.confirmDown(node.id, why);
+    if (committed === undefined)
       return result('INVAL', `${node.name} is not lost: there is nothing to confirm`);
-    if (await inForce) return recordedAsDown(node, why);
+    if (await committed) return recordedAsDown(node, why);
     return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
   }
 

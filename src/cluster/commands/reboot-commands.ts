@@ -52,7 +52,7 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   /** Reports that only a reset can recover this host. It is fenced once its services have moved away. */
   readonly needsReset: ResetRequest['needed'];
   /** Issues the directive. With `wait`, resolves when the node starts to reboot or the reboot fails. Never rejects. */
-  say(command: RestrictCommand): Promise<CommandResult>;
+  issue(command: RestrictCommand): Promise<CommandResult>;
   handleAsCoordinator(step: RebootStep): Promise<CommandResult>;
   /** Records why this node is not rebooting as requested. Resolves when that is recorded or has failed. */
   stays(why: string): Promise<void>;
@@ -97,7 +97,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
     const record = reset === undefined ? plain : { ...plain, reboot: { ...plain.reboot, reset } };
-    if (!(await directives.say(rebootKey(id), { ...record, ...(stop && { stop }) }).inForce))
+    if (!(await directives.issue(rebootKey(id), { ...record, ...(stop && { stop }) }).committed))
       return viewChanged();
     const failed = directives.reboot(id)?.reboot?.failed;
     if (failed !== undefined) return result('FAIL', notRebooted(name, failed));
@@ -126,7 +126,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     const record = directives.reboot(id);
     // If `told` is missing, this is a newer directive.
     const matches = record?.reboot?.told !== undefined && record.reboot.target.boot === target.boot;
-    if (matches && !(await directives.update(rebootKey(id), failing(record, why)).inForce))
+    if (matches && !(await directives.update(rebootKey(id), failing(record, why)).committed))
       return viewChanged();
     return result('SUCCESS', 'recorded');
   }
@@ -194,7 +194,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,
-    async say({ node: name, who = '', wait, stop = false, timeout: patience = LONGEST_WAIT_MS }) {
+    async issue({ node: name, who = '', wait, stop = false, timeout: patience = LONGEST_WAIT_MS }) {
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;

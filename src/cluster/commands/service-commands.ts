@@ -11,7 +11,7 @@ import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
-import { inState, mentions } from '#src/conditions/words.ts';
+import { inState, mentions } from '#src/conditions/format.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
@@ -46,7 +46,7 @@ const COMMAND_TIMEOUT_MS: Millis = 15 * 60_000;
 
 interface Waiter {
   /** Result of the command, once there is one. */
-  readonly look: () => CommandResult | undefined;
+  readonly poll: () => CommandResult | undefined;
   readonly resolve: (result: CommandResult) => void;
 }
 
@@ -64,12 +64,12 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return { code, message, owner: nameOf(entry?.owner ?? 0) };
   }
 
-  function wait(look: () => CommandResult | undefined, late: () => CommandResult): Promise<CommandResult> {
-    const now = look();
+  function wait(poll: () => CommandResult | undefined, late: () => CommandResult): Promise<CommandResult> {
+    const now = poll();
     if (now !== undefined) return Promise.resolve(now);
     const { promise, resolve } = Promise.withResolvers<CommandResult>();
     const waiter: Waiter = {
-      look,
+      poll,
       resolve: (value) => {
         cancel();
         waiters.delete(waiter);
@@ -122,7 +122,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         ),
     );
     // A command is done only when every member has stored its result (S8).
-    if (done.code !== 'SUCCESS' || (await services.inForce(id))) return done;
+    if (done.code !== 'SUCCESS' || (await services.committed(id))) return done;
     return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
   }
 
@@ -291,7 +291,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     },
     check() {
       for (const waiter of [...waiters]) {
-        const now = waiter.look();
+        const now = waiter.poll();
         if (now !== undefined) waiter.resolve(now);
       }
     },
@@ -316,7 +316,7 @@ function toEvent({ verb, who = '' }: ServiceCommand, target: NodeId): OperatorEv
 
 /** Dependencies of `clusvcadm -c` and `picket convalesce`, which start the stopped resources of a running service. */
 interface ConvalesceDeps {
-  readonly services: Pick<ServiceController, 'entry' | 'apply' | 'inForce'>;
+  readonly services: Pick<ServiceController, 'entry' | 'apply' | 'committed'>;
   readonly perform: (node: NodeId, service: string, operation: 'convalesce') => Promise<Performed>;
   readonly nodeName: (id: NodeId) => string | null;
 }
@@ -338,7 +338,7 @@ async function convalesce(deps: ConvalesceDeps, id: string): Promise<CommandResu
   }
   if (!performed.ok) return { code: 'FAIL', message: `still down: ${performed.reason}`, owner };
   services.apply(id, { type: 'parts', node: entry.owner, partial: [] });
-  if (!(await services.inForce(id))) {
+  if (!(await services.committed(id))) {
     return { code: 'AGAIN', message: 'the view changed during the command; see picket status', owner };
   }
   return { code: 'SUCCESS', message: `all resources of ${id} are running on ${owner}`, owner };

@@ -18,8 +18,8 @@ import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { inState } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { inState } from '#src/conditions/words.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -50,7 +50,7 @@ export interface ConfigCoordinator {
    * Checks whether the cluster has an active version, and continues any remaining work. Must be called once the
    * services can be queried, and after every change.
    */
-  look(): void;
+  recheck(): void;
   push(command: ConfigPushCommand): Promise<ConfigPushResult>;
   startsBlocked(): string | undefined;
   /** Reports a wait for an operator if the nodes' files differ, because only an operator can choose the right one. */
@@ -107,7 +107,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (stopped || (begun && late.length === 0)) return;
     timer = clock.after(RECHECK_MS, () => {
       if (late.some(follows)) deps.services().evaluate();
-      look();
+      recheck();
       watch();
     });
   }
@@ -333,7 +333,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (problem !== undefined) undecided = { ...problem, since: clock.wall() };
     if (comparing !== undefined) deps.log.error({}, comparing);
     deps.services().evaluate();
-    look();
+    recheck();
   }
 
   function nothingRuns(): boolean {
@@ -358,10 +358,10 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     return 'the nodes are comparing their newer cluster.xml files';
   }
 
-  function look(): void {
+  function recheck(): void {
     if (stopped || !deps.quorate()) return;
     if (!begun) begin();
-    if (comparing === undefined) rollout.look();
+    if (comparing === undefined) rollout.recheck();
   }
 
   watch();
@@ -373,7 +373,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   };
 
   return {
-    look,
+    recheck,
     push: (command) => push(command, true),
     startsBlocked: () => comparing ?? localConfig.behind() ?? (begun ? undefined : toCompare()),
     waits() {

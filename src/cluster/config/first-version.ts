@@ -18,7 +18,7 @@ export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName
   readonly path: string;
   readonly self: NodeId;
   readonly members: readonly NodeId[];
-  readonly localConfig: Pick<LocalConfig, 'look' | 'textOf' | 'file'>;
+  readonly localConfig: Pick<LocalConfig, 'query' | 'textOf' | 'file'>;
   /** Sends a request to a member. Resolves with an Error if it does not respond. Never rejects. */
   readonly ask: (node: NodeId, step: string, argument: object, timeout: Millis) => Promise<unknown>;
   readonly deadtime: () => Millis;
@@ -36,7 +36,7 @@ const RETRY_MS: Millis = 2_000;
 
 interface MemberVersions {
   readonly node: NodeId;
-  readonly look: ConfigVersions;
+  readonly versions: ConfigVersions;
 }
 
 /**
@@ -45,16 +45,16 @@ interface MemberVersions {
 export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
   const all = await queryMembers(deps);
   if (all === undefined) return undefined;
-  const highest = Math.max(...all.map(({ look }) => look.inUse.version));
-  const top = all.filter(({ look }) => look.inUse.version === highest);
+  const highest = Math.max(...all.map(({ versions }) => versions.inUse.version));
+  const top = all.filter(({ versions }) => versions.inUse.version === highest);
   const [first] = top;
   if (first === undefined) return undefined;
-  const { digest, meaning } = first.look.inUse;
+  const { digest, meaning } = first.versions.inUse;
   // Two versions of Picket may parse one text differently.
-  const differs = ({ look: { inUse } }: MemberVersions): boolean =>
+  const differs = ({ versions: { inUse } }: MemberVersions): boolean =>
     inUse.digest !== digest && inUse.meaning !== meaning;
   if (top.some(differs)) return conflict(highest, top, deps);
-  if (all.every(({ look }) => look.inUse.digest === digest)) await deps.settle(first.look.inUse);
+  if (all.every(({ versions }) => versions.inUse.digest === digest)) await deps.settle(first.versions.inUse);
   else await applyFrom(deps, first.node, digest, 'the highest version when the cluster first formed');
   return undefined;
 }
@@ -64,7 +64,8 @@ export async function takeNewFiles(deps: FirstDeps): Promise<void> {
   const { file } = deps.localConfig;
   if (file === undefined) return;
   const all = await queryMembers(deps);
-  if (all?.every(({ look }) => look.file?.digest === file.digest) !== true || !deps.nothingRuns()) return;
+  if (all?.every(({ versions }) => versions.file?.digest === file.digest) !== true || !deps.nothingRuns())
+    return;
   await applyFrom(deps, deps.self, file.digest, 'all nodes had the same newer file when the cluster started');
 }
 
@@ -76,19 +77,21 @@ async function queryMembers(deps: FirstDeps): Promise<readonly MemberVersions[] 
 }
 
 async function queryMember(deps: FirstDeps, node: NodeId): Promise<MemberVersions | undefined> {
-  if (node === deps.self) return { node, look: deps.localConfig.look() };
+  if (node === deps.self) return { node, versions: deps.localConfig.query() };
   for (let tries = 0; tries < TRIES && !deps.stopped(); tries++) {
-    const look = await deps.ask(node, 'look', {}, deps.deadtime());
-    if (!(look instanceof Error)) return { node, look: look as ConfigVersions };
-    deps.log.warn({ node, reason: look.message }, 'a member did not report its cluster.xml version');
+    const versions = await deps.ask(node, 'look', {}, deps.deadtime());
+    if (!(versions instanceof Error)) return { node, versions: versions as ConfigVersions };
+    deps.log.warn({ node, reason: versions.message }, 'a member did not report its cluster.xml version');
     await pause(deps.clock, RETRY_MS);
   }
   return undefined;
 }
 
 function conflict(version: number, all: readonly MemberVersions[], { nodeName, path }: FirstDeps): Advice {
-  const list = all.map(({ node, look }) => `${nodeName(node)} ${shortDigest(look.inUse.digest)}`).join(', ');
-  const different = [...Map.groupBy(all, ({ look }) => look.inUse.digest).values()].flatMap(
+  const list = all
+    .map(({ node, versions }) => `${nodeName(node)} ${shortDigest(versions.inUse.digest)}`)
+    .join(', ');
+  const different = [...Map.groupBy(all, ({ versions }) => versions.inUse.digest).values()].flatMap(
     ([one]) => one ?? [],
   );
   const condition = { kind: 'repaired', what: 'this is the correct file' } as const;

@@ -21,7 +21,7 @@ import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
 import { atStart, restartObjections, withRunning } from './restart-parts.ts';
 
-/** A member's reply to the `look` request: versions and digests. */
+/** A member's reply to the `query` request: versions and digests. */
 export interface ConfigVersions {
   readonly inUse: ConfigName;
   /** The file as read at daemon startup or at the last reload. */
@@ -52,7 +52,7 @@ export interface LocalConfig {
   follow(): void;
   /** Why starts are blocked here because this node is not using the active version; undefined if it is. */
   behind(): string | undefined;
-  look(): ConfigVersions;
+  query(): ConfigVersions;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
   prepare(text: string, digest: string): Promise<readonly string[]>;
   /** The text with that digest; undefined when it is not here. Never rejects. */
@@ -86,7 +86,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   /** Configurations that were checked here and are stored, by digest. */
   const held = new Map<string, Configuration>([[current.digest, current]]);
   let fetching: string | undefined;
-  let failure: { readonly digest: string; readonly words: string } | undefined;
+  let failure: { readonly digest: string; readonly message: string } | undefined;
   let noted: string | undefined;
   let stopped = false;
 
@@ -121,10 +121,10 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
       const text = (await source.store.get(digest)) ?? (await deps.fetch(digest));
       const wrong = text === undefined ? undefined : await keep(text, digest);
       if (text === undefined) {
-        const words = `no online member has its text; apply a newer version with picket config push`;
-        failure = { digest, words };
+        const message = `no online member has its text; apply a newer version with picket config push`;
+        failure = { digest, message };
       } else if (wrong !== undefined && wrong.length > 0) {
-        failure = { digest, words: `it cannot be used here: ${wrong[0]}` };
+        failure = { digest, message: `it cannot be used here: ${wrong[0]}` };
       }
       // By now another version may be active, or a push may have stored this one.
       follow();
@@ -164,8 +164,8 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
   function behind(): string | undefined {
     const record = active();
     if (record === undefined || record.digest === current.digest) return undefined;
-    const words = failure?.digest === record.digest ? failure.words : 'it is being fetched';
-    return `cluster.xml version ${record.version} is active, but this node uses version ${current.config.version}: ${words}`;
+    const message = failure?.digest === record.digest ? failure.message : 'it is being fetched';
+    return `cluster.xml version ${record.version} is active, but this node uses version ${current.config.version}: ${message}`;
   }
 
   async function complete(text: string, name: string): Promise<ReadFile> {
@@ -190,7 +190,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     },
     follow,
     behind,
-    look: () => ({
+    query: () => ({
       inUse: nameFor(current),
       file: file.configuration === undefined ? null : nameFor(file.configuration),
     }),
@@ -210,7 +210,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
         ...restartObjections(running, configuration.config),
         ...(await deps.hostObjections(configuration.config)),
       ];
-      if (objections.length > 0) return objections.map((words) => `${deps.nodeName}: ${words}`);
+      if (objections.length > 0) return objections.map((message) => `${deps.nodeName}: ${message}`);
       return keep(text, digest);
     },
     async textOf(digest) {

@@ -110,7 +110,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     use: (...next) => {
       redactor.learn(localConfig.current.secrets ?? []);
       deps.use(...next);
-      configCoordinator?.look();
+      configCoordinator?.recheck();
     },
     clock,
     log,
@@ -255,7 +255,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     },
     follow() {
       localConfig.follow();
-      configCoordinator?.look();
+      configCoordinator?.recheck();
     },
     async removed() {
       const ids = new Set(retiredServices(localConfig.config, deps.membership().agreement.ledger));
@@ -274,7 +274,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     async answer(from, { epoch, step, argument }) {
       switch (step) {
         case 'look':
-          return localConfig.look();
+          return localConfig.query();
         case 'fetch': {
           const text = await localConfig.textOf(textOf(argument, 'digest'));
           return text === undefined ? {} : { text };

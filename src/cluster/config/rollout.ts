@@ -27,7 +27,7 @@ export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeNa
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly services: () => Pick<
     ServiceController,
-    'entry' | 'apply' | 'evaluate' | 'inForce' | 'inDoubt' | 'doubt' | 'forget' | 'unplaced' | 'isPassing'
+    'entry' | 'apply' | 'evaluate' | 'committed' | 'inDoubt' | 'doubt' | 'forget' | 'unplaced' | 'isPassing'
   >;
   readonly perform: (node: NodeId, service: string, operation: Operation) => Promise<Performed>;
   /** Services in the ledger that the configuration does not have. */
@@ -47,7 +47,7 @@ export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeNa
 
 export interface Rollout {
   /** Takes every step that is currently possible. Must be called after every change. */
-  look(): void;
+  recheck(): void;
   /** Why that service may not start now; undefined when it may. */
   heldBack(service: string): string | undefined;
   /** Where and why a new service may still be running after a stop command; undefined once that is resolved. */
@@ -180,10 +180,10 @@ export function createRollout(deps: RolloutDeps): Rollout {
     const nodes = [...deps.members];
     const probes = await Promise.all(nodes.map((node) => deps.perform(node, id, 'probe')));
     if (probes.some(({ kind }) => kind !== 'done') || stopped) return false;
-    const found = probes.map((look, index) => ({
+    const found = probes.map((probe, index) => ({
       node: nodes[index] ?? 0,
-      state: look.kind === 'done' ? look.state : ('may-run' as const),
-      reason: look.reason,
+      state: probe.kind === 'done' ? probe.state : ('may-run' as const),
+      reason: probe.reason,
     }));
     const [first, ...others] = found
       .filter(({ state }) => state !== 'stopped')
@@ -199,7 +199,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
       for (const { node } of [first, ...left]) if (node !== owner.node) deps.services().doubt(id, node);
       takeOver(id, owner);
     }
-    await deps.services().inForce(id);
+    await deps.services().committed(id);
     const entry = deps.services().entry(id);
     // The entry is stored now, so that any later report that it is running refers to a known service.
     await store(id, undefined, entry === undefined ? undefined : [id, entry]);
@@ -249,18 +249,18 @@ export function createRollout(deps: RolloutDeps): Rollout {
     if (stopped) return;
     if (again) {
       deps.services().evaluate();
-      look();
+      recheck();
     } else {
       // Most waits end with a ledger change, but a node that did not respond or is not using the version yet has to
       // be polled.
       timer ??= deps.clock.after(RETRY_MS, () => {
         timer = undefined;
-        look();
+        recheck();
       });
     }
   }
 
-  function look(): void {
+  function recheck(): void {
     const record = deps.record();
     if (stopped || paused || record === undefined || !deps.follows(deps.self) || deps.lost().length > 0)
       return;
@@ -283,7 +283,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
   }
 
   return {
-    look,
+    recheck,
     heldBack,
     unclear: (id) => (deps.services().inDoubt(id) ? unclear.get(id) : undefined),
     gaveUp,
@@ -293,7 +293,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     },
     resume() {
       paused = false;
-      look();
+      recheck();
     },
     stop() {
       stopped = true;

@@ -68,7 +68,7 @@ export interface CoordinatorDeps
   /** Sends a service command to a member. `target` is the destination of a migration. */
   readonly perform: Perform;
   /** Reports why a migration has not finished yet, for the status. */
-  readonly reportMigrationProgress: (service: string, words: string) => void;
+  readonly reportMigrationProgress: (service: string, text: string) => void;
   readonly readBmcTimer: ReadBmcTimer;
   readonly fenceAsked: (node: NodeId) => RequestedFenceAction | undefined;
   /** See DurableBox.knowsPast. */
@@ -99,7 +99,7 @@ export interface Coordinator {
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Prepares the result of a stored directive for the operator; see partition-warning.ts. */
-  told(result: CommandResult): CommandResult;
+  annotate(result: CommandResult): CommandResult;
   /** Why this view cannot currently decide about lost nodes and their services; undefined if it can. */
   decisionsBlocked(): string | undefined;
   startsBlocked(): string | undefined;
@@ -171,7 +171,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     startFence: deps.startFence,
     powerOn: deps.powerOn,
     agentsGone: deps.agentsGone,
-    ready: async () => race?.look(),
+    ready: async () => race?.recheck(),
     delay: (node) => race?.delay() ?? grace(node),
     permit: (node) => race?.permit ?? deps.quorum.permit(node),
     againPermitted: async () => race?.againPermitted(),
@@ -214,7 +214,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
 
   const services = createServiceController({
-    unhealthy: health.word,
+    unhealthy: health.finding,
     healthySince: health.since,
     config,
     ledger,
@@ -371,10 +371,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     services,
     perform: deps.perform,
     published(node, key, text) {
-      if (key === healthKey(node)) health.told(node, text);
+      if (key === healthKey(node)) health.onReport(node, text);
       else if (key === devicesKey(node)) store(key, readDevices(text));
       else if (key === watchdogKey(node)) store(key, publishedTerms(text));
-      else if (key === readinessKey(node)) readiness.told(node, text);
+      else if (key === readinessKey(node)) readiness.onReport(node, text);
       else if (key === drbdKey(node)) store(key, readCopyRecords(text));
       else if (key === warningsKey(node)) store(key, readWarnings(text));
       else return false;
@@ -384,7 +384,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     drain,
     rebooting,
     letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
-    told: (result) =>
+    annotate: (result) =>
       partitionWarning(result, { config: config(), view, quorum: verdict(), lost: fences.lost() }),
     decisionsBlocked,
     startsBlocked,

@@ -50,7 +50,7 @@ import { routeUseData } from './use-data-routing.ts';
 export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began'>,
     OffNowDeps,
-    Pick<CopyTrackerDeps, 'boot' | 'tell' | 'unready'>,
+    Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly quorum: () => QuorumVerdict;
@@ -120,7 +120,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   });
   const factsDeps = {
     ...deps,
-    told: notes.told,
+    reportedProof: notes.reportedProof,
     isChosen: choice.isChosen,
     fencedAt: deps.fenceTimes.of,
     isConfigured: (resource: string) => known().some(({ name }) => name === resource),
@@ -150,7 +150,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       const key = proofKey(resource, peer.id);
       const found = drbdProof(factsDeps, { note, peer, before, proof: notes.reportedByThisDaemon(key) });
       if (found === undefined) return [];
-      notes.tell(key, found.id);
+      notes.markReported(key, found.id);
       return [peer.name];
     });
     if (off.length > 0) await saveNotes();
@@ -297,7 +297,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     const detail = call.decision?.why ?? '';
     if (proof !== undefined) {
       call.proof = proof.id;
-      notes.tell(proofKey(call.note.resource, peer.id), proof.id);
+      notes.markReported(proofKey(call.note.resource, peer.id), proof.id);
     }
     if (call.state === 'held') {
       step(call, 'settle');

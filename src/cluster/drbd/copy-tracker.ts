@@ -5,7 +5,7 @@
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
-import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
+import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -22,7 +22,7 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   /** The DRBD resources of cluster.xml. */
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
   readonly unready: ServicePrerequisites['unready'];
-  readonly tell: Tell;
+  readonly sendReport: SendReport;
   /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
 }
@@ -57,7 +57,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     fact: () => (records.size === 0 ? undefined : Object.fromEntries(records)),
     isStored: (fact) => JSON.stringify(fact) === JSON.stringify(copyRecordsOf(agreement().ledger, self.id)),
     epoch: () => agreement().activeView?.epoch,
-    tell: deps.tell,
+    sendReport: deps.sendReport,
     clock,
   });
 

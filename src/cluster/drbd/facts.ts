@@ -26,7 +26,7 @@ export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'm
   /** See UseData.isChosen. */
   readonly isChosen: (resource: string) => boolean;
   /** ID of the last proof reported to DRBD for that resource and node. */
-  readonly told: (key: string) => string | undefined;
+  readonly reportedProof: (key: string) => string | undefined;
 }
 
 /** Facts that belong to one call. */
@@ -134,7 +134,7 @@ export function drbdProof(
   if (!(isOff || hasLeft) || heard !== undefined) return undefined;
   const at = isOff ? (deps.fencedAt(peer.id) ?? 0) : deps.clock.now() - (seen?.silentFor ?? Infinity);
   if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;
-  const reportedId = deps.told(proofKey(note.resource, peer.id));
+  const reportedId = deps.reportedProof(proofKey(note.resource, peer.id));
   const words = hasLeft ? 'offline: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
   return proof === id || reportedId !== id ? { id, words } : undefined;
 }

@@ -11,13 +11,13 @@ export interface DrbdStatusCache {
 const CACHE_MS: Millis = 1_000;
 
 export function createDrbdStatusCache(drbd: Drbd | undefined, clock: Clock): DrbdStatusCache {
-  let last: { readonly at: Millis; readonly answer: ReturnType<Drbd['look']> } | undefined;
+  let last: { readonly at: Millis; readonly answer: ReturnType<Drbd['query']> } | undefined;
   return {
     async of(resource) {
       if (drbd === undefined) return { problem: 'DRBD is not available to this daemon' };
       // The age is measured from the request, because a slow response may already be stale.
       if (last === undefined || clock.now() - last.at >= CACHE_MS)
-        last = { at: clock.now(), answer: drbd.look() };
+        last = { at: clock.now(), answer: drbd.query() };
       const seen = await last.answer;
       return 'problem' in seen ? seen : seen.find(({ name }) => name === resource);
     },

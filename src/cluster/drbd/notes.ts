@@ -14,9 +14,9 @@ export interface DrbdNotes {
   /** Reads the calls with suspended I/O, including those recorded by handlers that found no daemon. Never rejects. */
   read(): Promise<readonly DrbdNote[]>;
   /** Records that the proof was reported for `key`. */
-  tell(key: string, proof: string): void;
-  told(key: string): string | undefined;
-  /** Like `told`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
+  markReported(key: string, proof: string): void;
+  reportedProof(key: string): string | undefined;
+  /** Like `reportedProof`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
   reportedByThisDaemon(key: string): string | undefined;
   /** Called when the peer has reconnected since the report. */
   forgetHere(key: string): void;
@@ -68,11 +68,11 @@ export function createDrbdNotes(files: Files, directory: string, log: Log): Drbd
       const noted = Array.isArray(own?.['frozen']) ? (own['frozen'] as unknown[]) : [];
       return [...noted, ...left].flatMap(asNote);
     },
-    tell(key, proof) {
+    markReported(key, proof) {
       reported.set(key, proof);
       reportedHere.set(key, proof);
     },
-    told: (key) => reported.get(key),
+    reportedProof: (key) => reported.get(key),
     reportedByThisDaemon: (key) => reportedHere.get(key),
     forgetHere: (key) => void reportedHere.delete(key),
     write(frozen) {

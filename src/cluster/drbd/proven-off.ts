@@ -6,7 +6,7 @@ import { type Files, HostError, type Log } from '#src/host/ports.ts';
 
 export interface ProvenOff {
   /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
-  tell(resource: string): Promise<void>;
+  notify(resource: string): Promise<void>;
   /** Removes the notice. Never rejects. */
   over(resource: string): Promise<void>;
 }
@@ -48,7 +48,7 @@ export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDe
   }
 
   return {
-    tell: (resource) => attempt(write(resource)),
+    notify: (resource) => attempt(write(resource)),
     over: (resource) => attempt(files.remove(path(resource))),
   };
 }

@@ -23,7 +23,7 @@ export function guardDrbd(agents: AgentRegistry, guard: () => StartGuard): Agent
       // Placement avoids a stale copy, but it may act on an old report, and a restart in place does not consult it.
       const reason = await lastingObjection(operation, () => guard().whyNotStart(resource));
       if (reason !== undefined) return { ok: false, reason, timedOut: false };
-      await guard().provenOff.tell(resource);
+      await guard().provenOff.notify(resource);
       try {
         return await found.start(operation);
       } finally {

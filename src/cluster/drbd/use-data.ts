@@ -44,7 +44,7 @@ export function createUseData(deps: UseDataDeps): UseData {
 
   /** Returns the resource, or why its copy cannot be chosen. */
   async function inspect(name: string): Promise<DrbdResource | string> {
-    const seen = await drbd?.look();
+    const seen = await drbd?.query();
     if (seen === undefined || 'problem' in seen) return seen?.problem ?? 'this host has no DRBD';
     const found = seen.find((resource) => resource.name === name);
     if (found === undefined) return `${self.name} has no DRBD resource ${name}`;

@@ -16,7 +16,7 @@ import {
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
-import { inState } from '#src/conditions/words.ts';
+import { inState } from '#src/conditions/format.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -28,17 +28,17 @@ export interface EventDiff {
    * Emits events for the changes since the last call. After startup, only the changes of the current view are emitted,
    * because only the other members have the times of earlier changes.
    */
-  tell(ledger: Ledger, view: Epoch): void;
+  emitChanges(ledger: Ledger, view: Epoch): void;
 }
 
 export function createEventDiff(nodeName: (id: NodeId) => string, events: EventLog): EventDiff {
-  let told: Ledger | undefined;
+  let reported: Ledger | undefined;
   return {
-    tell(ledger, view) {
-      if (ledger === told) return;
-      told ??= new Map([...ledger].filter(([, record]) => isOlder(record, view, newest(ledger))));
-      const changes = ledgerEvents(told, ledger, nodeName);
-      told = ledger;
+    emitChanges(ledger, view) {
+      if (ledger === reported) return;
+      reported ??= new Map([...ledger].filter(([, record]) => isOlder(record, view, newest(ledger))));
+      const changes = ledgerEvents(reported, ledger, nodeName);
+      reported = ledger;
       for (const event of changes) events.emit(event, 'cluster');
     },
   };

@@ -57,7 +57,7 @@ interface Receiver {
 export interface Notification {
   readonly cluster: string;
   /** Name of the node that sends the notification. */
-  readonly teller: string;
+  readonly sender: string;
   /** Number of events before this one that could not be sent. */
   readonly dropped: number;
   readonly event: ClusterEvent;
@@ -123,7 +123,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       receiver.dropped = 0;
       const problem = await send(receiver.config, {
         cluster: deps.config().name,
-        teller: deps.nodeName,
+        sender: deps.nodeName,
         dropped,
         event,
         ...reportedBy(event, isProblem ? deps.conditions() : []),
@@ -257,7 +257,7 @@ function bodyOf(notification: Notification): string {
 /** The complete environment of a notification program. It omits the `data` of the event. */
 function environmentOf({
   cluster,
-  teller,
+  sender,
   dropped,
   event,
   severity,
@@ -265,7 +265,7 @@ function environmentOf({
 }: Notification): Readonly<Record<string, string>> {
   const variables = {
     PICKET_CLUSTER: cluster,
-    PICKET_TELLER: teller,
+    PICKET_TELLER: sender,
     PICKET_EVENT: event.name,
     PICKET_NODE: event.node ?? '',
     PICKET_SERVICE: event.service ?? '',

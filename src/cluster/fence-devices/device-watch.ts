@@ -35,7 +35,7 @@ export interface DeviceWatch {
   /** The faults found so far, even if not all devices have been checked. */
   knownFaults(): readonly DeviceFault[];
   /** Whether the node's device (by its label in device-list.ts) has been checked since this daemon started. */
-  looked(node: string, label: string): boolean;
+  wasChecked(node: string, label: string): boolean;
   /** See DevicesRecord. */
   slowMs(): Millis;
   stop(): void;
@@ -50,7 +50,7 @@ export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit'> {
   /** Identifies the current run of the node's daemon while its heartbeats arrive; otherwise undefined. */
   readonly alive: (node: NodeId) => string | undefined;
   /** Device faults that the previous daemon reported to the cluster. */
-  readonly told: () => readonly DeviceFault[];
+  readonly recordedFaults: () => readonly DeviceFault[];
   readonly changed: () => void;
 }
 
@@ -183,7 +183,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     for (const { key, label, node } of all) {
       const isIt = (previous: DeviceFault): boolean =>
         previous.node === node.name && previous.device === label;
-      const previous = deps.told().find((fault) => fault.saysOff === true && isIt(fault));
+      const previous = deps.recordedFaults().find((fault) => fault.saysOff === true && isIt(fault));
       if (previous !== undefined && !concluded.has(key) && !failing.has(key)) failing.set(key, previous);
     }
   }
@@ -242,7 +242,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     },
     faults: () => (complete ? [...failing.values()] : undefined),
     knownFaults: () => [...failing.values()],
-    looked: (node, label) => concluded.has(`${node}/${label}`),
+    wasChecked: (node, label) => concluded.has(`${node}/${label}`),
     slowMs() {
       const fenceMs = slowest * CALLS_PER_POWER_OFF;
       return fenceMs > ASSUMED_OFF_MS ? 1_000 * Math.ceil(fenceMs / 1_000) : 0;

@@ -8,8 +8,8 @@
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { HealthState } from '#src/cluster/ledger/health-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { times } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { times } from '#src/conditions/words.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';

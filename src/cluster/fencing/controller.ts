@@ -203,7 +203,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     return {
       // An operator may request the fence during the wait.
       returned: () => deps.returned(node) && deps.asked(node) === undefined,
-      patience: DEADTIMES_TO_REJOIN * deps.config().heartbeat.deadtime,
+      timeout: DEADTIMES_TO_REJOIN * deps.config().heartbeat.deadtime,
     };
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
-import { times } from '#src/conditions/words.ts';
+import { times } from '#src/conditions/format.ts';
 import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -40,7 +40,7 @@ export interface RaceControllerDeps
 }
 
 export interface RaceController {
-  look(): Promise<void>;
+  recheck(): Promise<void>;
   delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
   /** Waits before a retry until a power-off command cannot cross one from the peer. */
@@ -138,7 +138,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   const turn = (): Turn => raceTurn({ ...deps, config: config() });
 
   return {
-    async look() {
+    async recheck() {
       const found = await deps.cutOff();
       sign = found.sign;
       isFresh = found.reached;

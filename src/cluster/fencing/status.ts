@@ -81,7 +81,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     hasServices: servicesOn(id, config, ledger).length > 0,
     signs: isOpen ? observationsOf(id, input) : power === undefined ? [] : [power.what],
     ownLinks: repairOwnLinks(input),
-    remedies: [...(hasFailed && !isAlive ? [correctFile(input)] : []), ...byHand(id, run, input)],
+    remedies: [...(hasFailed && !isAlive ? [correctFile(input)] : []), ...manualSteps(id, run, input)],
   };
   if (fence.length === 0) return condition('fence.no-method', facts);
   if (run === undefined) return condition('fence.running', facts);
@@ -113,7 +113,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
 }
 
 /** The operator's options: reconnect the nodes, or confirm that the lost node is off. */
-export function byHand(
+export function manualSteps(
   id: NodeId,
   run: FenceRecord | undefined,
   input: Observation & Pick<FenceStatusInput, 'config'>,

@@ -15,7 +15,7 @@ export interface AddingDeps {
   readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact'>;
   readonly agents: AgentRegistry;
   /** Collects the report about the guest from all nodes. Undefined if there is none. */
-  readonly look: () => Promise<GuestReport | undefined>;
+  readonly inspect: () => Promise<GuestReport | undefined>;
 }
 
 const NOTHING = { problems: [], report: null, diff: [], digest: '' } as const;
@@ -34,7 +34,7 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
     return refuse(
       'cluster.xml on this node differs from the active version. Apply it first (picket config push), or replace it with the active version (picket config show)',
     );
-  const report = await deps.look();
+  const report = await deps.inspect();
   const { xmlfile, path } = command.attributes ?? {};
   // A guest with its own definition file does not have to be defined in any libvirt yet.
   if (report?.on.length === 0 && (xmlfile ?? path) === undefined)

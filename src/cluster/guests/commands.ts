@@ -173,7 +173,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
           {
             ...deps,
             config: deps.config,
-            look: async () => (await inspect([command.name], command)).guests[0],
+            inspect: async () => (await inspect([command.name], command)).guests[0],
           },
           command,
         ),

@@ -8,7 +8,7 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 type Run = (operation: Operation) => Promise<OperationResult>;
 
 /** `run` is the agent's own operation. */
-export interface GuestCare {
+export interface GuestLifecycle {
   start(operation: Operation, run: Run): Promise<OperationResult>;
   stop(operation: Operation, run: Run): Promise<OperationResult>;
   migrate(operation: Operation, run: Run): Promise<OperationResult>;
@@ -19,12 +19,12 @@ export interface GuestCare {
 /** Without `guestsDirectory` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
 export function guardGuests(
   { agents, guestsDirectory }: Pick<NodeDeps, 'agents' | 'guestsDirectory'>,
-  care: () => GuestCare,
+  lifecycle: () => GuestLifecycle,
 ): AgentRegistry {
   if (guestsDirectory === undefined) return agents;
   const found = agents.find('vm');
   if (found === undefined) return agents;
-  const guarded = guard(found, care);
+  const guarded = guard(found, lifecycle);
   return {
     types: agents.types,
     find: (type) => {
@@ -34,19 +34,19 @@ export function guardGuests(
   };
 }
 
-function guard(agent: Agent, care: () => GuestCare): Agent {
+function guard(agent: Agent, lifecycle: () => GuestLifecycle): Agent {
   const { migration } = agent;
   return {
     ...agent,
-    start: (operation) => care().start(operation, (given) => agent.start(given)),
-    stop: (operation) => care().stop(operation, (given) => agent.stop(given)),
+    start: (operation) => lifecycle().start(operation, (given) => agent.start(given)),
+    stop: (operation) => lifecycle().stop(operation, (given) => agent.stop(given)),
     ...(migration !== undefined && {
       migration: {
         ...migration,
         migrate: (operation, ...rest) =>
-          care().migrate(operation, (given) => migration.migrate(given, ...rest)),
+          lifecycle().migrate(operation, (given) => migration.migrate(given, ...rest)),
         async prepare(operation: Operation): Promise<OperationResult> {
-          await care().admitIncoming(operation);
+          await lifecycle().admitIncoming(operation);
           return migration.prepare(operation);
         },
       },

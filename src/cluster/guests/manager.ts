@@ -22,10 +22,10 @@ import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { createBaselines } from './baselines.ts';
-import { createGuestCare, type NodeGuestCare, runsThere } from './care.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
-import type { GuestCare } from './guarded-agents.ts';
+import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes } from './hook-notes.ts';
+import { createGuestLifecycle, type NodeGuestLifecycle, runsThere } from './lifecycle.ts';
 import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
 import { mayStartHere } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
@@ -34,7 +34,7 @@ import { createGuestWarnings } from './warnings.ts';
 
 export interface GuestManagerDeps extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'> {
   readonly node: NodeDeps;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
   readonly warn: (about: string, warning: Condition | undefined) => void;
@@ -50,11 +50,11 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   /** Handles a query from another member. Never rejects. */
   answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */
-  readonly care: GuestCare;
+  readonly lifecycle: GuestLifecycle;
   /** Call this before anything is started. Never rejects. */
   begin(): Promise<void>;
   /** On the coordinator, handles a member's report of a guest's state. */
-  told(key: string, text: string): void;
+  onReport(key: string, text: string): void;
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
   stop(): void;
@@ -73,7 +73,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const commands = createGuestCommands({ ...deps, self: self.id, agents: node.agents, ports: node.ports });
-  // Without this directory nothing is stored, and `care` is never called.
+  // Without this directory nothing is stored, and `lifecycle` is never called.
   const state = node.guestsDirectory;
   const directories = { state: state ?? '', run: `${node.runDirectory}/guests` };
   const notes = createGuestNotes(files, directories, node.log);
@@ -120,7 +120,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     isMember: () => epoch() !== undefined,
     polled: createGuestWarnings(deps),
   });
-  const care: NodeGuestCare = createGuestCare({
+  const lifecycle: NodeGuestLifecycle = createGuestLifecycle({
     self: self.id,
     config,
     ledger,
@@ -183,14 +183,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
           return commands.answer(question, argument);
       }
     },
-    care,
+    lifecycle,
     async begin() {
       if (state === undefined) return;
       await notes.begin();
       await notes.managed(config());
       synchronizer.start();
     },
-    told(key, text) {
+    onReport(key, text) {
       const done = Promise.resolve(replicating.get(key)).then(async () => {
         const next = nextGuestRecord(ledger(), key, text, clock.wall());
         if (next !== undefined && kept().has(guestName(key)))
@@ -201,7 +201,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     },
     follow() {
       if (state === undefined) return;
-      care.follow();
+      lifecycle.follow();
       synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
     },

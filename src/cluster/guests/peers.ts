@@ -22,7 +22,7 @@ export interface PeersDeps {
   readonly members: () => readonly Member[];
   readonly epoch: () => Epoch | undefined;
   readonly ledger: () => Ledger;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'tell'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly clock: Clock;
 }
 
@@ -74,7 +74,7 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
 
   async function report(key: string, fact: object): Promise<boolean> {
     const current = epoch();
-    return current !== undefined && (await rpc().tell(factReport(current, key, fact)));
+    return current !== undefined && (await rpc().sendReport(factReport(current, key, fact)));
   }
 
   async function isOutdated(member: Member): Promise<boolean> {

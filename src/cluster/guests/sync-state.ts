@@ -139,17 +139,17 @@ async function readSnapshots(virsh: Virsh, guest: string): Promise<readonly Snap
   for (const kind of ['snapshot', 'checkpoint'] as const) {
     const listed = await virsh([`${kind}-list`, '--name', '--topological', '--domain', guest]);
     if (listed.kind === 'refused' && isUnsupported(listed)) continue;
-    if (listed.kind !== 'done') return new Error(listed.words);
+    if (listed.kind !== 'done') return new Error(listed.message);
     const names = listed.stdout.split('\n').filter((name) => name !== '');
     const current =
       kind === 'snapshot' && names.length > 0
         ? await virsh(['snapshot-current', '--name', '--domain', guest])
         : undefined;
     // libvirt refuses the request when no snapshot is current.
-    if (current?.kind === 'silent') return new Error(current.words);
+    if (current?.kind === 'silent') return new Error(current.message);
     for (const name of names) {
       const dumped = await virsh([`${kind}-dumpxml`, '--domain', guest, `--${kind}name`, name]);
-      if (dumped.kind !== 'done') return new Error(dumped.words);
+      if (dumped.kind !== 'done') return new Error(dumped.message);
       found.push({
         kind,
         name,
@@ -169,7 +169,7 @@ async function removeSnapshots(
 ): Promise<string | undefined> {
   for (const { kind, name } of snapshots.toReversed()) {
     const answer = await virsh([`${kind}-delete`, '--metadata', '--domain', guest, `--${kind}name`, name]);
-    if (answer.kind !== 'done') return answer.words;
+    if (answer.kind !== 'done') return answer.message;
   }
   return undefined;
 }
@@ -187,7 +187,7 @@ async function defineSnapshots(
   for (const { kind, xml, current } of snapshots) {
     const args = [`${kind}-create`, '--redefine', ...(current ? ['--current'] : []), '--domain', guest];
     const answer = await virsh([...args, '--xmlfile', '/dev/stdin'], withPasswordsOf(own.definition, xml));
-    if (answer.kind !== 'done') return answer.words;
+    if (answer.kind !== 'done') return answer.message;
   }
   return undefined;
 }

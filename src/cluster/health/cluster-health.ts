@@ -28,8 +28,8 @@ export interface ClusterHealthDeps {
 
 export interface ClusterHealth {
   /** Handles a member's report about itself, in the format of watch.ts. Invalid reports are ignored. */
-  told(node: NodeId, text: string): void;
-  word(node: NodeId, check: string): HealthFinding | undefined;
+  onReport(node: NodeId, text: string): void;
+  finding(node: NodeId, check: string): HealthFinding | undefined;
   since(node: NodeId, service: ServiceConfig): Millis;
   /** Why the node accepts no services if it has not reported yet that it is unfenced. */
   unfencing(node: NodeId): string | undefined;
@@ -81,7 +81,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   }
 
   return {
-    told(node, text) {
+    onReport(node, text) {
       const record = readHealth(text);
       if (record === undefined || sameJson(record, recordOf(node))) return;
       const failing = Object.keys(record.checks).filter((check) => record.checks[check]?.ok === false);
@@ -94,7 +94,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
         if (isCommitted) changed();
       });
     },
-    word(node, check) {
+    finding(node, check) {
       const finding = healthFinding(recordOf(node), bootOf(node), check);
       const since = failingSince.get(`${check}@${node}`);
       const isFresh = since !== undefined && clock.now() - since < settleTime(check);

@@ -22,7 +22,7 @@ export interface ClusterReadinessDeps
 
 export interface ClusterReadiness {
   /** Handles a member's report about itself. Invalid reports are ignored. */
-  told(node: NodeId, text: string): void;
+  onReport(node: NodeId, text: string): void;
   /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
@@ -45,7 +45,7 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
     records.get(node) ?? readinessRecordOf(ledger, node);
   const needed = new WeakMap<ServiceConfig, boolean>();
   return {
-    told(node, text) {
+    onReport(node, text) {
       const record = readReadiness(text);
       if (record === undefined) return;
       records.set(node, record);
@@ -56,7 +56,7 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
     isNeeded(service) {
       const known = needed.get(service);
       if (known !== undefined) return known;
-      const is = startOrder(service).some(({ type }) => deps.agents.find(type)?.groundwork !== undefined);
+      const is = startOrder(service).some(({ type }) => deps.agents.find(type)?.prerequisites !== undefined);
       needed.set(service, is);
       return is;
     },

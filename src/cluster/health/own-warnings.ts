@@ -29,7 +29,7 @@ export function createOwnWarnings({
   find,
   findMore,
   ...deps
-}: Pick<PublisherDeps<WarningsRecord>, 'epoch' | 'tell' | 'clock'> & {
+}: Pick<PublisherDeps<WarningsRecord>, 'epoch' | 'sendReport' | 'clock'> & {
   readonly self: NodeId;
   readonly ledger: () => Ledger;
   readonly find: () => readonly Condition[];

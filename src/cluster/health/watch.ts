@@ -14,7 +14,7 @@ import {
   healthRecord,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
-import type { Tell } from '#src/cluster/ledger/publisher.ts';
+import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
@@ -32,7 +32,7 @@ export interface HealthWatchDeps {
   readonly epoch: () => Epoch | undefined;
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
-  readonly tell: Tell;
+  readonly sendReport: SendReport;
   readonly ports: Pick<Host, 'clock' | 'commands'> & {
     readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
   };
@@ -127,7 +127,7 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   const publisher = createPublisher({
     key: healthKey(deps.self),
     epoch: deps.epoch,
-    tell: deps.tell,
+    sendReport: deps.sendReport,
     clock,
     fact: record,
     isStored: (mine) => sameJson(mine, healthRecord(deps.ledger(), deps.self)),

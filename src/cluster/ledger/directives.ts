@@ -32,7 +32,7 @@ export interface Directives {
   /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
   startsBlocked(inPlace?: boolean): string | undefined;
   /** Records an operator's directive. `already` is true if an equivalent directive was active. */
-  say(key: string, record: DirectiveRecord): WriteResult;
+  issue(key: string, record: DirectiveRecord): WriteResult;
   /** Records the coordinator's amendment to a directive, or its end. Writes nothing if there is no change. */
   update(key: string, record: DirectiveRecord): WriteResult;
 }
@@ -40,7 +40,7 @@ export interface Directives {
 interface WriteResult {
   readonly already: boolean;
   /** Resolves with whether all members have stored the directive. */
-  readonly inForce: Promise<boolean>;
+  readonly committed: Promise<boolean>;
 }
 
 export interface DirectivesDeps {
@@ -72,12 +72,12 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
   }
 
   async function store(key: string, record: DirectiveRecord, again?: Restricts): Promise<boolean> {
-    const inForce = await submit(new Map([[key, record]]), again);
-    if (inForce && last.get(key) === record) {
+    const committed = await submit(new Map([[key, record]]), again);
+    if (committed && last.get(key) === record) {
       current.set(key, record.on ? record : undefined);
       changed();
     }
-    return inForce;
+    return committed;
   }
 
   function write(key: string, record: DirectiveRecord, again?: Restricts): WriteResult {
@@ -85,7 +85,7 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
     if (isEquivalent(before, record)) {
       if (before !== undefined && again !== undefined)
         storing.set(key, submit(new Map([[key, before]]), again));
-      return { already: true, inForce: storing.get(key) ?? Promise.resolve(true) };
+      return { already: true, committed: storing.get(key) ?? Promise.resolve(true) };
     }
     last.set(key, record);
     if (record.on) current.set(key, record);
@@ -93,7 +93,7 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
     storing.set(key, stored);
     // This call comes last because it may write the next directive for the same key.
     if (record.on) changed();
-    return { already: false, inForce: stored };
+    return { already: false, committed: stored };
   }
 
   return {
@@ -113,7 +113,7 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
       const lock = inPlace ? undefined : get(LOCK);
       return lock === undefined ? undefined : lockText(lock);
     },
-    say: (key, record) => write(key, record, 'on'),
+    issue: (key, record) => write(key, record, 'on'),
     update: write,
   };
 }

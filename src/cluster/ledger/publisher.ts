@@ -7,7 +7,7 @@ import type { Epoch } from '#src/membership/types.ts';
 import type { Request } from '#src/wire/frames.ts';
 
 /** Sends a report to the coordinator. Resolves with false on failure. */
-export type Tell = (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
+export type SendReport = (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
 
 export interface PublisherDeps<Fact> {
   /** The key of the ledger record. */
@@ -17,7 +17,7 @@ export interface PublisherDeps<Fact> {
   readonly isStored: (fact: Fact) => boolean;
   /** Epoch of the active view; undefined while there is none. */
   readonly epoch: () => Epoch | undefined;
-  readonly tell: Tell;
+  readonly sendReport: SendReport;
   readonly clock: Clock;
 }
 
@@ -45,7 +45,7 @@ export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
     if (text === lastSent) return;
     lastSent = text;
     sending = true;
-    void deps.tell(report).then(() => {
+    void deps.sendReport(report).then(() => {
       sending = false;
       cancelRetry();
       if (stopped) return;
@@ -68,6 +68,6 @@ export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
 /**
  * Encodes a fact as a report. The first release has no message for facts, so the key takes the place of a service ID.
  */
-export function factReport(epoch: Epoch, key: string, fact: unknown): Parameters<Tell>[0] {
+export function factReport(epoch: Epoch, key: string, fact: unknown): Parameters<SendReport>[0] {
   return { type: 'report', epoch, service: key, resource: '', reason: JSON.stringify(fact) };
 }

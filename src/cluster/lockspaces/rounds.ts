@@ -30,7 +30,7 @@ export interface LockspaceRoundsDeps {
 
 export interface LockspaceRounds {
   /** Queries all members and makes the due changes. Call this after a member's report or a confirmed fence. */
-  look(): void;
+  recheck(): void;
   /** Resolves when the current round has finished or has to wait. Undefined if no round is in progress. */
   underWay(): Promise<void> | undefined;
   /** Lockspaces as last seen. */
@@ -134,16 +134,16 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
       isDone = await once();
     }
     isBusy = false;
-    if (!isDone && !isOver) cancel = clock.after(RETRY_MS, look);
+    if (!isDone && !isOver) cancel = clock.after(RETRY_MS, recheck);
   }
 
-  function look(): void {
+  function recheck(): void {
     isDue = true;
     if (!isBusy && !isOver) running = run();
   }
 
   return {
-    look,
+    recheck,
     underWay: () => (isBusy ? running : undefined),
     known: () => plans,
     has: (node) => holders.has(node) || !members.some(({ id }) => id === node),

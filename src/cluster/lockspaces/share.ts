@@ -7,7 +7,7 @@ export interface ShareDeps {
   /** The other members of the view. */
   readonly members: readonly Member[];
   /** Resolves with whether the member received the status. Never rejects. */
-  readonly tell: (member: Member, shown: ShownLockspaces) => Promise<boolean>;
+  readonly sendReport: (member: Member, shown: ShownLockspaces) => Promise<boolean>;
   readonly clock: Clock;
 }
 
@@ -19,7 +19,7 @@ export interface Share {
 
 const RETRY_MS: Millis = 1_000;
 
-export function createShare({ members, tell, clock }: ShareDeps): Share {
+export function createShare({ members, sendReport, clock }: ShareDeps): Share {
   const nothing = JSON.stringify(NOTHING_SHOWN);
   const busy = new Set<Member>();
   /** The last status that each member received. */
@@ -32,7 +32,7 @@ export function createShare({ members, tell, clock }: ShareDeps): Share {
     busy.add(member);
     while (!isOver && (delivered.get(member) ?? nothing) !== text) {
       const sent = text;
-      if (await tell(member, shown)) delivered.set(member, sent);
+      if (await sendReport(member, shown)) delivered.set(member, sent);
       else await pause(clock, RETRY_MS);
     }
     busy.delete(member);

@@ -42,7 +42,7 @@ export interface QuorumControllerDeps
     readonly kernel?: Pick<Kernel, 'carrier'>;
   };
   readonly runDirectory: string;
-  readonly tell: WatchdogControllerDeps['tell'];
+  readonly sendReport: WatchdogControllerDeps['sendReport'];
 }
 
 export interface QuorumController
@@ -121,16 +121,16 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           witnessed: watch.holdsVote(),
           quorate: watch.now().quorate,
         }),
-      owns: () => runsAnything() || (guardsDisks() && deps.local.groundwork.mayBeUp()),
+      owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
       refused() {
         const isIdle = guardsDisks() && noQuorum.forbidsStart() !== undefined && !runsAnything();
-        if (isIdle) void deps.local.groundwork.takeDown();
+        if (isIdle) void deps.local.prerequisites.takeDown();
       },
       joining: () => membership().state === 'joining',
       mustStop: () => noQuorum.mustEnd(),
       ledger: () => membership().agreement.ledger,
       epoch: () => membership().agreement.activeView?.epoch,
-      tell: deps.tell,
+      sendReport: deps.sendReport,
       clock,
       log,
       emit,
@@ -212,8 +212,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     async letGo() {
       if (!guardsDisks()) return true;
       hasLeft = true;
-      await deps.local.groundwork.takeDown();
-      return !deps.local.groundwork.mayBeUp();
+      await deps.local.prerequisites.takeDown();
+      return !deps.local.prerequisites.mayBeUp();
     },
     watchdog,
     useKeys: watch.useKeys,

@@ -16,7 +16,7 @@
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createPublisher, type Tell } from '#src/cluster/ledger/publisher.ts';
+import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredTerms,
   latestReset,
@@ -57,7 +57,7 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
   readonly refused: () => void;
   readonly ledger: () => Ledger;
   readonly epoch: () => Epoch | undefined;
-  readonly tell: Tell;
+  readonly sendReport: SendReport;
 }
 
 export interface WatchdogController {
@@ -259,7 +259,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   const publisher = createPublisher({
     key: watchdogKey(deps.self),
     epoch: deps.epoch,
-    tell: deps.tell,
+    sendReport: deps.sendReport,
     clock,
     fact: terms,
     isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),

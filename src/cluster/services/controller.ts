@@ -48,7 +48,7 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
   readonly submit: Submit;
   readonly perform: Perform;
   /** Records for status why a migration has not finished. */
-  readonly reportMigrationProgress: (service: string, words: string) => void;
+  readonly reportMigrationProgress: (service: string, text: string) => void;
   /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** See MovingDeps. */
@@ -79,7 +79,7 @@ export interface ServiceController
   begin(): void;
   entry(service: string): ServiceEntry | undefined;
   /** Resolves with whether all members have stored the last change to the service. */
-  inForce(service: string): Promise<boolean>;
+  committed(service: string): Promise<boolean>;
   /** Whether anything may be running on the node, based on the entries, open doubts, and services in `error`. */
   mayRunOn(node: NodeId): boolean;
   apply(service: string, event: ServiceEvent): StepResult;
@@ -186,8 +186,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     const storing = deps.submit(new Map([[id, result.entry]]), restriction);
     stored.set(id, storing);
     if (event.type === 'migrated') clearAway(service, event, result.entry, storing);
-    void storing.then((inForce) => {
-      if (!inForce || stopped) return;
+    void storing.then((committed) => {
+      if (!committed || stopped) return;
       notifyStored();
       for (const order of result.orders) runner.carryOut(id, order, number);
     });
@@ -294,7 +294,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       evaluate();
     },
     entry: (id) => index().entry(id),
-    inForce: (id) => stored.get(id) ?? Promise.resolve(!stopped),
+    committed: (id) => stored.get(id) ?? Promise.resolve(!stopped),
     mayRunOn(node) {
       if (runner.mayRunOn(undefined, node)) return true;
       return index().services.some(({ id }) => {

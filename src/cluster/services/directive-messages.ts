@@ -1,7 +1,7 @@
 /** One-line messages to operators about standby and reboots. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { firstOf } from '#src/conditions/words.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import type { Left } from './drain.ts';
 
 const SHOWN = 5;

@@ -33,7 +33,7 @@ export type Verdict =
  * How long the target's state may be unclear before its copy is stopped. A copy that loses its source during the
  * migration disappears after 6.7 s (measured with libvirt).
  */
-export const PATIENCE_MS: Millis = 10_000;
+export const VERDICT_TIMEOUT_MS: Millis = 10_000;
 /** How long the source's state may be unclear. A libvirtd restart there must not cause the guest to be stopped. */
 export const SOURCE_TIMEOUT_MS: Millis = 30_000;
 /** A migration that is still in progress becomes visible on the target within this time. */
@@ -44,7 +44,7 @@ const AGAIN: Verdict = { kind: 'again' };
 export function judgeMigration(probes: MigrationProbes): Verdict {
   const { source, target, waited } = probes;
   if (probes.migrating) return AGAIN;
-  const mayWait = waited < PATIENCE_MS;
+  const mayWait = waited < VERDICT_TIMEOUT_MS;
   switch (source) {
     case 'stopped':
       if (target === 'running') return over('moved');

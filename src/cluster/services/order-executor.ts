@@ -28,7 +28,7 @@ export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly services: () => readonly string[];
   readonly target: (node: NodeId) => MigrationTarget | undefined;
   /** Sends a report to the coordinator. Resolves with false on failure. */
-  readonly tell: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
+  readonly sendReport: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
   readonly restarting: () => boolean;
@@ -150,7 +150,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         if (epoch !== undefined) failures.delete(service);
         continue;
       }
-      if (epoch !== undefined) await deps.tell({ type: 'report', epoch, service, ...failure });
+      if (epoch !== undefined) await deps.sendReport({ type: 'report', epoch, service, ...failure });
     }
     sending = false;
     // A report can be lost when a view ends, so failures are resent until the ledger shows a reaction.
@@ -250,7 +250,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       if (activeView === undefined) return;
       for (const id of ledger.keys()) if (isServiceKey(id)) followService(id, ledger);
       for (const id of adopted) if (!ledger.has(id)) adopted.delete(id);
-      local.groundwork.check();
+      local.prerequisites.check();
       parts.check();
     },
     failed(service, resource, reason) {

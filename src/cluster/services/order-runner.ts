@@ -20,7 +20,7 @@ import { createStartBatches } from './start-batches.ts';
 export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
   /** Records for status why a migration has not finished. */
-  readonly reportMigrationProgress: (service: string, words: string) => void;
+  readonly reportMigrationProgress: (service: string, text: string) => void;
   readonly members: ReadonlySet<NodeId>;
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;

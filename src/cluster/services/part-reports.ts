@@ -16,7 +16,7 @@ export interface PartReportsDeps {
   readonly agreement: () => Agreement;
   readonly local: Pick<LocalServices, 'parts'>;
   /** Sends a report to the coordinator. Resolves with false on failure. */
-  readonly tell: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
+  readonly sendReport: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   readonly clock: Clock;
 }
 
@@ -50,7 +50,7 @@ export function createPartReports(deps: PartReportsDeps): PartReports {
     for (const service of differing()) {
       const epoch = deps.agreement().activeView?.epoch;
       if (epoch === undefined) break;
-      await deps.tell({
+      await deps.sendReport({
         type: 'report',
         epoch,
         service,

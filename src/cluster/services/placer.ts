@@ -166,11 +166,11 @@ export function createPlacement(deps: PlacingDeps): Placement {
         if (entry === undefined || entry.owner === 0 || entry.owner === node.id) return [];
         const pinned = entry.frozen ? 'it is frozen' : frozenAbove(index(), other.id);
         const about = `${other.id} (same keep_together group): `;
-        if (pinned !== undefined) return [{ kind: 'together', words: about + pinned, passing: false }];
+        if (pinned !== undefined) return [{ kind: 'together', message: about + pinned, passing: false }];
         const refused = refusal(other, node);
         if (refused === undefined) return [];
         const summary = about + summaries(refused).join('; ');
-        return [{ kind: 'together', words: about + refused.reasons.join('; '), summary, passing: false }];
+        return [{ kind: 'together', message: about + refused.reasons.join('; '), summary, passing: false }];
       });
   }
 

@@ -21,7 +21,7 @@ export interface RunningMigrations {
   /** Handles a progress report from the local agent. */
   progress(service: string, progress: MigrationProgress): void;
   /** Handles a progress report from another node. */
-  told(key: string, text: string): void;
+  onReport(key: string, text: string): void;
   /** The progress of a migration that began at `since` (wall-clock ms). Undefined until the first report. */
   of(service: string, since: Millis): MigrationProgressStatus | undefined;
 }
@@ -47,7 +47,7 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
       spreadAt.set(service, clock.now());
       spread({ service: `${KEY}${service}`, reason: JSON.stringify({ percent: percent ?? null, words }) });
     },
-    told(key, text) {
+    onReport(key, text) {
       const read = readProgress(text);
       if (read !== undefined) known.set(key.slice(KEY.length), { ...read, at: clock.wall() });
     },

@@ -4,7 +4,7 @@
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import type { Tell } from '#src/cluster/ledger/publisher.ts';
+import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
@@ -20,7 +20,7 @@ export interface StrayWatchDeps {
   readonly local: Pick<LocalServices, 'findStrays'>;
   /** Whether a configuration change is about to move a resource from another service to this one. */
   readonly isHeldBack: (service: string) => boolean;
-  readonly tell: Tell;
+  readonly sendReport: SendReport;
   readonly clock: Clock;
 }
 
@@ -65,7 +65,7 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
     const epoch = deps.agreement().activeView?.epoch;
     if (resources.length === 0 || epoch === undefined) return;
     const reason = resources.join(', ');
-    await deps.tell({ type: 'report', epoch, service: KEY_PREFIX + service.id, resource: '', reason });
+    await deps.sendReport({ type: 'report', epoch, service: KEY_PREFIX + service.id, resource: '', reason });
   }
 
   async function run(): Promise<void> {

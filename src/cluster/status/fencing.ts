@@ -16,7 +16,7 @@ import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 /** This node's own device checks, which are more recent than its record in the ledger. */
 export interface OwnDevices {
   readonly faults: readonly DeviceFault[];
-  readonly looked: (node: string, label: string) => boolean;
+  readonly wasChecked: (node: string, label: string) => boolean;
 }
 
 export interface FencingInput {
@@ -138,5 +138,5 @@ function canSelfFence({ id }: NodeConfig, { ledger }: FencingInput): boolean {
 }
 
 function hasChecked(target: NodeConfig, { devices }: FencingInput): boolean {
-  return fenceDevices(target).every(({ label }) => devices.looked(target.name, label));
+  return fenceDevices(target).every(({ label }) => devices.wasChecked(target.name, label));
 }

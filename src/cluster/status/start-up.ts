@@ -65,7 +65,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     since,
   };
   if (decision.decision.kind === 'wait-initdead') {
-    const until = Math.max(since + decision.decision.patience, now);
+    const until = Math.max(since + decision.decision.timeout, now);
     // The power state of the missing nodes is unknown until initdead expires, so no confirmation is offered yet.
     const unpowered = missing.filter((id) => signOfPower(id, input) === undefined);
     const after = decision.decision.alone

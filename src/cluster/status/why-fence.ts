@@ -7,7 +7,7 @@ import {
   repairOwnLinks,
   signOfLife,
 } from '#src/cluster/fencing/signs-of-life.ts';
-import { byHand } from '#src/cluster/fencing/status.ts';
+import { manualSteps } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
@@ -61,7 +61,7 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
   const remedies = [
     repairOwnLinks(input),
     correctFile(input),
-    alternatives(byHand(node, lastFence(node, input), input)),
+    alternatives(manualSteps(node, lastFence(node, input), input)),
   ];
   return remedies.filter(({ text }) => text !== '');
 }

@@ -5,10 +5,10 @@ import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { mentions } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
-import { mentions } from '#src/conditions/words.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
@@ -55,7 +55,7 @@ function explainState(given: Case): Finding {
   if (entry.held)
     return off(given, 'is stopped', `${operator(told)} stopped it until the next cluster change`);
   const series = currentFlapping(entry, input.status.at);
-  if (series !== undefined && (owner !== 0 || state === 'recovering')) return unsteady(given, series);
+  if (series !== undefined && (owner !== 0 || state === 'recovering')) return flapping(given, series);
   if (owner === 0) return waiting(given);
   if (state === 'started') return running(given, where);
   const waits = given.explained?.waits ?? undefined;
@@ -72,7 +72,7 @@ function off({ service, entry, input }: Case, is: string, why: string): Finding 
   return { is, since: entry.since, because: [why, ...restricted.map((one) => one.why)], next };
 }
 
-function unsteady({ service: { id }, entry, explained, input }: Case, series: Flapping): Finding {
+function flapping({ service: { id }, entry, explained, input }: Case, series: Flapping): Finding {
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
   const { where, why, everywhere } = flappingText(entry, series, nodeName, members);

@@ -23,12 +23,17 @@ export async function answerWhy(
   { agents, ports: { clock } }: { readonly agents: AgentRegistry; readonly ports: { readonly clock: Clock } },
   { managed: config, path: configFile }: { readonly managed: ClusterConfig; readonly path: string },
   membership: Pick<Membership, 'agreement' | 'peers'>,
-  watches: { readonly sight: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'> },
+  watches: { readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'> },
   name: string,
 ): ReturnType<ClusterControl['why']> {
   const { ledger, activeView: view } = membership.agreement;
   const status = control.status();
-  const observations = { self: status.nodeId, peers: membership.peers(), view, ...watches.sight() };
+  const observations = {
+    self: status.nodeId,
+    peers: membership.peers(),
+    view,
+    ...watches.powerObservations(),
+  };
   const live = (service: ServiceConfig): boolean => migratable(service, agents).can;
   const input: WhyInput = { ...observations, config, configFile, ledger, status, live };
   const services = servicesNamed(input.config.services, name);

@@ -94,7 +94,7 @@ function warnAboutAgent(
 
 /** `option` is the legacy name for `action`. If both are set, `action` takes precedence. */
 export function readAction(attributes: Attributes): string | undefined {
-  const [action, option] = ['action', 'option'].map((name) => readActionWord(attributes, name));
+  const [action, option] = ['action', 'option'].map((name) => readFenceAction(attributes, name));
   return action ?? option;
 }
 
@@ -114,7 +114,7 @@ function presentAction(value: string): string {
   return OLD_FENCE_ACTIONS[word] ?? word;
 }
 
-function readActionWord(attributes: Attributes, name: string): string | undefined {
+function readFenceAction(attributes: Attributes, name: string): string | undefined {
   const value = attributes.text(name);
   const action = FENCE_ACTIONS.find((word) => word === presentAction(value ?? ''));
   if (value !== undefined && action === undefined) {

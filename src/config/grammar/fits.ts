@@ -26,8 +26,8 @@ export function complaint(rule: ValueRule, value: string): Complaint | undefined
     case 'integer':
       return integerComplaint(rule, value);
     case 'choice': {
-      if ([...rule.words, ...(rule.formerly ?? [])].includes(value.toLowerCase())) return undefined;
-      return { what: oneOf(rule.words), hint: didYouMean(value, rule.words) };
+      if ([...rule.choices, ...(rule.formerly ?? [])].includes(value.toLowerCase())) return undefined;
+      return { what: oneOf(rule.choices), hint: didYouMean(value, rule.choices) };
     }
     case 'time':
       if (parseDuration(value, rule.style) !== undefined) return undefined;

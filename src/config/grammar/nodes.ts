@@ -29,7 +29,7 @@ export const OLD_FENCE_ACTIONS: Readonly<Record<string, string>> = {
 };
 const ACTION: ValueRule = {
   kind: 'choice',
-  words: FENCE_ACTIONS,
+  choices: FENCE_ACTIONS,
   formerly: Object.keys(OLD_FENCE_ACTIONS),
 };
 
@@ -72,7 +72,7 @@ export const DEVICE = element(
   { open: true },
 );
 
-const UNFENCE_ACTION: ValueRule = { kind: 'choice', words: ['on'], formerly: ['enable'] };
+const UNFENCE_ACTION: ValueRule = { kind: 'choice', choices: ['on'], formerly: ['enable'] };
 
 /** A device in `<unfence>`. It differs from a device in `<method>` only in its action. */
 export const UNFENCE_DEVICE = element(

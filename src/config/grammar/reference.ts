@@ -113,7 +113,7 @@ function describe(rule: ValueRule): string {
     case 'integer':
       return Number.isFinite(rule.max) ? `${rule.min} to ${rule.max}` : 'integer';
     case 'choice':
-      return rule.words.map((word) => `\`${word}\``).join(', ');
+      return rule.choices.map((word) => `\`${word}\``).join(', ');
     case 'time': {
       const range = `${formatDuration(rule.min)} to ${formatDuration(rule.max)}`;
       return `${rule.style === 'plain' ? 'duration' : 'rgmanager duration'}, ${range}`;

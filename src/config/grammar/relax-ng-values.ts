@@ -1,5 +1,5 @@
 /** Value rules as RELAX NG with XML Schema data types. Like Picket's validation, they ignore surrounding whitespace. */
-import { FLAG_WORDS, LONGEST_LABEL, LONGEST_NAME, PATTERN_TEXTS } from '../attribute-values.ts';
+import { FLAG_VALUES, LONGEST_LABEL, LONGEST_NAME, PATTERN_TEXTS } from '../attribute-values.ts';
 import { TIME_PATTERNS } from '../duration.ts';
 import { FLAG, LABEL, NAME, PATH, rgTime, TEXT, time, type ValueRule } from './rules.ts';
 
@@ -45,9 +45,9 @@ function patternsOf(rule: ValueRule): readonly string[] {
     case 'path':
       return [matching('/.*')];
     case 'flag':
-      return [matching(FLAG_WORDS.map(anyCase).join('|'))];
+      return [matching(FLAG_VALUES.map(anyCase).join('|'))];
     case 'choice':
-      return [matching([...rule.words, ...(rule.formerly ?? [])].map(anyCase).join('|'))];
+      return [matching([...rule.choices, ...(rule.formerly ?? [])].map(anyCase).join('|'))];
     case 'integer':
       return [integer(rule.min, rule.max)];
     case 'time':

@@ -84,7 +84,7 @@ export function ruleOf(spec: AttributeSpec): AttributeRule {
 export function valueRuleOf(spec: AttributeSpec): ValueRule {
   if (spec.ignored !== undefined || spec.refused !== undefined) return TEXT;
   if (spec.choices !== undefined)
-    return { kind: 'choice', words: spec.choices, formerly: Object.keys(spec.formerly ?? {}) };
+    return { kind: 'choice', choices: spec.choices, formerly: Object.keys(spec.formerly ?? {}) };
   switch (spec.type) {
     case 'string':
       return TEXT;

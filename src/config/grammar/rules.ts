@@ -16,8 +16,8 @@ export type ValueRule =
   | { readonly kind: 'path' }
   | { readonly kind: 'integer'; readonly min: number; readonly max: number }
   | { readonly kind: 'flag' }
-  /** One of `words`, case-insensitive. `formerly` lists legacy values that are accepted but never suggested. */
-  | { readonly kind: 'choice'; readonly words: readonly string[]; readonly formerly?: readonly string[] }
+  /** One of `choices`, case-insensitive. `formerly` lists legacy values that are accepted but never suggested. */
+  | { readonly kind: 'choice'; readonly choices: readonly string[]; readonly formerly?: readonly string[] }
   | { readonly kind: 'time'; readonly style: DurationStyle; readonly min: Millis; readonly max: Millis }
   | { readonly kind: 'either'; readonly rules: readonly ValueRule[] };
 
@@ -67,8 +67,8 @@ export function integer(min: number, max: number): ValueRule {
   return { kind: 'integer', min, max };
 }
 
-export function choice(...words: readonly string[]): ValueRule {
-  return { kind: 'choice', words };
+export function choice(...choices: readonly string[]): ValueRule {
+  return { kind: 'choice', choices };
 }
 
 export function either(...rules: readonly ValueRule[]): ValueRule {

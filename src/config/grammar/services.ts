@@ -189,12 +189,12 @@ export const ACTION = element({
   timeout: may(rgTime(), "The timeout for one call. 0 selects the agent's default."),
 });
 
-export const INDEPENDENT_WORDS = ['non-critical'] as const;
+export const INDEPENDENT_VALUES = ['non-critical'] as const;
 
 /** Attributes that any resource may have, where it is used or where it is defined. */
 export const META_ATTRIBUTES = {
   __independent_subtree: may(
-    either(FLAG, integer(0, 2), choice(...INDEPENDENT_WORDS)),
+    either(FLAG, integer(0, 2), choice(...INDEPENDENT_VALUES)),
     'With `1`, a failure restarts only this resource and its children. With `2` or `non-critical`, they stay stopped after a failure, and the service becomes `partial`.',
     'no',
   ),

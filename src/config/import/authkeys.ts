@@ -5,9 +5,9 @@ import { readGroups, type SourceText } from './ha-cf-lines.ts';
 /** Explains why Picket generates a new key instead of reusing Heartbeat's signing key. */
 export function explainAuthkeys(source: SourceText): Finding {
   const groups = readGroups(source);
-  const auth = groups.find(({ words }) => words[0] === 'auth');
-  const used = groups.find(({ words }) => words[0] === auth?.words[1]);
-  const method = used?.words[1]?.toLowerCase();
+  const auth = groups.find(({ args }) => args[0] === 'auth');
+  const used = groups.find(({ args }) => args[0] === auth?.args[1]);
+  const method = used?.args[1]?.toLowerCase();
   const why =
     method === 'crc'
       ? 'crc does not use a key'

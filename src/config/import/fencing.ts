@@ -25,7 +25,7 @@ export interface FencingOptions {
   /** The file that a `stonith` line names, if it could be read. */
   readonly stonithFile: SourceText | undefined;
   /** The directory for the password files on the nodes. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /** A password file. It is written next to cluster.xml and is readable only by its owner. */
@@ -106,7 +106,7 @@ export function convertFencing(haCf: HaCf, options: FencingOptions, findings: Fi
 
 function convertLine(directive: Directive, draft: Draft): void {
   const { findings, options } = draft;
-  const parts = directive.word === 'stonith' ? fromFile(directive, draft) : directive.words.slice(1);
+  const parts = directive.keyword === 'stonith' ? fromFile(directive, draft) : directive.args.slice(1);
   if (parts === undefined) return;
   const [type, ...values] = parts;
   const { place } = directive;
@@ -146,19 +146,19 @@ function convertLine(directive: Directive, draft: Draft): void {
       return;
     case 'converted':
       convertDevice(type, plugin, values, place, draft);
-      if (directive.word === 'stonith_host' && directive.words[0] !== '*')
-        findings.note(place, `the device may be used by every node, not only by ${directive.words[0]}`);
+      if (directive.keyword === 'stonith_host' && directive.args[0] !== '*')
+        findings.note(place, `the device may be used by every node, not only by ${directive.args[0]}`);
   }
 }
 
-function fromFile({ words, place }: Directive, { options, findings }: Draft): readonly string[] | undefined {
-  const [type, file] = words;
+function fromFile({ args, place }: Directive, { options, findings }: Draft): readonly string[] | undefined {
+  const [type, file] = args;
   if (type === undefined || file === undefined) {
     findings.problem(place, 'stonith must be "stonith TYPE FILE"');
     return undefined;
   }
   if (options.stonithFile !== undefined)
-    return [type, ...readGroups(options.stonithFile).flatMap((group) => group.words)];
+    return [type, ...readGroups(options.stonithFile).flatMap((group) => group.args)];
   const message = `the parameters of stonith ${type} are in ${file}, which could not be read`;
   if (options.noFencing) findings.note(place, `${message}; the device is skipped`);
   else
@@ -286,7 +286,7 @@ function addDevice(
   if (device.password !== undefined) {
     const file = `fence-${name}.passwd`;
     draft.secrets.push({ name: file, text: `${device.password}\n` });
-    attributes['passwd_script'] = `/bin/cat ${draft.options.folder}/${file}`;
+    attributes['passwd_script'] = `/bin/cat ${draft.options.directory}/${file}`;
   }
   if (device.community !== undefined) {
     attributes['community'] = device.community;

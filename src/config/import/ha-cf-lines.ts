@@ -10,11 +10,11 @@ export interface SourceText {
 
 export interface Directive {
   /** The first word of the line, in lowercase. See readDirectives for `udp`. */
-  readonly word: string;
+  readonly keyword: string;
   /** First word as it is written. */
   readonly written: string;
   /** The rest of the line, split at whitespace. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** The rest of the line, split at whitespace and commas, as Heartbeat does for directives with simple values. */
   readonly values: readonly string[];
   readonly place: Place;
@@ -23,35 +23,35 @@ export interface Directive {
 /** Reads one directive per line. `#` starts a comment anywhere in a line. `udp` is the old name for bcast. */
 export function readDirectives({ file, text }: SourceText): readonly Directive[] {
   return physicalLines(text).flatMap(({ line, content }) => {
-    const [written, ...words] = tokenize(content);
+    const [written, ...args] = tokenize(content);
     if (written === undefined) return [];
     const name = written.toLowerCase();
     const word = name === 'udp' ? 'bcast' : name;
-    return [{ word, written, words, values: valuesOf(words), place: { file, line } }];
+    return [{ keyword: word, written, args, values: valuesOf(args), place: { file, line } }];
   });
 }
 
-export function valuesOf(words: readonly string[]): readonly string[] {
-  return words.flatMap((each) => each.split(',').filter((value) => value !== ''));
+export function valuesOf(args: readonly string[]): readonly string[] {
+  return args.flatMap((each) => each.split(',').filter((value) => value !== ''));
 }
 
 /** Tokenizes logical lines, which a trailing backslash continues. The place is that of the first physical line. */
 export function readGroups({
   file,
   text,
-}: SourceText): readonly { readonly words: readonly string[]; readonly place: Place }[] {
-  const groups: { words: string[]; place: Place }[] = [];
-  let open: { words: string[]; place: Place } | undefined;
+}: SourceText): readonly { readonly args: readonly string[]; readonly place: Place }[] {
+  const groups: { args: string[]; place: Place }[] = [];
+  let open: { args: string[]; place: Place } | undefined;
   for (const { line, content } of physicalLines(text)) {
     const continues = /\\\s*$/.test(content);
-    const words = tokenize(continues ? content.replace(/\\\s*$/, ' ') : content);
-    open ??= { words: [], place: { file, line } };
-    open.words.push(...words);
+    const args = tokenize(continues ? content.replace(/\\\s*$/, ' ') : content);
+    open ??= { args: [], place: { file, line } };
+    open.args.push(...args);
     if (continues) continue;
-    if (open.words.length > 0) groups.push(open);
+    if (open.args.length > 0) groups.push(open);
     open = undefined;
   }
-  if (open !== undefined && open.words.length > 0) groups.push(open);
+  if (open !== undefined && open.args.length > 0) groups.push(open);
   return groups;
 }
 

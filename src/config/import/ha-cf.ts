@@ -60,10 +60,10 @@ const READERS: Readonly<Record<string, Reader>> = {
   ucast: readUnicast,
   ucast6: readUnicast,
   ping: ({ values, place }, draft, findings) => readPings(values, place, draft, findings),
-  ping_group: ({ words, place }, draft, findings) => {
-    readPings(words.slice(1), place, draft, findings);
-    if (words[0] !== undefined)
-      findings.note(place, `the addresses in ping_group ${words[0]} are treated as separate ping targets`);
+  ping_group: ({ args, place }, draft, findings) => {
+    readPings(args.slice(1), place, draft, findings);
+    if (args[0] !== undefined)
+      findings.note(place, `the addresses in ping_group ${args[0]} are treated as separate ping targets`);
   },
   auto_failback: readAutoFailback,
   nice_failback: ({ values, place }, draft, findings) => {
@@ -151,7 +151,7 @@ export function readHaCf(source: SourceText, findings: Findings): HaCf {
   };
   const known = [...Object.keys(READERS), ...Object.keys(SKIPPED)];
   for (const directive of readDirectives(source)) {
-    const { word, written, place } = directive;
+    const { keyword: word, written, place } = directive;
     const read = Object.hasOwn(READERS, word) ? READERS[word] : undefined;
     if (read !== undefined) {
       const before = findings.problems.length;
@@ -212,7 +212,7 @@ function readPort({ values, place }: Directive, draft: Draft, findings: Findings
 }
 
 function readMulticast(
-  { word, words: [device, , port], place }: Directive,
+  { keyword: word, args: [device, , port], place }: Directive,
   draft: Draft,
   findings: Findings,
 ): void {
@@ -226,7 +226,7 @@ function readMulticast(
 }
 
 function readUnicast(
-  { word, words: [device, ip], place }: Directive,
+  { keyword: word, args: [device, ip], place }: Directive,
   draft: Draft,
   findings: Findings,
 ): void {
@@ -241,8 +241,8 @@ function readUnicast(
   if (why !== undefined) findings.note(place, `the ${word} address ${ip} is skipped: ${why}`);
 }
 
-function readPings(words: readonly string[], place: Place, draft: Draft, findings: Findings): void {
-  for (const word of words) {
+function readPings(args: readonly string[], place: Place, draft: Draft, findings: Findings): void {
+  for (const word of args) {
     const ip = canonicalIp(word);
     const why =
       ip === undefined ? 'it is not an IP address, and host names are not resolved' : unusableIp(ip);
@@ -265,7 +265,11 @@ function readAutoFailback({ values, place }: Directive, draft: Draft, findings: 
   draft.autoFailback = { value: FALSE.has(word) ? 'off' : 'on', place };
 }
 
-function readPacemaker({ word, values: [value = ''], place }: Directive, _: Draft, findings: Findings): void {
+function readPacemaker(
+  { keyword: word, values: [value = ''], place }: Directive,
+  _: Draft,
+  findings: Findings,
+): void {
   // Without a value, the directive had no effect.
   if (value === '' || FALSE.has(value.toLowerCase())) return;
   const message = `${word} ${value}: this cluster defines its services in Pacemaker's CIB instead of haresources, and the CIB cannot be imported`;
@@ -275,8 +279,8 @@ function readPacemaker({ word, values: [value = ''], place }: Directive, _: Draf
   );
 }
 
-function readRespawn({ word, words, place }: Directive, _: Draft, findings: Findings): void {
-  const program = words[1] ?? words[0];
+function readRespawn({ keyword: word, args, place }: Directive, _: Draft, findings: Findings): void {
+  const program = args[1] ?? args[0];
   if (program === undefined) {
     findings.note(place, `${word} does not specify a program`);
     return;

@@ -41,7 +41,7 @@ const SECOND = 1000;
 
 /** Returns the file from a `stonith TYPE FILE` line, which contains the device's parameters. */
 export function namedStonithFile(haCf: SourceText): string | undefined {
-  return readDirectives(haCf).find(({ word }) => word === 'stonith')?.words[1];
+  return readDirectives(haCf).find(({ keyword: word }) => word === 'stonith')?.args[1];
 }
 
 function writable(source: SourceText): SourceText {
@@ -66,7 +66,7 @@ export function importHeartbeat(setup: HeartbeatSetup, options: ImportOptions): 
     name: 'cluster',
     attributes: { name, config_version: '1' },
     children: [
-      heartbeat(settings, times, table, options.folder, findings.note),
+      heartbeat(settings, times, table, options.directory, findings.note),
       { name: 'clusternodes', children: nodes(settings, table, fencing) },
       ...(fencing.devices.length === 0 ? [] : [{ name: 'fencedevices', children: fencing.devices }]),
       ...(fencing.allowNone ? [{ name: 'fence_daemon', attributes: { allow_none: 'yes' } }] : []),

@@ -20,21 +20,18 @@ const FREE = new Set(['stonith', 'stonith_host', 'respawn', 'failfast']);
 
 /** Truncates a directive at the first word that cannot belong to it. Returns undefined if no names remain. */
 export function withoutComment(directive: Directive, findings: Findings): Directive | undefined {
-  const { word, words, place } = directive;
+  const { keyword: word, args, place } = directive;
   if (FREE.has(word)) return directive;
   const isStrange = (value: string): boolean =>
     isMark(value) || (word === 'node' && !PATTERNS.name.test(value));
-  const at = words.findIndex((each) => valuesOf([each]).some(isStrange));
+  const at = args.findIndex((each) => valuesOf([each]).some(isStrange));
   if (at === -1) return directive;
-  const kept = words.slice(0, at);
+  const kept = args.slice(0, at);
   const what = Object.hasOwn(NAMES, word) ? NAMES[word] : undefined;
   if (what === undefined)
-    findings.note(
-      place,
-      `the text starting at "${words[at]}" is treated as a comment; start comments with #`,
-    );
-  else findings.problem(place, `"${words[at]}" is not a valid ${what}; ${COMMENT_HINT}`);
+    findings.note(place, `the text starting at "${args[at]}" is treated as a comment; start comments with #`);
+  else findings.problem(place, `"${args[at]}" is not a valid ${what}; ${COMMENT_HINT}`);
   return what !== undefined && kept.length === 0
     ? undefined
-    : { ...directive, words: kept, values: valuesOf(kept) };
+    : { ...directive, args: kept, values: valuesOf(kept) };
 }

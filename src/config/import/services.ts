@@ -64,7 +64,7 @@ export function convertServices(
 
 function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: Findings): readonly Line[] {
   const nodes = haCf.nodes.map(({ value }) => value);
-  return readGroups(source).flatMap(({ words: [first = '', ...rest], place }) => {
+  return readGroups(source).flatMap(({ args: [first = '', ...rest], place }) => {
     const node = nodes.find((name) => name.toLowerCase() === first.toLowerCase());
     if (node === undefined) {
       const message = `"${first}" is not a node in ${haCf.file}`;
@@ -83,10 +83,10 @@ function readLines(haCf: HaCf, source: SourceText, systemd: boolean, findings: F
       if (haCf.hasAllNodes) findings.problem(place, hinted(message, suggestion(first, nodes)));
     }
     const mark = rest.findIndex(isMark);
-    const words = mark === -1 ? rest : rest.slice(0, mark);
+    const args = mark === -1 ? rest : rest.slice(0, mark);
     if (mark !== -1)
       findings.problem(place, `"${rest[mark]}" is neither an address nor a script; ${COMMENT_HINT}`);
-    const resources = words.flatMap((word) => {
+    const resources = args.flatMap((word) => {
       const result = convertScript(word, systemd);
       if ('problem' in result) findings.problem(place, result.problem);
       else if (result.note !== undefined) findings.note(place, result.note);

@@ -29,13 +29,13 @@ interface Insert extends Part {
 }
 
 /**
- * `inForce` is the active text with the real values, if there is one. A value that really is `***` there is kept.
+ * `activeText` is the active text with the real values, if there is one. A value that really is `***` there is kept.
  * For `secret`, see secretAttributes. `file` is used only in problem messages.
  */
 export function unmask(
   text: string,
   file: string,
-  inForce: string | undefined,
+  activeText: string | undefined,
   secret: (attribute: string) => boolean,
 ): Unmasked {
   if (!text.includes(MASK)) return { text, masked: false, problems: [], asGiven: (problem) => problem };
@@ -43,8 +43,8 @@ export function unmask(
   const locate = createLocator(text.replace(/^\uFEFF/, ''));
   const bom = text.startsWith('\uFEFF') ? 1 : 0;
   const next = scanStartTags(text);
-  const before = inForce === undefined ? { tags: [], comments: [] } : scanStartTags(inForce);
-  const restored = sameComments(text, next, inForce ?? '', before, secret);
+  const before = activeText === undefined ? { tags: [], comments: [] } : scanStartTags(activeText);
+  const restored = sameComments(text, next, activeText ?? '', before, secret);
   const edits = [...restored];
   const find = finder(next.tags, before.tags, secret);
   let masked = edits.length > 0;
@@ -65,7 +65,7 @@ export function unmask(
         const what = `<${tag.name}>${tag.label === '' ? '' : ` "${tag.label}"`}: the value of ${value.name}`;
         const reason =
           typeof found === 'string' ? found : ', and the active version has no value at that position';
-        const [why, hint] = inForce === undefined ? HIDDEN : [reason, 'enter the real value'];
+        const [why, hint] = activeText === undefined ? HIDDEN : [reason, 'enter the real value'];
         problems.error(place, `${what} is masked (${MASK})${why}`, hint);
       }
     }
@@ -104,13 +104,13 @@ const HIDDEN = [
 function sameComments(
   text: string,
   next: ScannedText,
-  inForce: string,
+  activeText: string,
   before: ScannedText,
   secret: (attribute: string) => boolean,
 ): readonly Insert[] {
   const shown = new Map(
     before.comments.map(({ start, end }) => {
-      const comment = inForce.slice(start, end);
+      const comment = activeText.slice(start, end);
       return [maskComment(comment, secret), comment] as const;
     }),
   );

@@ -145,7 +145,7 @@ export function createTagStack(
       const odd = pastedInto(name, text.slice(valueIndex, end));
       if (odd !== undefined && current !== undefined) {
         const place = { at: locate(valueIndex + odd.index), path: current.path };
-        const message = `<${current.name}>: the value of ${name} contains ${odd.words}`;
+        const message = `<${current.name}>: the value of ${name} contains ${odd.description}`;
         problems.warning(place, message, `if it was pasted by mistake, replace it with ${odd.plain}`);
       }
       if (current?.attributes.has(name) === true) {

@@ -204,7 +204,7 @@ async function lvmHere(
   const disks = volumes.map(({ minor, resource }, index) => ({
     minor,
     resource,
-    beneath: [paths[index], targets[index]].flatMap((path) =>
+    underlying: [paths[index], targets[index]].flatMap((path) =>
       path?.startsWith('/dev/') === true ? path : [],
     ),
   }));

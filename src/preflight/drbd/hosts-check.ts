@@ -1,5 +1,5 @@
 /** Checks that a DRBD resource has copies on exactly the nodes that may run its service, under matching names. */
-import { listed } from '#src/conditions/words.ts';
+import { listed } from '#src/conditions/format.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';
 import { type Complaint, error, warning } from '../wanted.ts';
 import type { DrbdDefinition, DrbdHost } from './definitions.ts';

@@ -1,5 +1,5 @@
 /** Checks whether the host's LVM scans guest disks, in which case it would activate their volume groups. */
-import { firstOf } from '#src/conditions/words.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { type Complaint, warning } from '../wanted.ts';
 import { devicesIn, isScanned, type LvmSettings } from './lvm-settings.ts';
 
@@ -8,7 +8,7 @@ export interface GuestDisk {
   /** The resource name, as used in /dev/drbd/by-res. */
   readonly resource: string;
   /** The path of the backing disk and its symlink target. The last entry is the kernel's name. */
-  readonly beneath: readonly string[];
+  readonly underlying: readonly string[];
 }
 
 /** Maximum number of devices listed in a message. */
@@ -24,7 +24,7 @@ export function lvmComplaints(
   { listed, all }: { readonly listed: string | undefined; readonly all: boolean },
 ): readonly Complaint[] {
   const own = disks.map(({ minor, resource }) => [`/dev/drbd${minor}`, `/dev/drbd/by-res/${resource}`]);
-  const backing = disks.map((disk) => disk.beneath).filter((names) => isDisk(names, settings));
+  const backing = disks.map((disk) => disk.underlying).filter((names) => isDisk(names, settings));
   const risk = "LVM may activate a guest's volume group, which prevents DRBD from becoming Secondary";
   if (listed !== undefined) {
     const known = devicesIn(listed);

@@ -68,14 +68,14 @@ export async function defineHere(
   if (own.kind === 'silent') return own.why;
   const text = own.kind === 'known' ? withPasswordsOf(own.definition, definition) : definition;
   const answer = await virsh(['define', '/dev/stdin'], text);
-  return answer.kind === 'done' ? undefined : answer.words;
+  return answer.kind === 'done' ? undefined : answer.message;
 }
 
 async function dump(virsh: Virsh, guest: string, ...options: readonly string[]): Promise<DefinitionHere> {
   const answer = await virsh(['dumpxml', ...options, '--domain', guest]);
   if (answer.kind === 'done') return { kind: 'known', definition: answer.stdout };
   if (answer.kind === 'refused' && isAbsent(answer)) return { kind: 'unknown' };
-  return { kind: 'silent', why: answer.words };
+  return { kind: 'silent', why: answer.message };
 }
 
 /** Whether the guest is running on this host. An incoming migration copy is not. Never rejects. */

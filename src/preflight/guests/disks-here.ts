@@ -80,7 +80,7 @@ async function inspectDisk(
       const found = await virsh(['vol-path', '--pool', pool, '--vol', volume]);
       if (found.kind !== 'done') {
         const fix = `define and start the storage pool ${pool} on that host, with the same volumes`;
-        return [bare, [error(`disk ${target}: ${found.words}`, fix)]];
+        return [bare, [error(`disk ${target}: ${found.message}`, fix)]];
       }
       const path = found.stdout.trim();
       return inspectPath(ports, { ...disk, source: path }, devices);

@@ -39,7 +39,7 @@ export async function fitsHere(
         .filter((peer) => peer.node !== node)
         .map(async (peer) => {
           const answer = await reached.get(peer.uri);
-          const why = answer === undefined || answer.kind === 'done' ? '' : answer.words;
+          const why = answer === undefined || answer.kind === 'done' ? '' : answer.message;
           return { ...peer, why, timedOut: answer?.kind === 'silent' && answer.late };
         }),
     );
@@ -108,8 +108,8 @@ async function fitOf(
       ? [...capabilityFindings(domain, capabilities), ...(await cpuFindings(virsh, domain, runningCpu))]
       : [
           capable.kind === 'silent' && capable.late
-            ? error(capable.words, LATE)
-            : machineFinding(domain, capable.words),
+            ? error(capable.message, LATE)
+            : machineFinding(domain, capable.message),
         ]),
     ...findings,
     ...(await fileFindings(ports, domain)),
@@ -180,7 +180,7 @@ async function cpuFindings(
   const { type, arch, machine } = domain;
   const where = ['--virttype', type, '--arch', arch ?? '', '--machine', machine ?? ''];
   const compared = await virsh(['hypervisor-cpu-compare', ...where, '/dev/stdin'], runningCpu);
-  if (compared.kind === 'done' || !/incompatible/.test(compared.words)) return [];
+  if (compared.kind === 'done' || !/incompatible/.test(compared.message)) return [];
   const text = 'the running guest uses CPU features that this host lacks';
   return [{ severity: 'error', stops: 'migration', text, fix: CPU_FIX }];
 }

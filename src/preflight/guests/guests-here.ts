@@ -70,6 +70,6 @@ function stateOf(
 async function names(virsh: Virsh, which: string): Promise<readonly string[] | string> {
   const all = which === '--autostart' || which === '--transient' ? ['--all'] : [];
   const answer = await virsh(['list', '--name', ...all, which]);
-  if (answer.kind !== 'done') return answer.words;
+  if (answer.kind !== 'done') return answer.message;
   return answer.stdout.split('\n').filter((line) => line !== '');
 }

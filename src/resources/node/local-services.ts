@@ -41,7 +41,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     reported: deps.reported,
     failed: (service, resource, reason) => performer.recovery.failed(local(service), resource, reason),
   });
-  const groundwork = createPrerequisiteKeeper({
+  const prerequisites = createPrerequisiteKeeper({
     registry: deps.registry,
     runner,
     clock,
@@ -179,7 +179,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       const left = target === undefined ? undefined : { target, progress: () => {} };
       return (await order(id, 'locate', left)) as ProbeResult;
     },
-    groundwork,
+    prerequisites,
     adopt: (id, partial = []) => {
       const service = local(id);
       service.active ??= configured.get(id);
@@ -220,7 +220,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       configured = byId(services);
       configId = id;
       for (const service of locals.values()) takeOver(service);
-      groundwork.follow(services);
+      prerequisites.follow(services);
     },
     recover: async () => {
       await performer.recover();
@@ -230,7 +230,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
         service.active = await deps.earlier?.(config, id);
         takeOver(service);
       }
-      groundwork.follow([...configured.values()]);
+      prerequisites.follow([...configured.values()]);
     },
     remember: (service) => {
       local(service.id).active ??= service;
@@ -248,12 +248,12 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
         .map(({ service, resource, reason, progress }) =>
           condition('resource.degraded', { service, resource, cause: reason, progress: progress?.words }),
         );
-      return [...noted, ...refused, ...groundwork.warnings(), ...degraded];
+      return [...noted, ...refused, ...prerequisites.warnings(), ...degraded];
     },
     degraded: monitoring.degraded,
     close: async () => {
       closed = true;
-      groundwork.stop();
+      prerequisites.stop();
       strays.cancelAll();
       for (const service of locals.values()) {
         // An operation in progress runs to completion, but the service is not monitored afterwards.

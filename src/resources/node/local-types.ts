@@ -48,7 +48,7 @@ export interface LocalServices {
    * nodes. On the source, `target` is the destination of the migration.
    */
   locate(serviceId: string, target?: MigrationTarget): Promise<ProbeResult>;
-  readonly groundwork: ServicePrerequisites;
+  readonly prerequisites: ServicePrerequisites;
   /**
    * Monitors a service without starting it, when the ledger shows it running here after a daemon restart. `partial`
    * lists the resources that the ledger records as down. Any other resource that was found down is recovered.

@@ -26,7 +26,7 @@ export interface LocalMigrationDeps<S extends Migrating> {
   /** Returns the service as configured when the command arrived, which is how it runs on the source. */
   readonly startsAs: (service: S, order: Order) => ServiceConfig | undefined;
   readonly step: (service: S, type: LocalStep['type']) => void;
-  readonly look: (service: S, order: Order) => Promise<ProbeResult>;
+  readonly probeService: (service: S, order: Order) => Promise<ProbeResult>;
   readonly work: (service: S, order: Order, groups: ProcessId[]) => Work;
   /** Records a configuration that changed while the command was queued, which the next daemon needs after a crash. */
   readonly noteConfig: (service: S, order: Order) => Promise<void>;
@@ -53,7 +53,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     groups: ProcessId[],
   ): Promise<TreeResult> {
     if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
-    const found = await deps.look(service, order);
+    const found = await deps.probeService(service, order);
     // Leftovers of an earlier migration could disappear or start running.
     if (found.state !== 'stopped')
       return treeFailure(found.reason || `the service is already ${found.state} on the target`);
@@ -64,7 +64,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
     await deps.noteConfig(service, order);
     step(service, 'await');
     service.active = config;
-    const { guest, beneath: storage } = migrant;
+    const { guest, underlying: storage } = migrant;
     const work = deps.work(service, order, groups);
     // Resources that were shared before a failure are stopped here when the migration is abandoned.
     for (const resource of storage) {
@@ -121,7 +121,7 @@ export async function lendStorage(
   migrant: (service: ServiceConfig) => Migrant | undefined,
   { id, active }: Pick<Migrating, 'id' | 'active'>,
 ): Promise<TreeResult> {
-  for (const resource of (active && migrant(active)?.beneath) ?? []) {
+  for (const resource of (active && migrant(active)?.underlying) ?? []) {
     const lent = await runner.lend(id, resource);
     if (!lent.ok) return treeFailure(`${resource.id}: ${lent.reason}`);
   }

@@ -87,7 +87,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     monitoring,
     startsAs,
     step,
-    look,
+    probeService,
     work,
     noteConfig,
     ended: (service, order, groups) => {
@@ -113,7 +113,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
         case 'stop':
           return await stop(service, order, problem);
         case 'probe':
-          return await look(service, order);
+          return await probeService(service, order);
         case 'locate':
           return await locate(service, order);
         case 'stop-changed':
@@ -206,7 +206,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     problem: string | undefined,
   ): Promise<TreeResult> {
     let result: TreeResult = { ok: true };
-    if (order.kind === 'mend') await recovery.mend(service, order, problem);
+    if (order.kind === 'mend') await recovery.recover(service, order, problem);
     else result = await recovery.convalesce(service, order, problem);
     if (!hangs(order)) journal.done(order.id, undefined);
     return result;
@@ -283,7 +283,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return stopTree(trees, config, work(service, order));
   }
 
-  async function look(service: Local, order: Order): Promise<ProbeResult> {
+  async function probeService(service: Local, order: Order): Promise<ProbeResult> {
     const left = await leftoverOperations(service.id);
     const result =
       left === undefined ? await probeResources(service, order) : { state: 'may-run' as const, reason: left };
@@ -303,7 +303,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
   async function locate(service: Local, order: Order): Promise<ProbeResult> {
     const config = service.active ?? configured(service.id);
     const migrant = config && migrantOf(config, registry);
-    if (migrant === undefined || migrant.beneath.length === 0) return look(service, order);
+    if (migrant === undefined || migrant.underlying.length === 0) return probeService(service, order);
     const left = await leftoverOperations(service.id);
     if (left !== undefined) return { state: 'may-run', reason: left };
     const begun = journal.begun(service.id);

@@ -140,7 +140,7 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
 
   /** Schedules another restore, because a dropped link or a replaced disk may have become available again. */
   function scheduleRestore(prerequisite: Prerequisite): void {
-    if (prerequisite.unready.byHand === true || deps.isUnmanaged(prerequisite.service)) return;
+    if (prerequisite.unready.needsOperator === true || deps.isUnmanaged(prerequisite.service)) return;
     prerequisite.due = true;
     prerequisite.pauseNext = Math.min(Math.max(RETRY_MS, 2 * prerequisite.pauseNext), LONGEST_PAUSE_MS);
     prerequisite.tryAt = clock.now() + prerequisite.pauseNext;
@@ -189,7 +189,7 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
       const wanted = new Map(
         services.flatMap((service) =>
           startOrder(service)
-            .filter(({ type }) => deps.registry.find(type)?.groundwork !== undefined)
+            .filter(({ type }) => deps.registry.find(type)?.prerequisites !== undefined)
             .map((resource) => [keyOf(service.id, resource), { id: service.id, resource }] as const),
         ),
       );

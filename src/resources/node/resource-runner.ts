@@ -99,7 +99,7 @@ interface Untouched {
   started(service: string, resource: string, result: OperationResult): void;
   stopped(service: string, resource: string, result: OperationResult): void;
   /** Records a monitor result, because the resource may have been started outside Picket. */
-  looked(service: string, resource: string, check: MonitorResult): void;
+  monitored(service: string, resource: string, check: MonitorResult): void;
   /** Whether a stop with this result had nothing to stop, considering only Picket's own starts. */
   explains(service: string, resource: string, result: OperationResult): boolean;
 }
@@ -234,16 +234,16 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       return unmarked(service, resource, startTimeout, (request) => agent?.lend?.(request));
     },
     restore: (service, resource) => {
-      const groundwork = deps.registry.find(resource.type)?.groundwork;
-      return unmarked(service, resource, RESTORE_MS, (request) => groundwork?.restore(request));
+      const prerequisites = deps.registry.find(resource.type)?.prerequisites;
+      return unmarked(service, resource, RESTORE_MS, (request) => prerequisites?.restore(request));
     },
     takeDown: (service, resource) => {
-      const groundwork = deps.registry.find(resource.type)?.groundwork;
-      return unmarked(service, resource, RESTORE_MS, (request) => groundwork?.takeDown(request));
+      const prerequisites = deps.registry.find(resource.type)?.prerequisites;
+      return unmarked(service, resource, RESTORE_MS, (request) => prerequisites?.takeDown(request));
     },
     checkPrerequisites: async (service, resource) => {
       const request = operation(service, resource, CHECK_MS, never);
-      const job = deps.registry.find(resource.type)?.groundwork?.look(request) ?? Promise.resolve({});
+      const job = deps.registry.find(resource.type)?.prerequisites?.check(request) ?? Promise.resolve({});
       const unclear = (why: string): Unready => ({ start: why, move: why });
       const overdue = (): Unready => unclear(`checking ${resource.id} timed out after ${seconds(CHECK_MS)}`);
       return within(clock, CHECK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
@@ -277,7 +277,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         const result = await within(clock, check.timeout + OVERDUE_MS, job, overdue);
         if (result.status === 'not-running' || result.notInstalled)
           seenStopped.add(`${service} ${resource.id}`);
-        untouched.looked(check.service, resource.id, result);
+        untouched.monitored(check.service, resource.id, result);
         if (result.needsReset === true && !passive) deps.needsReset?.(result.reason);
         return result;
       } catch (error) {
@@ -342,7 +342,7 @@ function createUntouched(): Untouched {
     stopped(service, resource, result) {
       if (result.ok) down.set(key(service, resource), undefined);
     },
-    looked(service, resource, { status }) {
+    monitored(service, resource, { status }) {
       if (status !== 'not-running' && status !== 'unknown') down.delete(key(service, resource));
     },
     explains(service, resource, result) {

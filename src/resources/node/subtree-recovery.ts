@@ -47,7 +47,7 @@ export interface SubtreeRecovery<S extends Recoverable> {
   /** Called when a resource (Place.name) has failed and is no longer monitored. */
   failed(service: S, name: string, reason: string): void;
   /** Handles all pending failures. `problem` is the reason why the command could not be journaled. */
-  mend(service: S, order: Order, problem: string | undefined): Promise<void>;
+  recover(service: S, order: Order, problem: string | undefined): Promise<void>;
   /** Restarts all resources that are down, at an operator's request. Succeeds if none remains down. */
   convalesce(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
   /** Skips a non-critical resource that failed during the start of the service. */
@@ -123,7 +123,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     if (work.cancel.aborted) return { is: 'interrupted' };
     if (result.ok) {
       for (const { name } of wanted) service.subtrees.parts.delete(name);
-      service.subtrees.inHand = [];
+      service.subtrees.inProgress = [];
       monitoring.resume(service.id, wanted);
       return { is: 'up' };
     }
@@ -192,7 +192,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     const { subtrees } = service;
     const { resource, name } = root;
     const inside = subtreeOf(places, root).map((place) => place.name);
-    subtrees.inHand = inside;
+    subtrees.inProgress = inside;
     await monitoring.pause(service.id, inside);
     for (const one of inside) subtrees.failing.delete(one);
     const choice = chooseForSubtree(resource, subtrees.restarts.get(name) ?? [], clock.now());
@@ -237,7 +237,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     let why = reason;
     for (const root of found.root.roots) {
       const further = await recoverOne(service, order, found.places, root, why, problem);
-      service.subtrees.inHand = [];
+      service.subtrees.inProgress = [];
       if (further === undefined) return;
       why = further;
     }
@@ -253,7 +253,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, message);
       deps.scheduleRecovery(service);
     },
-    async mend(service, order, problem) {
+    async recover(service, order, problem) {
       const { failing } = service.subtrees;
       for (;;) {
         const [next] = failing;
@@ -275,14 +275,14 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
         if (found === undefined || !subtrees.parts.has(name)) continue;
         const { places, root } = found;
         subtrees.restarts.delete(name);
-        subtrees.inHand = subtreeOf(places, root).map((place) => place.name);
+        subtrees.inProgress = subtreeOf(places, root).map((place) => place.name);
         report(service, root, 'restarting', 'requested by an operator');
         const unclear = await stop(service, root, deps.work(service, order, []));
         const attempt: Attempt =
           unclear === undefined
             ? await start(service, order, places, root, problem)
             : { is: 'unclear', why: unclear };
-        subtrees.inHand = [];
+        subtrees.inProgress = [];
         if (attempt.is === 'interrupted') return treeFailure('canceled by a stop');
         const critical = root.resource.independent !== 'non-critical';
         if (attempt.is === 'unclear' && critical) {

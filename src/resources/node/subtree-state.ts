@@ -18,7 +18,7 @@ export interface SubtreeState {
   /** Resources that a probe of the whole service found down. They are checked first when monitoring starts. */
   readonly found: Set<string>;
   /** Resources that are currently being stopped or started. */
-  inHand: readonly string[];
+  inProgress: readonly string[];
 }
 
 export function createSubtreeState(): SubtreeState {
@@ -28,7 +28,7 @@ export function createSubtreeState(): SubtreeState {
     restarts: new Map(),
     tries: new Map(),
     found: new Set(),
-    inHand: [],
+    inProgress: [],
   };
 }
 
@@ -39,7 +39,7 @@ export function resetSubtrees(state: SubtreeState): void {
   state.failing.clear();
   state.restarts.clear();
   state.found.clear();
-  state.inHand = [];
+  state.inProgress = [];
 }
 
 /** Discards the state of resources that were stopped or started for another reason. */
@@ -76,5 +76,5 @@ export function isDown({ parts }: SubtreeState, service: ServiceConfig, resource
 export function unwatched(state: SubtreeState, service: ServiceConfig): ReadonlySet<string> {
   const places = placesOf(service);
   const down = places.filter(({ roots }) => roots.some(({ name }) => state.parts.has(name)));
-  return new Set([...down.map(({ name }) => name), ...state.inHand]);
+  return new Set([...down.map(({ name }) => name), ...state.inProgress]);
 }

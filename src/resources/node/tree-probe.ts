@@ -4,7 +4,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { ProbeResult } from './local-types.ts';
 import type { ProbeKind } from './resource-runner.ts';
-import { lookAt, type TreeDeps } from './tree-runner.ts';
+import { monitorResource, type TreeDeps } from './tree-runner.ts';
 
 export interface ProbeOptions extends ProbeKind {
   /** If false, the service was never started in this boot, so a resource that is not installed cannot be running. */
@@ -30,14 +30,14 @@ export async function probeTree(
 ): Promise<TreeProbe> {
   const results = await Promise.all(
     placesOf(service).map(async (place) => {
-      const look = await lookAt(deps, service.id, place.resource, options.cancel, options);
-      return { place, look };
+      const result = await monitorResource(deps, service.id, place.resource, options.cancel, options);
+      return { place, result };
     }),
   );
-  const absent = ({ look }: Probed): boolean =>
-    look.status === 'not-running' || (look.notInstalled === true && !options.begun);
+  const absent = ({ result }: Probed): boolean =>
+    result.status === 'not-running' || (result.notInstalled === true && !options.begun);
   if (results.every(absent)) {
-    const handover = results.find(({ look }) => look.handover)?.look.handover;
+    const handover = results.find(({ result }) => result.handover)?.result.handover;
     return { state: 'stopped', reason: '', found: [], ...(handover && { handover }) };
   }
   const down = new Set(options.down);
@@ -52,11 +52,11 @@ export async function probeTree(
     return { state: 'running', reason: '', found: outer.map(({ name }) => name) };
   }
   const descriptions = results.map(
-    ({ place, look }) => `${place.name} ${look.status}${look.reason && ` (${look.reason})`}`,
+    ({ place, result }) => `${place.name} ${result.status}${result.reason && ` (${result.reason})`}`,
   );
-  const migrating = results.some(({ look }) => look.migrating);
+  const migrating = results.some(({ result }) => result.migrating);
   const active = results.some(
-    (probed) => (runs(probed) || probed.look.alive) && deps.runner.isExclusive(probed.place.resource),
+    (probed) => (runs(probed) || probed.result.alive) && deps.runner.isExclusive(probed.place.resource),
   );
   return {
     state: 'may-run',
@@ -69,11 +69,11 @@ export async function probeTree(
 
 interface Probed {
   readonly place: Place;
-  readonly look: MonitorResult;
+  readonly result: MonitorResult;
 }
 
-function runs({ look }: Probed): boolean {
-  return look.status === 'running' || look.status === 'degraded';
+function runs({ result }: Probed): boolean {
+  return result.status === 'running' || result.status === 'degraded';
 }
 
 function isIn(roots: ReadonlySet<string>, { roots: around }: Pick<Place, 'roots'>): boolean {

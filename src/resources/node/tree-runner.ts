@@ -95,7 +95,7 @@ export function probePassively(
   resource: ResourceConfig,
   cancel: AbortSignal,
 ): Promise<MonitorResult> {
-  return lookAt(deps, service, resource, cancel, { probe: true, passive: true });
+  return monitorResource(deps, service, resource, cancel, { probe: true, passive: true });
 }
 
 /**
@@ -128,7 +128,7 @@ export async function stopAll(
 async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work): Promise<OperationResult> {
   const once = await runReported(deps, 'stop', resource, work);
   if (once.ok || !deps.runner.knows(resource)) return once;
-  const monitored = await lookAt(deps, work.service, resource, work.cancel, { probe: false });
+  const monitored = await monitorResource(deps, work.service, resource, work.cancel, { probe: false });
   if (monitored.status === 'not-running') return { ok: true };
   const refused =
     monitored.status === 'unknown' && deps.runner.untouched.explains(work.service, resource.id, once);
@@ -144,11 +144,11 @@ async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work
  * last checked. This must be a probe, the only call that an agent with a missing file answers.
  */
 async function isDown(deps: TreeDeps, resource: ResourceConfig, work: Work): Promise<boolean> {
-  const monitored = await lookAt(deps, work.service, resource, work.cancel, { probe: true });
+  const monitored = await monitorResource(deps, work.service, resource, work.cancel, { probe: true });
   return monitored.status === 'not-running' || monitored.notInstalled === true;
 }
 
-export async function lookAt(
+export async function monitorResource(
   deps: TreeDeps,
   service: string,
   resource: ResourceConfig,

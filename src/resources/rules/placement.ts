@@ -123,14 +123,14 @@ export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
 
 /** The reasons in their short form, without commands. */
 export function summaries({ eligible, reasons, objections }: NodeRank): readonly string[] {
-  return eligible ? reasons : objections.map(({ words, summary }) => summary ?? words);
+  return eligible ? reasons : objections.map(({ message, summary }) => summary ?? message);
 }
 
 /** One line for each node, in the order of the ranking. */
 export function explain(ranks: readonly NodeRank[]): string[] {
   return ranks.map(({ name, eligible, reasons }) => {
-    const words = eligible ? ['eligible', ...reasons].join(', ') : `not eligible: ${reasons.join('; ')}`;
-    return `${name}: ${words}`;
+    const message = eligible ? ['eligible', ...reasons].join(', ') : `not eligible: ${reasons.join('; ')}`;
+    return `${name}: ${message}`;
   });
 }
 
@@ -138,7 +138,7 @@ export function explain(ranks: readonly NodeRank[]): string[] {
 export function explainTogether(ranks: readonly NodeRank[]): string {
   // Starts that failed for the same reason a few seconds apart are grouped, although their times differ.
   const same = Map.groupBy(ranks, ({ eligible, reasons, objections }) =>
-    (eligible ? reasons : objections.map(({ words, identity }) => identity ?? words)).join('\n'),
+    (eligible ? reasons : objections.map(({ message, identity }) => identity ?? message)).join('\n'),
   );
   return [...same.values()]
     .flatMap((alike) => {
@@ -168,7 +168,9 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
     name: node.name,
     eligible,
     get reasons() {
-      return eligible ? remarks(node, input, { domain, failure, around }) : against.map(({ words }) => words);
+      return eligible
+        ? remarks(node, input, { domain, failure, around })
+        : against.map(({ message }) => message);
     },
     objections: against,
     keptByStandby: node.standby === true && against.length === 1 && against[0]?.kind !== 'only',
@@ -229,25 +231,29 @@ function ownObjections(
   const isReady = node.member && node.notReady === undefined;
   if (isReady && !isOutside && service.only === undefined && failure === undefined) return NONE;
   if (service.only !== undefined && service.only !== node.id)
-    return [{ kind: 'only', words: 'this instance belongs to another node', passing: false }];
+    return [{ kind: 'only', message: 'this instance belongs to another node', passing: false }];
   const found: Objection[] = [];
   if (!isReady) {
     const summary = node.notReady ?? 'not a member';
-    const words =
+    const message =
       node.standby === true ? `${summary} (${commandLine(picket('online', node.name))})` : summary;
     found.push({
       kind: node.member ? 'ready' : 'member',
-      words,
+      message,
       summary,
       passing: node.member && node.passing === true,
     });
   }
   if (isOutside)
-    found.push({ kind: 'domain', words: `not in restricted failover domain ${domain.name}`, passing: false });
+    found.push({
+      kind: 'domain',
+      message: `not in restricted failover domain ${domain.name}`,
+      passing: false,
+    });
   if (failure !== undefined && now < failure.retryAt) {
-    const words = failureText(failure, now, failureReason);
+    const message = failureText(failure, now, failureReason);
     const summary = failureText(failure, now, failureSummary);
-    found.push({ kind: 'failed', words, summary, identity: failureReason(failure), passing: false });
+    found.push({ kind: 'failed', message, summary, identity: failureReason(failure), passing: false });
   }
   return found;
 }

@@ -22,7 +22,7 @@ export type Obstacle =
 
 export interface Objection {
   readonly kind: Obstacle;
-  readonly words: string;
+  readonly message: string;
   /** The short form for `picket why`, if it differs. */
   readonly summary?: string;
   /** Identifies the objection across nodes if its text contains a time. */
@@ -51,12 +51,13 @@ const SHOWN = 3;
 export function objections(deps: RelationDeps, service: ServiceConfig, node: number): readonly Objection[] {
   if (!hasConstraints(deps, service, node)) return NONE;
   const found: Objection[] = [];
-  const against = (kind: Obstacle, words: string | undefined): void => {
-    if (words !== undefined) found.push({ kind, words, passing: false });
+  const against = (kind: Obstacle, message: string | undefined): void => {
+    if (message !== undefined) found.push({ kind, message, passing: false });
   };
   for (const check of service.needs) {
     const problem = deps.unhealthy(node, check);
-    if (problem !== undefined) found.push({ kind: 'health', words: problem.words, passing: !problem.known });
+    if (problem !== undefined)
+      found.push({ kind: 'health', message: problem.words, passing: !problem.known });
   }
   for (const id of service.depend) found.push(...dependObjection(deps, service, id, node));
   against('exclusive', exclusiveObjection(deps, service, node));
@@ -80,14 +81,14 @@ function dependObjection(
   const needed = index.dependency(id, node);
   const entry = needed === undefined ? undefined : index.entry(needed.id);
   if (needed === undefined || entry === undefined) {
-    return [{ kind: 'depend', words: `dependency ${id} has no instance on this node`, passing: false }];
+    return [{ kind: 'depend', message: `dependency ${id} has no instance on this node`, passing: false }];
   }
   const up = entry.state === 'started';
   if (up && (service.dependMode === 'soft' || entry.owner === node)) return [];
-  const words = up
+  const message = up
     ? `depends on ${needed.id}, which is on ${nodeName(entry.owner)}`
     : `depends on ${needed.id}, which is ${entry.state}`;
-  return [{ kind: 'depend', words, passing: !up && isOnItsWay(entry) }];
+  return [{ kind: 'depend', message, passing: !up && isOnItsWay(entry) }];
 }
 
 function mayBeOn(entry: ServiceEntry | undefined, node: number): boolean {
@@ -154,15 +155,15 @@ export function togetherObjection(
     if (entry === undefined || entry.owner === 0) continue;
     const leaves = (entry.state === 'stopping' || entry.state === 'recovering') && entry.after !== 'restart';
     if (leaves) {
-      const words = `kept together with ${other.id}, which is being stopped on ${nodeName(entry.owner)}`;
-      return { kind: 'together', words, passing: true };
+      const message = `kept together with ${other.id}, which is being stopped on ${nodeName(entry.owner)}`;
+      return { kind: 'together', message, passing: true };
     }
     // The group follows a migrating service to its target. Using the source would move the group back and forth.
     const at = entry.state === 'migrating' ? (entry.migration?.to ?? entry.owner) : entry.owner;
-    const words = `kept together with ${other.id}, which is on ${nodeName(at)}`;
-    held ??= { kind: 'together', words: at === node ? '' : words, passing: false };
+    const text = `kept together with ${other.id}, which is on ${nodeName(at)}`;
+    held ??= { kind: 'together', message: at === node ? '' : text, passing: false };
   }
-  return held?.words === '' ? undefined : held;
+  return held?.message === '' ? undefined : held;
 }
 
 function names(services: readonly ServiceConfig[]): string {

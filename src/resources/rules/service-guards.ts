@@ -102,7 +102,7 @@ export const serviceSetup = setup({
     unclearFrozen: (moment) => outcome('unclear')(moment) && moment.context.frozen,
     twice: outcome('twice'),
     disableWasHeldBack: ({ context }) => context.after === 'disable',
-    lookWasHeldBack: ({ context }) => context.after === 'look',
+    probeWasDeferred: ({ context }) => context.after === 'look',
     wantsAutostart: ({ event }) => event.by.service.autostart,
   },
   actions: {

@@ -182,7 +182,7 @@ export const serviceMachine = serviceSetup.createMachine({
         },
         thaw: [
           { guard: 'disableWasHeldBack', target: 'stopping', actions: [set(update.thawed), order('stop')] },
-          { guard: 'lookWasHeldBack', target: 'checking', actions: [set(update.thawed), order('probe')] },
+          { guard: 'probeWasDeferred', target: 'checking', actions: [set(update.thawed), order('probe')] },
           { actions: [set(update.thawed)] },
         ],
       },

@@ -201,11 +201,11 @@ export function startFailed(entry: Context, event: EventOf<'start-failed'>): Pat
 
 export function recovering(entry: Context, event: EventOf<'resource-failed'>): Patch {
   const { service, now } = event.by;
-  const unsteady = anotherFailure(entry, { node: event.node, now, why: event.reason });
-  const choice = chooseRecovery(service, entry.restarts, now, unsteady);
+  const flapping = anotherFailure(entry, { node: event.node, now, why: event.reason });
+  const choice = chooseRecovery(service, entry.restarts, now, flapping);
   const { after, restarts } = choice;
   // After a stable run here, the failures on other nodes are old, so those nodes may be retried.
-  const elsewhere = unsteady.count === 1 ? worthATry(entry.failedOn, event.node) : entry.failedOn;
+  const elsewhere = flapping.count === 1 ? worthATry(entry.failedOn, event.node) : entry.failedOn;
   const mayReturn = choice.mayReturn === true ? ({ worthATry: true } as const) : {};
   const failed = withFailure(elsewhere, event, event.node, event.reason, mayReturn);
   return {
@@ -213,7 +213,7 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
     target: 0,
     restarts,
     failedOn: after === 'relocate' ? failed : entry.failedOn,
-    unsteady: after === 'disable' ? undefined : unsteady,
+    unsteady: after === 'disable' ? undefined : flapping,
     why: `failed on ${name(event, event.node)}: ${event.reason}; ${choice.why}`,
   };
 }
@@ -355,8 +355,8 @@ export function heldBack(): Patch {
   return { held: true, target: 0, unsteady: undefined, ...byOperator('stop') };
 }
 
-export function triedAgain({ held, why, unsteady }: Context, event: EventOf<'changed'>): Patch {
-  const series = unsteady === undefined ? {} : { unsteady: { ...unsteady, next: event.by.now } };
+export function triedAgain({ held, why, unsteady: flapping }: Context, event: EventOf<'changed'>): Patch {
+  const series = flapping === undefined ? {} : { unsteady: { ...flapping, next: event.by.now } };
   return { held: false, failedOn: [], ...series, why: held ? event.why : why };
 }
 

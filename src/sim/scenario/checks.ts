@@ -6,7 +6,16 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import { choice, count, either, node, nodes, service, text } from './codecs.ts';
 import { DISK_FORMS, type DiskCheck, judgeDisk } from './disk.ts';
-import { type FormTable, field, formsOf, type Names, optional, readForm, word, writeForm } from './forms.ts';
+import {
+  type FormTable,
+  field,
+  formsOf,
+  keyword,
+  type Names,
+  optional,
+  readForm,
+  writeForm,
+} from './forms.ts';
 
 const STANDINGS = choice('member', 'left', 'lost', 'held', 'fenced', 'never');
 const STATES = choice(
@@ -23,21 +32,21 @@ export type Check =
   | { readonly kind: 'runs-once' | 'runs-nowhere'; readonly service: string }
   | { readonly kind: 'all-run-once' }
   | { readonly kind: 'is-on'; readonly node: number; readonly on: boolean }
-  | { readonly kind: 'one-is-on' | 'one-was-shot'; readonly nodes: readonly number[] }
+  | { readonly kind: 'one-is-on' | 'one-was-fenced'; readonly nodes: readonly number[] }
   | { readonly kind: 'daemon'; readonly node: number; readonly runs: boolean }
-  | { readonly kind: 'shots'; readonly node: number; readonly count: number }
-  | { readonly kind: 'no-shots' }
+  | { readonly kind: 'fences'; readonly node: number; readonly count: number }
+  | { readonly kind: 'no-fences' }
   /** Assertions about the status of all members of quorate views. */
   | { readonly kind: 'standing'; readonly node: number; readonly standing: string }
   | { readonly kind: 'service-is'; readonly service: string; readonly state: string }
   | { readonly kind: 'view-is'; readonly nodes: readonly number[] }
   | { readonly kind: 'view-has'; readonly count: number }
   /** Assertions about the status of one daemon. */
-  | { readonly kind: 'says'; readonly node: number; readonly about: number; readonly standing: string }
+  | { readonly kind: 'reports'; readonly node: number; readonly about: number; readonly standing: string }
   | { readonly kind: 'has-view'; readonly node: number; readonly nodes: readonly number[] }
   | { readonly kind: 'no-view' | 'waits'; readonly node: number }
-  | { readonly kind: 'status-says' | 'status-lacks'; readonly node: number; readonly text: string }
-  | { readonly kind: 'nobody-waits' }
+  | { readonly kind: 'status-shows' | 'status-lacks'; readonly node: number; readonly text: string }
+  | { readonly kind: 'no-node-waits' }
   /** How often an event has occurred so far, on `node` or on any node. */
   | {
       readonly kind: 'event';
@@ -51,30 +60,30 @@ const WHICH = field('service', service);
 const MANY = field('nodes', nodes);
 
 const FORMS: FormTable<Check['kind']> = {
-  'runs-on': [word('service'), WHICH, word('runs on'), AT],
-  'runs-on-one-of': [word('service'), WHICH, word('runs on one of'), MANY],
-  'runs-once': [word('service'), WHICH, word('runs exactly once')],
-  'runs-nowhere': [word('service'), WHICH, word('runs nowhere')],
-  'service-is': [word('service'), WHICH, word('is'), field('state', STATES)],
-  'all-run-once': [word('every service runs exactly once')],
-  'one-is-on': [word('exactly one of'), MANY, word('is on')],
-  'one-was-shot': [word('exactly one of'), MANY, word('was shot')],
-  daemon: [word('daemon of'), AT, field('runs', either('runs', 'is-down'))],
-  'no-shots': [word('shots: none')],
-  shots: [word('shots at'), AT, field('count', count)],
-  'view-is': [word('view is'), MANY],
-  'view-has': [word('view has'), field('count', count), word('members')],
-  'status-says': [word('status of'), AT, word('says'), field('text', text)],
-  'status-lacks': [word('status of'), AT, word('lacks'), field('text', text)],
-  'nobody-waits': [word('nobody waits')],
+  'runs-on': [keyword('service'), WHICH, keyword('runs on'), AT],
+  'runs-on-one-of': [keyword('service'), WHICH, keyword('runs on one of'), MANY],
+  'runs-once': [keyword('service'), WHICH, keyword('runs exactly once')],
+  'runs-nowhere': [keyword('service'), WHICH, keyword('runs nowhere')],
+  'service-is': [keyword('service'), WHICH, keyword('is'), field('state', STATES)],
+  'all-run-once': [keyword('every service runs exactly once')],
+  'one-is-on': [keyword('exactly one of'), MANY, keyword('is on')],
+  'one-was-fenced': [keyword('exactly one of'), MANY, keyword('was fenced')],
+  daemon: [keyword('daemon of'), AT, field('runs', either('runs', 'is-down'))],
+  'no-fences': [keyword('fences: none')],
+  fences: [keyword('fences of'), AT, field('count', count)],
+  'view-is': [keyword('view is'), MANY],
+  'view-has': [keyword('view has'), field('count', count), keyword('members')],
+  'status-shows': [keyword('status of'), AT, keyword('shows'), field('text', text)],
+  'status-lacks': [keyword('status of'), AT, keyword('lacks'), field('text', text)],
+  'no-node-waits': [keyword('no node waits')],
   ...DISK_FORMS,
-  'is-on': [AT, word('is'), field('on', either('on', 'off'))],
-  standing: [AT, word('is'), field('standing', STANDINGS)],
-  says: [AT, word('says'), field('about', node), word('is'), field('standing', STANDINGS)],
-  'has-view': [AT, word('has view'), MANY],
-  'no-view': [AT, word('has no view')],
-  waits: [AT, word('waits')],
-  event: [word('event'), field('event', text), field('times', ONCE), optional(word('at'), AT)],
+  'is-on': [AT, keyword('is'), field('on', either('on', 'off'))],
+  standing: [AT, keyword('is'), field('standing', STANDINGS)],
+  reports: [AT, keyword('reports'), field('about', node), keyword('is'), field('standing', STANDINGS)],
+  'has-view': [AT, keyword('has view'), MANY],
+  'no-view': [AT, keyword('has no view')],
+  waits: [AT, keyword('waits')],
+  event: [keyword('event'), field('event', text), field('times', ONCE), optional(keyword('at'), AT)],
 };
 
 const ALL = formsOf(FORMS);
@@ -103,7 +112,7 @@ export interface Witnessed {
   /** Nodes on which the service is really active. */
   where(service: string): readonly number[];
   /** Commands to fence devices: `off node1`. */
-  readonly shots: readonly string[];
+  readonly powerCommands: readonly string[];
   /** The name and source of every event so far. */
   readonly events: readonly { readonly who: string; readonly name: string }[];
 }
@@ -134,23 +143,23 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       const on = check.nodes.filter((id) => of(id, world).on);
       return unless(on.length === 1, on.length === 0 ? 'all are off' : `${list(on, world)} are on`);
     }
-    case 'one-was-shot': {
-      const shot = check.nodes.filter((id) => fenceCount(id, world) > 0);
+    case 'one-was-fenced': {
+      const fenced = check.nodes.filter((id) => fenceCount(id, world) > 0);
       return unless(
-        shot.length === 1,
-        shot.length === 0 ? 'no node was fenced' : `${list(shot, world)} were fenced`,
+        fenced.length === 1,
+        fenced.length === 0 ? 'no node was fenced' : `${list(fenced, world)} were fenced`,
       );
     }
     case 'daemon': {
       const runs = of(check.node, world).status !== undefined;
       return unless(runs === check.runs, `the daemon is ${runs ? 'running' : 'down'}`);
     }
-    case 'shots': {
+    case 'fences': {
       const powerOffs = fenceCount(check.node, world);
       return unless(powerOffs === check.count, String(powerOffs));
     }
-    case 'no-shots': {
-      const powerOffs = world.shots.filter((shot) => !shot.startsWith('on '));
+    case 'no-fences': {
+      const powerOffs = world.powerCommands.filter((command) => !command.startsWith('on '));
       return unless(powerOffs.length === 0, powerOffs.join(', '));
     }
     case 'standing': {
@@ -171,7 +180,7 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       return allActing(world, ({ view }) =>
         unless(view?.members.length === check.count, `${view?.members.join(' ')}`),
       );
-    case 'says':
+    case 'reports':
       return fromStatus(check.node, world, ({ nodes }) => {
         const about = of(check.about, world).name;
         const standing = nodes.find((one) => one.name === about)?.standing;
@@ -185,7 +194,7 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       );
     case 'waits':
       return fromStatus(check.node, world, ({ waits }) => unless(waits.length > 0, 'it reports no waits'));
-    case 'status-says':
+    case 'status-shows':
       return fromStatus(check.node, world, (status) =>
         unless(JSON.stringify(status).includes(check.text), `its status is ${summarize(status)}`),
       );
@@ -193,7 +202,7 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       return fromStatus(check.node, world, (status) =>
         unless(!JSON.stringify(status).includes(check.text), `its status is ${summarize(status)}`),
       );
-    case 'nobody-waits': {
+    case 'no-node-waits': {
       const waits = world.nodes.flatMap(({ name, status }) =>
         (status?.waits ?? []).map(({ what }) => `${name}: ${what}`),
       );
@@ -228,7 +237,8 @@ function of(id: number, world: Witnessed): Witnessed['nodes'][number] {
 
 function fenceCount(id: number, world: Witnessed): number {
   const { name } = of(id, world);
-  return world.shots.filter((shot) => shot === `off ${name}` || shot === `reboot ${name}`).length;
+  return world.powerCommands.filter((command) => command === `off ${name}` || command === `reboot ${name}`)
+    .length;
 }
 
 function list(ids: readonly number[], world: Witnessed): string {

@@ -1,7 +1,7 @@
 /** The syntax of values in scenario lines: nodes and links by name, durations as in cluster.xml, and percentages. */
 import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Codec, type Cursor, expected, type Names, WrongWords } from './forms.ts';
+import { type Codec, type Cursor, expected, LineSyntaxError, type Names } from './forms.ts';
 
 export const node: Codec<number> = {
   usage: 'NODE',
@@ -19,7 +19,7 @@ export const nodes: Codec<readonly number[]> = {
   usage: 'NODE ..',
   read(cursor, names) {
     const found = [node.read(cursor, names)];
-    while (names.nodes.some(({ name }) => name === cursor.words[cursor.next]))
+    while (names.nodes.some(({ name }) => name === cursor.tokens[cursor.next]))
       found.push(node.read(cursor, names));
     return found;
   },
@@ -31,7 +31,7 @@ export const groups: Codec<readonly (readonly number[])[]> = {
   usage: 'NODE .. | NODE ..',
   read(cursor, names) {
     const found = [nodes.read(cursor, names)];
-    while (cursor.words[cursor.next] === '|') {
+    while (cursor.tokens[cursor.next] === '|') {
       cursor.next += 1;
       found.push(nodes.read(cursor, names));
     }
@@ -152,16 +152,16 @@ export function either(yes: string, no: string): Codec<boolean> {
 
 /** Returns the token at the cursor and advances the cursor. */
 function take(cursor: Cursor, what: string): string {
-  const found = cursor.words[cursor.next];
-  if (found === undefined) throw new WrongWords(expected(what, cursor));
+  const found = cursor.tokens[cursor.next];
+  if (found === undefined) throw new LineSyntaxError(expected(what, cursor));
   cursor.next += 1;
   return found;
 }
 
 /** Creates an error for the last token and rewinds to it, because readForm compares how far each form matched. */
-function wrong(cursor: Cursor, message: string): WrongWords {
+function wrong(cursor: Cursor, message: string): LineSyntaxError {
   cursor.next -= 1;
-  return new WrongWords(message);
+  return new LineSyntaxError(message);
 }
 
 function nameOf(id: number, names: Names): string {

@@ -4,7 +4,7 @@ import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { choice, node, nodes, service } from './codecs.ts';
-import { type FormTable, field, word } from './forms.ts';
+import { type FormTable, field, keyword } from './forms.ts';
 
 export type DiskCheck =
   /** Members of the last view installed there, whether or not it ever became active. */
@@ -24,13 +24,13 @@ const STATES = choice(
   ...(['stopped', 'starting', 'started', 'stopping', 'recovering', 'failed', 'disabled', 'error'] as const),
 );
 
-const DISK = [word('disk of'), field('node', node), word('has')];
+const DISK = [keyword('disk of'), field('node', node), keyword('has')];
 
 export const DISK_FORMS: FormTable<DiskCheck['kind']> = {
-  'disk-view': [...DISK, word('view'), field('nodes', nodes)],
-  'disk-promised': [...DISK, word('promised another view')],
-  'disk-service': [...DISK, word('service'), field('service', service), field('state', STATES)],
-  'disk-node': [...DISK, word('node'), field('about', node), field('standing', STANDINGS)],
+  'disk-view': [...DISK, keyword('view'), field('nodes', nodes)],
+  'disk-promised': [...DISK, keyword('promised another view')],
+  'disk-service': [...DISK, keyword('service'), field('service', service), field('state', STATES)],
+  'disk-node': [...DISK, keyword('node'), field('about', node), field('standing', STANDINGS)],
 };
 
 /** Evaluates a check like `judge` in checks.ts. `disk` is undefined if there is no readable ledger. */

@@ -20,12 +20,12 @@ export function namesOf({ nodes, heartbeat, services }: ClusterConfig): Names {
 }
 
 /** A syntax error in a line. The message includes the expected syntax. */
-export class WrongWords extends Error {
-  override readonly name = 'WrongWords';
+export class LineSyntaxError extends Error {
+  override readonly name = 'LineSyntaxError';
 }
 
 export interface Cursor {
-  readonly words: readonly string[];
+  readonly tokens: readonly string[];
   next: number;
 }
 
@@ -34,7 +34,7 @@ type Fields = Record<string, unknown>;
 export interface Piece {
   /** Text of the piece in a usage line: `NODE`, `[on LINK]`. */
   readonly usage: string;
-  /** Parses the piece and sets its fields. Throws WrongWords. */
+  /** Parses the piece and sets its fields. Throws LineSyntaxError. */
   read(cursor: Cursor, into: Fields, names: Names): void;
   /** Prints the piece, or returns undefined if the action or check lacks its field. */
   write(from: Fields, names: Names): string | undefined;
@@ -58,12 +58,12 @@ export interface Codec<T> {
   write(value: T, names: Names): string;
 }
 
-export function word(text: string): Piece {
+export function keyword(text: string): Piece {
   return {
     usage: text,
     read(cursor) {
       for (const one of text.split(' ')) {
-        if (cursor.words[cursor.next] !== one) throw new WrongWords(expected(`"${one}"`, cursor));
+        if (cursor.tokens[cursor.next] !== one) throw new LineSyntaxError(expected(`"${one}"`, cursor));
         cursor.next += 1;
       }
     },
@@ -86,12 +86,12 @@ export function optional(...pieces: readonly Piece[]): Piece {
   return {
     usage: `[${pieces.map(({ usage }) => usage).join(' ')}]`,
     read(cursor, into, names) {
-      if (cursor.words[cursor.next] !== pieces[0]?.usage) return;
+      if (cursor.tokens[cursor.next] !== pieces[0]?.usage) return;
       for (const piece of pieces) piece.read(cursor, into, names);
     },
     write(from, names) {
-      const words = pieces.map((piece) => piece.write(from, names));
-      return words.includes(undefined) ? undefined : words.join(' ');
+      const tokens = pieces.map((piece) => piece.write(from, names));
+      return tokens.includes(undefined) ? undefined : tokens.join(' ');
     },
   };
 }
@@ -101,7 +101,7 @@ export function mark(name: string, text: string, when: boolean): Piece {
   return {
     usage: `[${text}]`,
     read(cursor, into) {
-      const there = cursor.words[cursor.next] === text;
+      const there = cursor.tokens[cursor.next] === text;
       if (there) cursor.next += 1;
       into[name] = there ? when : !when;
     },
@@ -113,47 +113,47 @@ export function usageOf(form: Form): string {
   return form.pieces.map(({ usage }) => usage).join(' ');
 }
 
-/** Parses a line with the matching form. Throws WrongWords with the syntax of the closest forms. */
-export function readForm<T>(forms: readonly Form[], words: readonly string[], names: Names): T {
+/** Parses a line with the matching form. Throws LineSyntaxError with the syntax of the closest forms. */
+export function readForm<T>(forms: readonly Form[], tokens: readonly string[], names: Names): T {
   let furthest = 0;
   let wrong: readonly string[] = [];
   for (const form of forms) {
-    const cursor: Cursor = { words, next: 0 };
+    const cursor: Cursor = { tokens, next: 0 };
     const fields: Fields = { kind: form.kind };
     try {
       for (const piece of form.pieces) piece.read(cursor, fields, names);
-      if (cursor.next < words.length) throw new WrongWords(`unexpected "${rest(cursor)}" at the end`);
+      if (cursor.next < tokens.length) throw new LineSyntaxError(`unexpected "${rest(cursor)}" at the end`);
       return fields as T;
     } catch (error) {
-      if (!(error instanceof WrongWords)) throw error;
+      if (!(error instanceof LineSyntaxError)) throw error;
       const message = `${error.message}; usage: ${usageOf(form)}`;
       if (cursor.next > furthest) wrong = [message];
       else if (cursor.next === furthest && furthest > 0) wrong = [...wrong, message];
       furthest = Math.max(furthest, cursor.next);
     }
   }
-  if (furthest > 0) throw new WrongWords(wrong.join('; or '));
+  if (furthest > 0) throw new LineSyntaxError(wrong.join('; or '));
   const heads = [...new Set(forms.map(({ pieces }) => pieces[0]?.usage))].sort();
-  throw new WrongWords(`unknown keyword "${words[0] ?? ''}"; expected one of: ${heads.join(', ')}`);
+  throw new LineSyntaxError(`unknown keyword "${tokens[0] ?? ''}"; expected one of: ${heads.join(', ')}`);
 }
 
 export function writeForm(forms: readonly Form[], thing: { readonly kind: string }, names: Names): string {
   const form = forms.find(({ kind }) => kind === thing.kind);
   if (form === undefined) throw new Error(`no syntax is defined for ${thing.kind}`);
-  const words = form.pieces.map((piece) => piece.write(thing as unknown as Fields, names));
-  return words.filter((one) => one !== undefined && one !== '').join(' ');
+  const tokens = form.pieces.map((piece) => piece.write(thing as unknown as Fields, names));
+  return tokens.filter((one) => one !== undefined && one !== '').join(' ');
 }
 
 /** Splits a line into tokens. Text in double quotes is one token. */
-export function wordsOf(line: string): readonly string[] {
+export function tokenize(line: string): readonly string[] {
   return [...line.matchAll(/"([^"]*)"|\S+/g)].map((match) => match[1] ?? match[0]);
 }
 
 export function expected(what: string, cursor: Cursor): string {
-  const found = cursor.words[cursor.next];
+  const found = cursor.tokens[cursor.next];
   return `expected ${what}${found === undefined ? ' at the end' : ` before "${rest(cursor)}"`}`;
 }
 
-function rest({ words, next }: Cursor): string {
-  return words.slice(next).join(' ');
+function rest({ tokens, next }: Cursor): string {
+  return tokens.slice(next).join(' ');
 }

@@ -18,7 +18,7 @@ export interface Broken {
   readonly rule: string;
   /** Milliseconds since the start of the scenario. */
   readonly at: Millis;
-  readonly words: string;
+  readonly detail: string;
 }
 
 export interface Outcome {
@@ -33,13 +33,13 @@ export interface Outcome {
 
 export interface ScenarioOutcome extends Outcome {
   /** The failed checks, each with its 1-based line number and the actual state. */
-  readonly refuted: readonly { readonly line: number; readonly words: string }[];
+  readonly refuted: readonly { readonly line: number; readonly detail: string }[];
 }
 
 /** Runs a scenario, repairs all faults and requires automatic recovery. Daemon errors are returned, not thrown. */
 export function runSimulation(simulation: Simulation): Promise<Outcome> {
   const { config } = readSimulationConfig(simulation.xml, 'cluster.xml');
-  return execute(config, simulation, simulation.plan, 'mend');
+  return execute(config, simulation, simulation.plan, 'repair');
 }
 
 /** Runs a scenario with the checks and the ending of its file. */
@@ -54,12 +54,12 @@ async function execute(
   config: ClusterConfig,
   simulation: Simulation,
   steps: readonly Step[],
-  ending: 'end' | 'mend',
+  ending: 'end' | 'repair',
   options?: WorldOptions,
 ): Promise<ScenarioOutcome> {
   const world = createWorldFrom(config, simulation.seed, undefined, options);
   const names = namesOf(config);
-  const refuted: { line: number; words: string }[] = [];
+  const refuted: { line: number; detail: string }[] = [];
   let violation: Broken | undefined;
   try {
     for (const step of steps) {
@@ -68,16 +68,16 @@ async function execute(
       else {
         const wrong = judge(step.check, witnessed(world));
         if (wrong === undefined) continue;
-        refuted.push({ line: step.line, words: `${writeCheck(step.check, names)}: check failed: ${wrong}` });
+        refuted.push({ line: step.line, detail: `${writeCheck(step.check, names)}: check failed: ${wrong}` });
       }
     }
     await world.run(Math.max(0, simulation.length - world.now));
-    if (ending === 'mend') await world.mend();
+    if (ending === 'repair') await world.repair();
   } catch (error) {
     violation =
       error instanceof Violation
-        ? { rule: error.rule, at: error.at, words: error.words }
-        : { rule: 'error', at: world.now, words: explain(error) };
+        ? { rule: error.rule, at: error.at, detail: error.detail }
+        : { rule: 'error', at: world.now, detail: explain(error) };
   }
   const outcome = {
     violation,
@@ -107,7 +107,7 @@ function witnessed(world: World): Witnessed {
     })),
     services: world.config.services.map(({ id }) => id),
     where: (service) => world.where(service),
-    shots: world.power.shots,
+    powerCommands: world.power.powerCommands,
     events: world.events.map(({ who, text }) => ({ who, name: text.split(' ')[0] ?? '' })),
   };
 }

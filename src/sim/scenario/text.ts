@@ -9,7 +9,7 @@ import type { Action, Simulation } from '#src/sim/action.ts';
 import { readAction, writeAction } from './action-text.ts';
 import { type Check, readCheck, writeCheck } from './checks.ts';
 import { readSimulationConfig } from './config.ts';
-import { type Names, namesOf, WrongWords, wordsOf } from './forms.ts';
+import { LineSyntaxError, type Names, namesOf, tokenize } from './forms.ts';
 
 /** One line of the scenario. */
 export type Step =
@@ -26,8 +26,8 @@ export interface Scenario {
   readonly config: ClusterConfig;
   /** The actions and checks in file order. */
   readonly steps: readonly Step[];
-  /** With `mend`, all faults are repaired at the end and the cluster must recover automatically (L1, L2). */
-  readonly ending: 'end' | 'mend';
+  /** With `repair`, all faults are repaired at the end and the cluster must recover automatically (L1, L2). */
+  readonly ending: 'end' | 'repair';
   /** The lines under `expect`, without indentation; undefined when there is no such part. */
   readonly expected: readonly string[] | undefined;
 }
@@ -95,7 +95,7 @@ export function printScenario(
 export function printSimulation(simulation: Simulation, title: string): string {
   const names = namesOf(readSimulationConfig(simulation.xml, 'cluster.xml').config);
   return printScenario(
-    { title, cluster: INLINE, simulation, steps: simulation.plan, ending: 'mend', expected: undefined },
+    { title, cluster: INLINE, simulation, steps: simulation.plan, ending: 'repair', expected: undefined },
     names,
   );
 }
@@ -180,28 +180,28 @@ function createReader(text: string, file: string) {
 function readSteps(
   reader: Reader,
   names: Names,
-): { readonly steps: readonly Step[]; readonly ending: 'end' | 'mend'; readonly length: Millis } {
+): { readonly steps: readonly Step[]; readonly ending: 'end' | 'repair'; readonly length: Millis } {
   const steps: Step[] = [];
   let last = 0;
   for (;;) {
     const line = reader.take();
     if (line === undefined)
-      throw reader.wrong('the scenario has no end; add a line such as "90s end" or "90s mend"');
-    const [when = '', ...tokens] = wordsOf(line);
+      throw reader.wrong('the scenario has no end; add a line such as "90s end" or "90s repair"');
+    const [when = '', ...tokens] = tokenize(line);
     const at = parseDuration(when, 'plain');
     if (at === undefined)
       throw reader.wrong(`a line must start with a time such as 500ms or 30s, not "${when}"`);
     if (at < last) throw reader.wrong(`${when} is earlier than the previous line (${formatDuration(last)})`);
     last = at;
     const [first = '', ...rest] = tokens;
-    if ((first === 'end' || first === 'mend') && rest.length === 0)
+    if ((first === 'end' || first === 'repair') && rest.length === 0)
       return { steps, ending: first, length: at };
     try {
       if (first === 'check') steps.push({ at, check: readCheck(rest, names), line: reader.line });
       else if (first === 'boot') steps.push(...boots(at, rest, names));
       else steps.push({ at, what: readAction(tokens, names) });
     } catch (error) {
-      throw error instanceof WrongWords ? reader.wrong(error.message) : error;
+      throw error instanceof LineSyntaxError ? reader.wrong(error.message) : error;
     }
   }
 }
@@ -209,6 +209,6 @@ function readSteps(
 /** `boot node1 node2` and `boot all`: a `power-on` for each node. */
 function boots(at: Millis, tokens: readonly string[], names: Names): readonly Step[] {
   const all = tokens.length === 1 && tokens[0] === 'all' ? names.nodes.map(({ name }) => name) : tokens;
-  if (all.length === 0) throw new WrongWords('missing node; usage: boot NODE .., or boot all');
+  if (all.length === 0) throw new LineSyntaxError('missing node; usage: boot NODE .., or boot all');
   return all.map((name) => ({ at, what: readAction(['power-on', name], names) }));
 }

@@ -13,7 +13,7 @@ import { SERVICE_PROGRAM } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { createPower, fenceAgents, type Power, simulatedMethods } from './power.ts';
-import { createStandIns, type StandIns } from './stand-ins.ts';
+import { createStubAgents, type StubAgents } from './stub-agents.ts';
 import { createSurroundings, type Surroundings } from './surroundings.ts';
 import { createUptime, type Uptime } from './uptime.ts';
 import { USUAL_BOOT, USUAL_MIGRATION, type UsualTimes } from './usual-times.ts';
@@ -30,7 +30,7 @@ export interface SimulatedCluster {
   readonly world: World;
   readonly power: Power;
   readonly surroundings: Surroundings;
-  readonly standIns: StandIns;
+  readonly stubAgents: StubAgents;
   readonly uptime: Uptime;
   /** The events of all daemons, in chronological order. */
   readonly heard: readonly Heard[];
@@ -61,7 +61,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
   let begun = false;
   let busy = 0;
   const theWorld = (): World => world;
-  const standIns = createStandIns();
+  const stubAgents = createStubAgents();
   const uptime = createUptime(config, theWorld);
   const surroundings = createSurroundings(config, theWorld);
   const power = createPower({
@@ -94,7 +94,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
       const tapped: Run = {
         ...run,
         exit(code, stdout, stderr) {
-          uptime.look(service);
+          uptime.observe(service);
           run.exit(code, stdout, stderr);
         },
       };
@@ -117,9 +117,9 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
   }
 
   const world = createWorldFrom(config, SEED, programs, {
-    agents: standIns.registry,
+    agents: stubAgents.registry,
     bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
-    activeChanged: (service) => uptime.look(service),
+    activeChanged: (service) => uptime.observe(service),
     heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
     judged: false,
   });
@@ -131,7 +131,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
     world,
     power,
     surroundings,
-    standIns,
+    stubAgents,
     uptime,
     heard,
     failing,

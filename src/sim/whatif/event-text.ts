@@ -102,7 +102,7 @@ function timeOf(time: string, text: string): Millis {
 function read(form: Form, text: string, names: Names): Match {
   let at = 0;
   let found: Found = {};
-  for (const word of form.words.split(' ')) {
+  for (const word of form.syntax.split(' ')) {
     const isSlot = word in SLOTS;
     const taken = isSlot ? longest(text, at, names[word as Slot].keys()) : longest(text, at, [word]);
     if (taken === undefined) return { form, found, end: at, wants: word };

@@ -6,7 +6,7 @@ import { readEvents } from './event-text.ts';
 import { type Failure, failuresOf } from './failures.ts';
 import { improvementsFor } from './improvements.ts';
 import type { NodeOutcome, Simulated } from './result.ts';
-import { type Play, simulate, startedCluster } from './simulate.ts';
+import { type SimulationOptions, simulate, startedCluster } from './simulate.ts';
 
 export interface FailureOutcome {
   /** The events that reproduce this failure with `picket simulate`. */
@@ -41,7 +41,7 @@ export interface EveryFailure {
   readonly rows: AsyncGenerator<FailureOutcome, void, void>;
 }
 
-type Question = Omit<Play, 'events'>;
+type Question = Omit<SimulationOptions, 'events'>;
 
 export async function everyFailure(question: Question): Promise<EveryFailure> {
   // Every run starts from the placement of the first startup, which is also faster than starting the services again.

@@ -85,18 +85,18 @@ export function happen(
 }
 
 /** Fails the running services whose addresses have become unreachable. */
-function failCutOff({ config, world, standIns, isCutOff }: SimulatedCluster): void {
+function failCutOff({ config, world, stubAgents, isCutOff }: SimulatedCluster): void {
   for (const service of config.services) {
     for (const host of world.hosts) {
       if (!world.where(service.id).includes(host.id) || !isCutOff(service, host.id)) continue;
       world.services.crash(service.id, host.id);
-      standIns.died(service.id, host.name);
+      stubAgents.died(service.id, host.name);
     }
   }
 }
 
 function applyServiceFault(
-  { config, world, standIns, failing }: SimulatedCluster,
+  { config, world, stubAgents, failing }: SimulatedCluster,
   what: Extract<Happening, { readonly kind: 'service-fails' | 'no-start' | 'no-stop' | 'starts-again' }>,
 ): void {
   const node = 'node' in what ? what.node : undefined;
@@ -110,7 +110,7 @@ function applyServiceFault(
       const dies = what.kind === 'service-fails' || what.kind === 'no-start';
       if (!dies || !world.where(id).includes(host.id)) continue;
       world.services.crash(id, host.id);
-      standIns.died(id, host.name);
+      stubAgents.died(id, host.name);
     }
   }
 }

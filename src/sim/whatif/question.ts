@@ -11,7 +11,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { readEvents, WrongEvent } from './event-text.ts';
 import { type EveryFailure, everyFailure } from './every-failure.ts';
 import type { Simulated } from './result.ts';
-import { type Play, simulate } from './simulate.ts';
+import { type SimulationOptions, simulate } from './simulate.ts';
 import type { Today } from './today.ts';
 
 export interface Question {
@@ -61,7 +61,7 @@ export function loadSimulatedConfig({ text, file }: Pick<Question, 'text' | 'fil
   return config;
 }
 
-function prepare(question: Question): Omit<Play, 'events'> {
+function prepare(question: Question): Omit<SimulationOptions, 'events'> {
   const { today, startTimes = [], bootTime } = question;
   const config = loadSimulatedConfig(question);
   return {
@@ -72,7 +72,7 @@ function prepare(question: Question): Omit<Play, 'events'> {
   };
 }
 
-function parseEvents(texts: readonly string[], config: ClusterConfig): Play['events'] {
+function parseEvents(texts: readonly string[], config: ClusterConfig): SimulationOptions['events'] {
   try {
     return readEvents(texts, config);
   } catch (error) {

@@ -10,11 +10,11 @@ import { createSimulatedCluster, type SimulatedCluster } from './cluster.ts';
 import type { PlannedEvent } from './event.ts';
 import { happen } from './happen.ts';
 import type { NodeOutcome, ServiceOutcome, Simulated, TimelineEntry } from './result.ts';
-import { isNews, storyOf } from './timeline.ts';
+import { isNews, timelineOf } from './timeline.ts';
 import { awaited, bringUp, speaker, type Today } from './today.ts';
 import { type StartTimes, usualTimes } from './usual-times.ts';
 
-export interface Play {
+export interface SimulationOptions {
   readonly config: ClusterConfig;
   /** The status of the real cluster. If undefined, the simulation begins by starting all nodes. */
   readonly today: Today | undefined;
@@ -33,7 +33,13 @@ const SETTLE_MS: Millis = 60_000;
 /** The time limit after the last event, for clusters that never settle. */
 const MAX_DURATION_MS: Millis = 900_000;
 
-export async function simulate({ config, today, events, startTimes, bootTime }: Play): Promise<Simulated> {
+export async function simulate({
+  config,
+  today,
+  events,
+  startTimes,
+  bootTime,
+}: SimulationOptions): Promise<Simulated> {
   const times = usualTimes(config.services, startTimes ?? new Map());
   const cluster = createSimulatedCluster(config, { ...times, boot: bootTime });
   const { world, uptime } = cluster;
@@ -56,7 +62,7 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
       });
     }
     await untilSettled(cluster, world.now);
-    const timeline = [...asked, ...storyOf(cluster.heard, began)].toSorted((a, b) => a.at - b.at);
+    const timeline = [...asked, ...timelineOf(cluster.heard, began)].toSorted((a, b) => a.at - b.at);
     const length = Math.round(world.now - began);
     const end = await outcome(cluster, beginning);
     const inputs = events.map(({ at, text }) => ({ at, text }));
@@ -75,7 +81,10 @@ export async function simulate({ config, today, events, startTimes, bootTime }: 
 }
 
 /** Returns the state of the cluster after all nodes have started. */
-export async function startedCluster({ config, startTimes }: Omit<Play, 'events'>): Promise<Today> {
+export async function startedCluster({
+  config,
+  startTimes,
+}: Omit<SimulationOptions, 'events'>): Promise<Today> {
   const cluster = createSimulatedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
   try {
     await bringUp(cluster, undefined);

@@ -35,7 +35,7 @@ export function isNews({ event }: Heard): boolean {
 const ONE_EVENT_MS: Millis = 15_000;
 
 /** `began` is the simulated time at which the timeline starts. */
-export function storyOf(heard: readonly Heard[], began: Millis): readonly TimelineEntry[] {
+export function timelineOf(heard: readonly Heard[], began: Millis): readonly TimelineEntry[] {
   const lines: (TimelineEntry & { again: number })[] = [];
   const last = new Map<string, { line: TimelineEntry & { again: number }; at: Millis }>();
   for (const { at, event } of heard) {

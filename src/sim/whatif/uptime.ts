@@ -6,7 +6,7 @@ import type { World } from '#src/sim/world-type.ts';
 
 export interface Uptime {
   /** Rechecks a service after one of its resources has started, stopped or failed. */
-  look(service: string): void;
+  observe(service: string): void;
   updateAll(): void;
   /** The service's outages after `from`, in simulated time. The last one may be ongoing. */
   downtimes(service: string, from: Millis): readonly Downtime[];
@@ -54,7 +54,7 @@ export function createUptime({ services }: ClusterConfig, world: () => World): U
   }
 
   return {
-    look: update,
+    observe: update,
     updateAll: () => services.forEach(({ id }) => void update(id)),
     where: (service) => wholeOn(service)[0],
     twice,

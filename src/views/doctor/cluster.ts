@@ -2,12 +2,12 @@
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
+import { by, listed } from '#src/conditions/format.ts';
 import { conditionsOf, legacy, legacyIdentity } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
-import { by, listed } from '#src/conditions/words.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { offlineReason } from '../status/nodes.ts';

@@ -1,8 +1,8 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 
+import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { AREAS, type Area } from '#src/conditions/types.ts';
-import { listed } from '#src/conditions/words.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 

@@ -2,10 +2,10 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { listed } from '#src/conditions/words.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
 /** The most specific fault comes first, because one end of a broken link often only detects that it is down. */

@@ -1,10 +1,10 @@
 /** Checks each node's own report: daemon, key file, clock, disk, and the prerequisites of cluster.xml. */
 
-import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import type { DoctorNode, DoctorResult, MemberDiagnostics } from '#src/api/types/doctor.ts';
+import { listed, times } from '#src/conditions/format.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
-import { listed, times } from '#src/conditions/words.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -17,7 +17,7 @@ import { drbdFindings, healthyDrbd } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
-  readonly look: MemberLook;
+  readonly look: MemberDiagnostics;
 }
 
 /** The tolerated clock difference. Picket does not depend on synchronized clocks, but comparing logs does. */
@@ -34,15 +34,15 @@ const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
 
 export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {
   return nodes.flatMap((one) => {
-    const { node, look } = one;
-    if (look === null) return withoutReport(one);
+    const { node, look: diagnostics } = one;
+    if (diagnostics === null) return withoutReport(one);
     return [
-      ...hostFindings(node, look.host, now),
-      ...keyFindings(node, look, nodes),
+      ...hostFindings(node, diagnostics.host, now),
+      ...keyFindings(node, diagnostics, nodes),
       ...clockFindings(one, nodes),
-      ...drbdFindings(node, look.drbd),
-      ...strayFindings(node, look),
-      ...look.problems.map((problem) => {
+      ...drbdFindings(node, diagnostics.drbd),
+      ...strayFindings(node, diagnostics),
+      ...diagnostics.problems.map((problem) => {
         const fallback = problem.area === undefined && legacyProblem(problem.message, problem.hint);
         return problemFinding(node, { ...problem, ...fallback }, asStep('picket check --all-nodes'));
       }),
@@ -109,10 +109,15 @@ export function hostFindings(
   return found;
 }
 
-function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode[]): readonly Finding[] {
+function keyFindings(
+  node: string,
+  { key }: MemberDiagnostics,
+  all: readonly DoctorNode[],
+): readonly Finding[] {
   const { path, problem, foreign } = key;
   const good = all.find(
-    ({ node: other, look }) => other !== node && look?.key.problem === '' && look.key.foreign.length === 0,
+    ({ node: other, look: diagnostics }) =>
+      other !== node && diagnostics?.key.problem === '' && diagnostics.key.foreign.length === 0,
   )?.node;
   // If a reload would disconnect nodes, it is refused with the reason and the remedy.
   const copy =
@@ -133,12 +138,16 @@ export function keyFinding(
   return { area: 'key file', severity: 'error', ...remedy };
 }
 
-function clockFindings({ node, clock, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
+function clockFindings(
+  { node, clock, look: diagnostics }: DoctorNode,
+  all: readonly DoctorNode[],
+): readonly Finding[] {
   const here = all.find((one) => one.look !== null && one.clock === null);
   if (clock === null || here === undefined || Math.abs(clock.ahead) - clock.unsure < CLOCKS_DIFFER) return [];
   // If only one clock is unsynchronized, that one is wrong.
-  const isOurs = look?.host.clock?.synchronised === true && here.look?.host.clock?.synchronised === false;
-  const wrong = isOurs ? here : { node, look };
+  const isOurs =
+    diagnostics?.host.clock?.synchronised === true && here.look?.host.clock?.synchronised === false;
+  const wrong = isOurs ? here : { node, look: diagnostics };
   const fix = wrong.look?.host.clock?.mend ?? 'timedatectl status';
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
   const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
@@ -153,13 +162,15 @@ export function problemFinding(node: string, problem: ConfigProblem, check: Step
 
 /** One line for each area. The caller omits the areas that have errors. */
 export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
-  const reports = nodes.flatMap(({ node, look }): readonly NodeReport[] =>
-    look === null ? [] : [{ node, look }],
+  const reports = nodes.flatMap(({ node, look: diagnostics }): readonly NodeReport[] =>
+    diagnostics === null ? [] : [{ node, look: diagnostics }],
   );
   if (reports.length === 0) return [];
   const names = listed(reports.map(({ node }) => node));
-  const since = reports.map(({ node, look }) => `${node} for ${duration(look.left - look.started)}`);
-  const isAtBoot = reports.every(({ look }) => look.host.unit?.atBoot === true);
+  const since = reports.map(
+    ({ node, look: diagnostics }) => `${node} for ${duration(diagnostics.left - diagnostics.started)}`,
+  );
+  const isAtBoot = reports.every(({ look: diagnostics }) => diagnostics.host.unit?.atBoot === true);
   const well: Well[] = [
     {
       area: 'daemon',
@@ -167,14 +178,14 @@ export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
     },
     { area: 'key file', text: reports.length > 1 ? `valid and identical on ${names}` : `valid on ${names}` },
   ];
-  const disks = reports.flatMap(({ node, look }) =>
-    look.host.disk === undefined ? [] : [`${bytes(look.host.disk.free)} free on ${node}`],
+  const disks = reports.flatMap(({ node, look: diagnostics }) =>
+    diagnostics.host.disk === undefined ? [] : [`${bytes(diagnostics.host.disk.free)} free on ${node}`],
   );
   if (disks.length > 0) well.push({ area: 'disk', text: listed(disks) });
   well.push(...healthyDrbd(reports.flatMap(({ look: { drbd = [] } }) => ('problem' in drbd ? [] : drbd))));
   const apart = nodes.flatMap(({ clock }) => (clock === null ? [] : [Math.abs(clock.ahead) + clock.unsure]));
   const synchronized = reports
-    .filter(({ look }) => look.host.clock?.synchronised === true)
+    .filter(({ look: diagnostics }) => diagnostics.host.clock?.synchronised === true)
     .map(({ node }) => node);
   const parts = [
     ...(apart.length > 0

@@ -1,10 +1,10 @@
 /** Checks for services that have failed, are flapping, are frozen, or have been disabled for a long time. */
 
-import type { MemberLook } from '#src/api/types/doctor.ts';
+import type { MemberDiagnostics } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { by } from '#src/conditions/format.ts';
 import { withoutRemedy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { by } from '#src/conditions/words.ts';
 import { stuckText } from '../status/services.ts';
 import { type Finding, FORGOTTEN, type Well } from './finding.ts';
 
@@ -13,7 +13,7 @@ export function serviceFindings(status: StatusDocument): readonly Finding[] {
 }
 
 /** Copies that the node found during this run of doctor, before the periodic probe has reported them. */
-export function strayFindings(node: string, { strays = [], status }: MemberLook): readonly Finding[] {
+export function strayFindings(node: string, { strays = [], status }: MemberDiagnostics): readonly Finding[] {
   return strays.map(({ service, resources }) => {
     const owner = status.services.find(({ id }) => id === service)?.owner ?? null;
     const text =

@@ -1,13 +1,13 @@
 /** Formats the report of `picket doctor` as text and as JSON. */
 
+import { listed } from '#src/conditions/format.ts';
 import { conditionText } from '#src/conditions/step.ts';
-import { listed } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { columns, type Look } from '../columns.ts';
+import { columns, type OutputStyle } from '../columns.ts';
 import { since as sinceText } from '../times.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';
 
-export function reportText({ findings, well }: Report, now: Millis, { palette, width }: Look): string {
+export function reportText({ findings, well }: Report, now: Millis, { palette, width }: OutputStyle): string {
   const lines = findings.flatMap((one) => {
     const { severity, text, nodes, since, steps } = one;
     const label = severity === 'error' ? 'error' : 'warning';

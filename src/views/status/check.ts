@@ -4,8 +4,8 @@
  */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { firstOf, listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { firstOf, listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { newWarnings } from './problems.ts';
 import { redundancy } from './redundancy.ts';

@@ -3,8 +3,8 @@
 import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { firstOf } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { wrap } from '../columns.ts';

@@ -3,10 +3,10 @@
 import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { by, listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { by, listed } from '#src/conditions/words.ts';
 import { took } from '#src/config/elapsed-time.ts';
 import type { Cell, Palette } from '../columns.ts';
 import { since } from '../times.ts';

@@ -1,8 +1,8 @@
 /** The nodes in `picket status`: their membership, their links and the reasons for any problems. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { by } from '#src/conditions/format.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
-import { by } from '#src/conditions/words.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';

@@ -3,13 +3,13 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, type Outline, outline } from '#src/conditions/catalog.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import { columns, type Look } from '../columns.ts';
+import { columns, type OutputStyle } from '../columns.ts';
 import { clockTime, since } from '../times.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, stuckText } from './services.ts';
@@ -34,8 +34,8 @@ interface Problem {
   readonly steps: readonly Step[] | undefined;
 }
 /** One block of lines for each problem, the most severe first. */
-export function problemSections(status: StatusDocument, look: Look): readonly (readonly string[])[] {
-  const all = look.all === true;
+export function problemSections(status: StatusDocument, style: OutputStyle): readonly (readonly string[])[] {
+  const all = style.all === true;
   const conditions = all
     ? [...waitsOf(status), ...warningsOf(status)].map(single)
     : [...sameWaits(status), ...newWarnings(status).map(single)];
@@ -48,7 +48,7 @@ export function problemSections(status: StatusDocument, look: Look): readonly (r
   const shown = all ? sorted : sorted.slice(0, MAX_PROBLEMS);
   const hidden = sorted.length - shown.length;
   return [
-    ...shown.map((problem) => problemLines(problem, look)),
+    ...shown.map((problem) => problemLines(problem, style)),
     hidden === 0 ? [] : [`${hidden} more not shown; run: picket status --all`],
   ];
 }
@@ -57,7 +57,7 @@ function single(first: Condition): ProblemGroup<Condition> {
 }
 function problemLines(
   { severity, title, details, steps }: Problem,
-  { palette, width }: Look,
+  { palette, width }: OutputStyle,
 ): readonly string[] {
   const rows = details.flatMap(([label, text = '']) =>
     text === ''

@@ -3,10 +3,10 @@
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { by } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
-import { by } from '#src/conditions/words.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 

@@ -4,9 +4,9 @@
  */
 
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { inState } from '#src/conditions/words.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
@@ -197,9 +197,7 @@ function whyText(service: ServiceStatus, urgency: Urgency): string {
   const parts = service.partial ?? [];
   const isRepairable = parts.length > 0 && parts.every(({ state }) => state === 'stopped');
   const down = `${parts.map(partText).join(', ')}${isRepairable ? `; run: ${commandFor('repair', service)}` : ''}`;
-  const failed = (service.notTo ?? []).map(
-    ({ node, why: words }) => `could not migrate to ${node}: ${words}`,
-  );
+  const failed = (service.notTo ?? []).map(({ node, why: text }) => `could not migrate to ${node}: ${text}`);
   return [down, migrationProgress(service), why, ...failed, restarts]
     .filter((part) => part !== '')
     .join('; ');
@@ -211,15 +209,15 @@ function commandFor(verb: string, { id }: ServiceStatus): string {
 
 /** Progress of a migration: `43 %, 1.2 GiB left`. */
 function migrationProgress({ migration }: ServiceStatus): string {
-  const { percent = null, words = '' } = migration ?? {};
-  return [percent === null ? '' : `${Math.floor(percent)} %`, words].filter((part) => part !== '').join(', ');
+  const { percent = null, words: text = '' } = migration ?? {};
+  return [percent === null ? '' : `${Math.floor(percent)} %`, text].filter((part) => part !== '').join(', ');
 }
 
 function partText({ resource, state, why }: ServicePartStatus): string {
-  const words = {
+  const text = {
     stopped: 'is stopped',
     retried: 'is being retried',
     'may-run': 'may still be running',
   } as const;
-  return `${resource} ${words[state]} (${why})`;
+  return `${resource} ${text[state]} (${why})`;
 }

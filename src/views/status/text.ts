@@ -5,7 +5,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { type Cell, columns, type Look, wrap } from '../columns.ts';
+import { type Cell, columns, type OutputStyle, wrap } from '../columns.ts';
 import { clockTime } from '../times.ts';
 import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
@@ -21,32 +21,32 @@ const FENCES_SHOWN = 5;
 type Section = readonly string[];
 
 /** Without `--all`, the text fits on a screen: healthy parts take one line each, and each cause appears once. */
-export function statusText(status: StatusDocument, look: Look): string {
+export function statusText(status: StatusDocument, style: OutputStyle): string {
   return [
-    header(status, look),
-    look.all === true || isAway(status) ? failoverLines(status, look.width) : [],
-    ...problemSections(status, look),
-    ...(look.all === true ? wholeTables(status, look) : shortTables(status, look)),
+    header(status, style),
+    style.all === true || isAway(status) ? failoverLines(status, style.width) : [],
+    ...problemSections(status, style),
+    ...(style.all === true ? wholeTables(status, style) : shortTables(status, style)),
   ]
     .filter((section) => section.length > 0)
     .map((section) => section.join('\n'))
     .join('\n\n');
 }
 
-function wholeTables(status: StatusDocument, look: Look): readonly Section[] {
-  const { palette } = look;
+function wholeTables(status: StatusDocument, style: OutputStyle): readonly Section[] {
+  const { palette } = style;
   return [
-    table('Nodes', nodeRows(status, palette), look),
-    table('Fencing', fencingRows(status, palette), look),
-    table('Lockspaces', lockspaceRows(status, palette), look),
-    table(serviceTitle(status), serviceRows(status, palette), look),
-    table('Recent fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), look),
+    table('Nodes', nodeRows(status, palette), style),
+    table('Fencing', fencingRows(status, palette), style),
+    table('Lockspaces', lockspaceRows(status, palette), style),
+    table(serviceTitle(status), serviceRows(status, palette), style),
+    table('Recent fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), style),
   ];
 }
 
 /** Tables for the parts that need attention, followed by one line for each healthy part. */
-function shortTables(status: StatusDocument, look: Look): readonly Section[] {
-  const { palette, width } = look;
+function shortTables(status: StatusDocument, style: OutputStyle): readonly Section[] {
+  const { palette, width } = style;
   const nodes = healthyNodesLine(status);
   const fencing = healthyFencingLine(status);
   const lockspaces = healthyLockspacesLine(status);
@@ -70,23 +70,23 @@ function shortTables(status: StatusDocument, look: Look): readonly Section[] {
         ],
   );
   return [
-    services(status, look),
-    nodes === undefined ? table('Nodes', nodeSentences(status, palette), look) : [],
-    fencing === undefined ? table('Fencing', unarmed(status, palette), look) : [],
-    lockspaces === undefined ? table('Lockspaces', lockspaceRows(status, palette), look) : [],
+    services(status, style),
+    nodes === undefined ? table('Nodes', nodeSentences(status, palette), style) : [],
+    fencing === undefined ? table('Fencing', unarmed(status, palette), style) : [],
+    lockspaces === undefined ? table('Lockspaces', lockspaceRows(status, palette), style) : [],
     columns(lines, width, 0),
   ];
 }
 
-function services(status: StatusDocument, look: Look): Section {
-  const { palette, width } = look;
+function services(status: StatusDocument, style: OutputStyle): Section {
+  const { palette, width } = style;
   const explained = new Set([
     ...failedServices(status).map(({ id }) => id),
     ...status.waits.flatMap(({ service }) => service ?? []),
     ...frozenInWarnings(status),
   ]);
   const { perNode, rows, unlisted } = serviceSummary(status, explained, palette);
-  if (perNode === '') return table(serviceTitle(status), rows, look);
+  if (perNode === '') return table(serviceTitle(status), rows, style);
   return [
     palette.heading(serviceTitle(status)),
     ...columns([[{ text: `${perNode} (full list: picket status --all)` }]], width, 2),
@@ -101,7 +101,7 @@ function frozenInWarnings(status: StatusDocument): readonly string[] {
   return status.services.flatMap(({ id, frozen }) => (isWarned && frozen ? [id] : []));
 }
 
-function header(status: StatusDocument, { palette, width }: Look): readonly string[] {
+function header(status: StatusDocument, { palette, width }: OutputStyle): readonly string[] {
   const { view, at } = status;
   const name = `Cluster ${palette.heading(status.cluster)}`;
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
@@ -146,7 +146,7 @@ function serviceTitle(status: StatusDocument): string {
 function table(
   title: string,
   rows: readonly (readonly Cell[])[],
-  { palette, width }: Look,
+  { palette, width }: OutputStyle,
 ): readonly string[] {
   return rows.length === 0 ? [] : [palette.heading(title), ...columns(rows, width, 2)];
 }

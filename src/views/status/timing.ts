@@ -3,7 +3,7 @@
 import type { Percentiles, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
-import type { Look } from '#src/views/columns.ts';
+import type { OutputStyle } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
 
 /** The daemon only reads these settings at startup. */
@@ -14,7 +14,7 @@ const CHANGE = [
   '    3. When picket status shows all nodes as members, run: picket config push /etc/picket/cluster.xml',
 ];
 
-export function timingText(status: StatusDocument, { palette, width }: Look): string {
+export function timingText(status: StatusDocument, { palette, width }: OutputStyle): string {
   const { timing, node } = status;
   if (timing === undefined) return 'this version of picketd does not measure heartbeat timing';
   const { keepalive, warntime, deadtime, longestPause, failedSends, links, proposal } = timing;

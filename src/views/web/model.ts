@@ -18,7 +18,7 @@ export interface Command {
 }
 
 /** A text that is split into plain parts and commands. */
-export type Words = readonly (string | Command)[];
+export type RichText = readonly (string | Command)[];
 
 export interface Cell {
   readonly text: string;
@@ -36,14 +36,14 @@ export interface Trouble {
   /** Stable for as long as the problem lasts. */
   readonly key: string;
   readonly tone: Tone;
-  readonly what: Words;
+  readonly what: RichText;
   /** Other services with the same problem. */
   readonly also: string;
   /** `02:13:05 (12 s ago)`; empty when not known. */
   readonly since: string;
   /** The deadline or the next retry, with the remaining time; empty if nothing happens automatically. */
   readonly until: string;
-  readonly ways: readonly { readonly title: string; readonly text: Words }[];
+  readonly ways: readonly { readonly title: string; readonly text: RichText }[];
 }
 
 export interface NodeView {
@@ -115,7 +115,7 @@ export interface OrderView {
   readonly who: string;
   readonly state: 'running' | 'done' | 'failed';
   /** The result, or the latest progress. */
-  readonly text: Words;
+  readonly text: RichText;
 }
 
 export interface PageView {
@@ -148,7 +148,7 @@ export interface PageView {
 /** The update that the page receives after each change. */
 export interface Live {
   /** Why picketd does not respond; null while it responds. */
-  readonly problem: Words | null;
+  readonly problem: RichText | null;
   /** The latest status, which is kept while picketd does not respond; null before the first response. */
   readonly view: PageView | null;
   readonly orders: readonly OrderView[];
@@ -169,7 +169,7 @@ export interface AboutView {
   /** `is running on node1 since 02:13:05 (12 s ago)`. */
   readonly is: string;
   readonly because: string;
-  readonly next: readonly Words[];
+  readonly next: readonly RichText[];
   readonly known: readonly { readonly time: string; readonly text: string }[];
   /** The placement rules from cluster.xml. */
   readonly rules: readonly string[];
@@ -178,14 +178,14 @@ export interface AboutView {
 }
 
 /** The findings of `picket doctor`. */
-export interface ExamView {
+export interface DoctorView {
   /** When the checks ran, by the server's clock. */
   readonly clock: string;
   readonly findings: readonly {
     readonly tone: Tone;
     readonly text: string;
     readonly since: string;
-    readonly commands: Words;
+    readonly commands: RichText;
   }[];
   readonly well: readonly { readonly area: string; readonly text: string }[];
   /** The DRBD resources as each node reports them. */

@@ -5,10 +5,10 @@
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { firstOf } from '#src/conditions/words.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { aftermath, failoverLine } from '#src/views/status/failover.ts';
 import {
@@ -23,7 +23,7 @@ import { redundancy } from '#src/views/status/redundancy.ts';
 import { stuckText } from '#src/views/status/services.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
-import { wordsOf } from './words.ts';
+import { richTextOf } from './rich-text.ts';
 
 /** The most services that are named in addition to the first one with the same problem. */
 const NAMED = 6;
@@ -48,7 +48,7 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
 function recentFailover(status: StatusDocument): readonly Trouble[] {
   const after = aftermath(status);
   if (after === undefined) return [];
-  const ways = [{ title: '', text: wordsOf(after.text, after.steps) }];
+  const ways = [{ title: '', text: richTextOf(after.text, after.steps) }];
   return [{ ...plain('aftermath', 'plain'), what: [failoverLine(status) ?? ''], ways }];
 }
 
@@ -65,7 +65,7 @@ function startsBlocked({ view, nodes, locked, maintenance }: StatusDocument): re
 /** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
 function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
   if (missing === undefined || missing.steps.length === 0) return [];
-  return [{ ...plain('redundancy', 'careful'), what: wordsOf(missing.text, missing.steps) }];
+  return [{ ...plain('redundancy', 'careful'), what: richTextOf(missing.text, missing.steps) }];
 }
 
 function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Trouble {
@@ -77,7 +77,7 @@ function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDo
     what: [stuckText(first)],
     also: firstOf(others, NAMED),
     since: sinceText(first.since, at),
-    ways: [{ title: '', text: wordsOf(first.why, steps) }],
+    ways: [{ title: '', text: richTextOf(first.why, steps) }],
   };
 }
 
@@ -92,7 +92,7 @@ function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }:
       until === null || until <= at
         ? ''
         : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
-    ways: labeledEndings(first).map(({ title, text, steps }) => ({ title, text: wordsOf(text, steps) })),
+    ways: labeledEndings(first).map(({ title, text, steps }) => ({ title, text: richTextOf(text, steps) })),
   };
 }
 
@@ -106,7 +106,7 @@ function toneOf({ node, service }: Condition, { view, nodes, services }: StatusD
 function warnings(status: StatusDocument): readonly Trouble[] {
   return newWarnings(status).map(({ code, text, steps, since }, index) => ({
     ...plain(`warning ${index} ${code}`, 'careful'),
-    what: wordsOf(text, steps),
+    what: richTextOf(text, steps),
     since: since === undefined ? '' : sinceText(since, status.at),
   }));
 }

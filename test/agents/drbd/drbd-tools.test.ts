@@ -24,7 +24,7 @@ async function drbdWith(
 
 test('DRBD 9 is queried for JSON', async () => {
   const drbd = await drbdWith({ drbdsetup: `cat <<'END'\n${json9()}\nEND` });
-  expect(await drbd.look()).toEqual([expect.objectContaining({ name: 'data', role: 'Primary' })]);
+  expect(await drbd.query()).toEqual([expect.objectContaining({ name: 'data', role: 'Primary' })]);
 });
 
 test('DRBD 8.4 rejects JSON once, and is then queried for text', async () => {
@@ -32,8 +32,8 @@ test('DRBD 8.4 rejects JSON once, and is then queried for text', async () => {
     drbdsetup: `[ "$2" = --json ] && { echo 'USAGE: drbdsetup-84 status' >&2; exit 20; }\ncat <<'END'\n${TEXT_84.frozen}END`,
   });
   const expected = [expect.objectContaining({ name: 'r0', suspended: ['fencing'] })];
-  expect(await drbd.look()).toEqual(expected);
-  expect(await drbd.look()).toEqual(expected);
+  expect(await drbd.query()).toEqual(expected);
+  expect(await drbd.query()).toEqual(expected);
   const calls = (await drbd.calls()).trim().split('\n');
   expect(calls.map((call) => call.replace(/.*drbdsetup /, '').trim())).toEqual([
     'status --json',
@@ -49,21 +49,21 @@ test('a rejected query is retried even if a concurrent query has already detecte
     args.includes('--json') ? refusal : { ...refusal, code: 0, stdout: TEXT_84.frozen },
   );
   const drbd = createDrbd({ run: run.mockReturnValueOnce(late.promise) });
-  const slow = drbd.look();
-  const quick = await drbd.look();
+  const slow = drbd.query();
+  const quick = await drbd.query();
   late.resolve(refusal);
   expect(await slow).toEqual(quick);
 });
 
 test('a tool that hangs is not retried with another format', async () => {
   const run = vi.fn(() => Promise.resolve({ kind: 'timed-out', stdout: '', stderr: '' } as const));
-  expect(await createDrbd({ run }).look()).toEqual({ problem: expect.any(String), silent: true });
+  expect(await createDrbd({ run }).query()).toEqual({ problem: expect.any(String), silent: true });
   expect(run).toHaveBeenCalledTimes(1);
 });
 
 test('without DRBD, the error names the missing package', async () => {
   const drbd = await drbdWith({});
-  expect(await drbd.look()).toEqual({
+  expect(await drbd.query()).toEqual({
     missing: true,
     problem: expect.stringMatching(/cannot run drbdsetup .*drbd-utils/),
   });
@@ -74,7 +74,7 @@ test('without the kernel module there are no resources', async () => {
   const drbd = await drbdWith({
     drbdsetup: 'echo "Could not connect to \'drbd\' generic netlink family" >&2; exit 20',
   });
-  expect(await drbd.look()).toEqual([]);
+  expect(await drbd.query()).toEqual([]);
 });
 
 test('error messages from the tools are passed on', async () => {
@@ -82,7 +82,7 @@ test('error messages from the tools are passed on', async () => {
     drbdsetup: 'echo "no answer from the kernel" >&2; exit 20',
     drbdadm: 'echo "r0: not defined in your config" >&2; exit 1',
   });
-  expect(await drbd.look()).toEqual({
+  expect(await drbd.query()).toEqual({
     problem: expect.stringContaining('no answer from the kernel [exit code 20]'),
   });
   expect((await drbd.resumeIo('r0'))?.reason).toBe(
@@ -97,5 +97,5 @@ test('a secret in a quoted configuration file is redacted', async () => {
 
 test('output that cannot be parsed is an error', async () => {
   const drbd = await drbdWith({ drbdsetup: 'echo rubbish' });
-  expect(await drbd.look()).toEqual({ problem: 'cannot parse the output of drbdsetup status' });
+  expect(await drbd.query()).toEqual({ problem: 'cannot parse the output of drbdsetup status' });
 });

@@ -30,13 +30,13 @@ function followed() {
     },
   };
   const drbd = {
-    look: () => {
+    query: () => {
       state.looks += 1;
       return Promise.resolve(NAMES.map((name) => resource(name, name === 'r0' ? state.done : undefined)));
     },
   };
   const watch = createDrbdWatch({ clock, commands }, drbd, {}, SILENT);
-  const updateAll = (): Promise<unknown> => Promise.all(NAMES.map((name) => watch.look(name)));
+  const updateAll = (): Promise<unknown> => Promise.all(NAMES.map((name) => watch.query(name)));
   return {
     watch,
     state,
@@ -82,11 +82,11 @@ test('a changed device is queried again, and the others are cached', async () =>
   const { watch, state, run, report } = followed();
   report('exists -');
   await run(100);
-  await watch.look('r1');
+  await watch.query('r1');
   report('change connection name:r0 peer-node-id:1 connection:Connecting');
-  await watch.look('r1');
+  await watch.query('r1');
   expect(state.looks).toBe(1);
-  await watch.look('r0');
+  await watch.query('r0');
   expect(state.looks).toBe(2);
 });
 
@@ -104,14 +104,14 @@ test('tracks the progress and remaining time of a resync, and detects a stall', 
   const { watch, state, run, report } = followed();
   report('exists -');
   state.done = 10;
-  await watch.look('r0');
+  await watch.query('r0');
   await run(60_000);
   state.done = 20;
-  await watch.look('r0');
+  await watch.query('r0');
   expect(watch.pace('r0')).toEqual({ minutes: 8, standsStill: 0 });
   for (let again = 0; again < 8; again += 1) {
     await run(10_000);
-    await watch.look('r0');
+    await watch.query('r0');
   }
   expect(watch.pace('r0')?.standsStill).toBe(80);
   expect(watch.pace('r1')).toBeUndefined();

@@ -25,7 +25,7 @@ async function withdrawn(plan: ClusterPlan): Promise<World> {
 }
 
 function powerCommands(world: World): readonly string[] {
-  return world.power.shots.filter((shot) => shot.startsWith('off'));
+  return world.power.powerCommands.filter((shot) => shot.startsWith('off'));
 }
 
 function isToBeReset(world: World): boolean {

@@ -209,11 +209,11 @@ describe('maintenance', () => {
     test('is stopped by the current coordinator when maintenance ends', async () => {
       const members = [1, 2].map((id) => record(`node:${id}`, nodeEntry('member', incarnation(id))));
       const ledger = ledgerOf(...members, record('maintenance', lock), record('service:web', found));
-      const { coordinator, orders } = coordinatorOn(ledger, { inForce: true });
+      const { coordinator, orders } = coordinatorOn(ledger, { committed: true });
       expect(orders).toEqual([]);
-      await coordinator.directives.say('maintenance', { ...lock, on: false }).inForce;
+      await coordinator.directives.issue('maintenance', { ...lock, on: false }).committed;
       await vi.waitFor(() => expect(orders).toEqual(['stop service:web on 1']));
-      const later = coordinatorOn(ledgerOf(...members, record('service:web', found)), { inForce: true });
+      const later = coordinatorOn(ledgerOf(...members, record('service:web', found)), { committed: true });
       await vi.waitFor(() => expect(later.orders).toEqual(['stop service:web on 1']));
     });
   });

@@ -19,7 +19,7 @@ describe('a node that leaves', () => {
     expect(await asked(world, world.host(node).leave())).toBeUndefined();
     await world.until('web runs on the other', () => world.where('service:web').includes(other));
     await world.run(30_000);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     expect(statusOf(world, other).nodes[node - 1]?.standing).toBe('left');
     world.host(node).startDaemon();
     await world.until('it is a member again', () => isWhole(world));
@@ -29,7 +29,7 @@ describe('a node that leaves', () => {
     const world = await runningCluster({ ...ON_ONE, domains: [prefers('first', 3 - node, node)] });
     expect(await asked(world, world.host(node).leave(), 5_000)).toBeUndefined();
     await world.run(20_000);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
     expect(world.services.starts).toHaveLength(1);
   });
 
@@ -47,7 +47,7 @@ describe('a node that leaves', () => {
     expect(await asked(world, both)).toEqual([undefined, undefined]);
     await world.run(20_000);
     expect(['a', 'b'].map((name) => world.where(`service:${name}`))).toEqual([[], []]);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
   });
 
   test('stays a member while a service cannot be stopped', async () => {
@@ -83,7 +83,7 @@ describe('a service that fails', () => {
       expect(world.services.starts.at(-1)).toBe(`service:web@${expected}`);
       await world.until('and runs', () => isWhole(world));
     }
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
   });
 
   test('to stop is failed, starts nowhere else, and runs again after an operator has cleaned up', async () => {
@@ -187,13 +187,13 @@ describe('operator commands', () => {
     expect(result.code).toBe('SUCCESS');
     await world.until('web runs on node 2', () => world.where('service:web').includes(2));
     await world.until('node 1 is back', () => isWhole(world), 60_000);
-    expect(world.power.shots).toEqual(['off node1', 'on node1']);
+    expect(world.power.powerCommands).toEqual(['off node1', 'on node1']);
   });
 
   test('fence: the node is powered on again even if the membership changes', async () => {
     const world = await runningCluster({ ...ON_ONE, nodes: 3 });
     void world.host(1).daemon?.fence({ node: 'node3', action: 'reboot' });
-    await world.until('it is being powered on', () => world.power.shots.includes('on node3'));
+    await world.until('it is being powered on', () => world.power.powerCommands.includes('on node3'));
     void world.host(2).leave();
     await world.until('it is on', () => world.host(3).powered);
   });
@@ -202,7 +202,7 @@ describe('operator commands', () => {
     const world = await runningCluster({ ...ON_ONE, nodes: 3 });
     const result = await asked(world, world.host(3).daemon?.fence({ node: 'node1', action: 'reboot' }));
     expect(result).toMatchObject({ code: 'SUCCESS' });
-    expect(world.power.shots).toContain('off node1');
+    expect(world.power.powerCommands).toContain('off node1');
   });
 
   test('fence: the command reports that the fence was abandoned if quorum is lost first', async () => {
@@ -217,11 +217,11 @@ describe('operator commands', () => {
       code: 'QUORUM',
       message: expect.stringContaining('its power state was not changed'),
     });
-    const { length } = world.power.shots;
+    const { length } = world.power.powerCommands;
     world.power.setMode(3, 'ok');
     world.network.heal();
     await world.until('all are members again', () => isWhole(world), 60_000);
-    expect(world.power.shots.slice(length)).not.toContain('off node3');
+    expect(world.power.powerCommands.slice(length)).not.toContain('off node3');
   });
 
   test('move: the coordinator executes a command given on any node', async () => {

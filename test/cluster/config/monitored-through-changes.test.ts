@@ -45,7 +45,7 @@ describe('a member that follows the ledger', () => {
       adopt: (id: string) => void adopted.push(id),
       release: (id: string) => void released.push(id),
       breakOff() {},
-      groundwork: { check() {}, unready: () => new Map(), known: () => [] },
+      prerequisites: { check() {}, unready: () => new Map(), known: () => [] },
       parts: () => [],
     } as unknown as LocalServices;
     const executor = createOrderExecutor({
@@ -59,7 +59,7 @@ describe('a member that follows the ledger', () => {
       agreement: () => ({ ledger, activeView: view(3, 1, 1, 2), version: 1 }) as unknown as Agreement,
       local,
       services: () => ['service:web'],
-      async tell({ service }) {
+      async sendReport({ service }) {
         reports.push(service);
         return true;
       },

@@ -12,7 +12,7 @@ import { mergeContext } from '#test/cluster/support/merge.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
-const inForce = (version: number, digest = `${version}`): ConfigRecord => {
+const committed = (version: number, digest = `${version}`): ConfigRecord => {
   return { version, digest, at: 0, by: '', why: '', changing: [] };
 };
 
@@ -26,14 +26,14 @@ const stored = (value: ConfigRecord, at: { version: number }): Ledger =>
 test.each([
   [
     'the higher version, although the other partition has a higher stamp',
-    inForce(10),
-    inForce(9),
+    committed(10),
+    committed(9),
     1,
     5,
     '10',
   ],
-  ['of two texts of one version the later', inForce(10, 'a'), inForce(10, 'b'), 1, 5, 'b'],
-  ['of two records of one version the later', inForce(10), inForce(10), 5, 1, '10'],
+  ['of two texts of one version the later', committed(10, 'a'), committed(10, 'b'), 1, 5, 'b'],
+  ['of two records of one version the later', committed(10), committed(10), 5, 1, '10'],
 ])('%s is active', (_, one, other, first, second, digest) => {
   const sides = [
     acceptance(1, stored(one, { version: first })),

@@ -66,14 +66,14 @@ describe('a daemon that starts with a newer file', () => {
     nodes: OLD.nodes.map((node) => ({ ...node, fence: [{ name: 'power', devices }] })),
   });
   const [one, two] = [device({ port: '1', passwd: 'old' }), device({ port: '2', passwd: 'old' })];
-  const inForce = withDevices(one, two);
+  const committed = withDevices(one, two);
 
   test('uses its fence device credentials, and its services only once it is active', () => {
     const file = withDevices(device({ port: '1', passwd: 'new' }), device({ port: '2', passwd: 'new' }));
-    expect(atStart(inForce, { ...file, version: 2, services: [] })).toEqual({ ...OLD, nodes: file.nodes });
+    expect(atStart(committed, { ...file, version: 2, services: [] })).toEqual({ ...OLD, nodes: file.nodes });
   });
 
   test('fences with the active devices if an incomplete file lacks one', () => {
-    expect(atStart(inForce, { ...withDevices(one), version: 2 })).toEqual(inForce);
+    expect(atStart(committed, { ...withDevices(one), version: 2 })).toEqual(committed);
   });
 });

@@ -161,7 +161,7 @@ describe('identifying the peer', () => {
 
 describe('claims', () => {
   function arbiter(weights: Readonly<Record<number, number>> = {}): {
-    say(asker: number, target: number, ready?: boolean): string;
+    ask(asker: number, target: number, ready?: boolean): string;
     pass(ms: number): void;
   } {
     let now = 0;
@@ -170,7 +170,7 @@ describe('claims', () => {
       (node) => weights[node] ?? 0,
     );
     return {
-      say: (asker, target, ready = true) => claims.hear({ asker, target, ready }).kind,
+      ask: (asker, target, ready = true) => claims.hear({ asker, target, ready }).kind,
       pass: (ms) => {
         now += ms;
       },
@@ -178,8 +178,8 @@ describe('claims', () => {
   }
 
   test('a single claim is granted after its delay', () => {
-    const { say } = arbiter();
-    expect([say(2, 1, false), say(2, 1), say(2, 1)]).toEqual(['wait', 'fence', 'fence']);
+    const { ask } = arbiter();
+    expect([ask(2, 1, false), ask(2, 1), ask(2, 1)]).toEqual(['wait', 'fence', 'fence']);
   });
 
   test('of two claims, the higher priority wins in any order, and the lower ID breaks a tie', () => {
@@ -192,33 +192,33 @@ describe('claims', () => {
         [1, 2],
         [2, 1],
       ]) {
-        const { say } = arbiter(weights);
-        for (const node of order) say(node, 3 - node, false);
-        const granted = order.filter((node) => say(node, 3 - node) === 'fence');
+        const { ask } = arbiter(weights);
+        for (const node of order) ask(node, 3 - node, false);
+        const granted = order.filter((node) => ask(node, 3 - node) === 'fence');
         expect(granted).toEqual([survivor]);
       }
     }
   });
 
   test('a granted claim is not overridden by a later one, even with a higher priority', () => {
-    const { say } = arbiter({ 1: 9 });
-    expect(say(2, 1)).toBe('fence');
-    expect(say(1, 2)).toBe('yield');
-    expect(say(1, 3)).toBe('yield');
+    const { ask } = arbiter({ 1: 9 });
+    expect(ask(2, 1)).toBe('fence');
+    expect(ask(1, 2)).toBe('yield');
+    expect(ask(1, 3)).toBe('yield');
   });
 
   test('of three circular claims, the first one granted decides, and never are all granted', () => {
-    const { say } = arbiter();
-    expect([say(1, 2), say(2, 3), say(3, 1)].filter((verdict) => verdict === 'fence')).toHaveLength(2);
-    expect(say(2, 3)).toBe('yield');
+    const { ask } = arbiter();
+    expect([ask(1, 2), ask(2, 3), ask(3, 1)].filter((verdict) => verdict === 'fence')).toHaveLength(2);
+    expect(ask(2, 3)).toBe('yield');
   });
 
   test('a claim that is not repeated is withdrawn', () => {
-    const { say, pass } = arbiter({ 1: 9 });
-    say(1, 2, false);
-    expect(say(2, 1)).toBe('yield');
+    const { ask, pass } = arbiter({ 1: 9 });
+    ask(1, 2, false);
+    expect(ask(2, 1)).toBe('yield');
     pass(6_000);
-    expect(say(2, 1)).toBe('fence');
+    expect(ask(2, 1)).toBe('fence');
   });
 });
 

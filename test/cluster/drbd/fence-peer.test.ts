@@ -30,7 +30,7 @@ test('a dead peer is fenced once for thirty resources, and all of them resume', 
   await answered(drbd, ...names.map((name) => `${name}@1 fenced`));
   expect(names.filter((name) => drbd.frozen(name, 1))).toEqual([]);
   await drbd.world.run(15_000);
-  expect(drbd.world.power.shots.filter((shot) => shot === 'off node2')).toHaveLength(1);
+  expect(drbd.world.power.powerCommands.filter((shot) => shot === 'off node2')).toHaveLength(1);
   expect(waits(drbd, 1)).toEqual([]);
   expect(drbd.resumed).toEqual([]);
 });
@@ -50,13 +50,13 @@ test('a live peer behind a dead link is fenced after a grace period, and the Pri
   for (const name of ['r0', 'r1']) drbd.primary(name, 1);
   for (const name of ['r0', 'r1']) drbd.cut(name);
   await drbd.world.run(10_000);
-  expect(drbd.world.power.shots).toEqual([]);
+  expect(drbd.world.power.powerCommands).toEqual([]);
   expect(waits(drbd, 1)[0]).toContain('node2 is a live member, and the link may recover');
   await answered(drbd, 'r0@1 fenced', 'r1@1 fenced');
   expect(drbd.frozen('r0', 1)).toBe(false);
   expect(eventsOf(drbd.world, 1).filter(({ name }) => name === 'drbd.claimed')).toHaveLength(1);
   await drbd.world.until('node 2 is back', () => isWhole(drbd.world), 120_000);
-  expect(drbd.world.power.shots).toEqual(['off node2', 'on node2']);
+  expect(drbd.world.power.powerCommands).toEqual(['off node2', 'on node2']);
 });
 
 test('the coordinator is also fenced if it is the peer that DRBD lost', async () => {
@@ -66,7 +66,7 @@ test('the coordinator is also fenced if it is the peer that DRBD lost', async ()
     drbd.primary('r0', 2);
     drbd.cut('r0');
     await answered(drbd, 'r0@2 fenced');
-    expect(drbd.world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual(['off node1']);
+    expect(drbd.world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual(['off node1']);
   }
 });
 
@@ -82,7 +82,9 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     drbd.cut('r0');
     await world.until('the survivor continues', () => drbd.answers.length > 0, 120_000);
     expect(drbd.answers).toEqual([`r0@${heavier} fenced`]);
-    expect(world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual([`off node${3 - heavier}`]);
+    expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([
+      `off node${3 - heavier}`,
+    ]);
     expect(world.host(heavier).powered).toBe(true);
   },
 );
@@ -95,7 +97,7 @@ test('no node is fenced if the link recovers during the grace period', async () 
   drbd.heal('r0');
   await answered(drbd, 'r0@1 connected', 'r0@2 connected');
   await drbd.world.run(60_000);
-  expect(drbd.world.power.shots).toEqual([]);
+  expect(drbd.world.power.powerCommands).toEqual([]);
   expect(waits(drbd, 1)).toEqual([]);
 });
 
@@ -106,7 +108,7 @@ test('a disk that is not up to date causes no fence and stays suspended', async 
   drbd.cut('r0');
   await answered(drbd, 'r0@1 frozen');
   await drbd.world.run(60_000);
-  expect(drbd.world.power.shots).toEqual([]);
+  expect(drbd.world.power.powerCommands).toEqual([]);
   drbd.world.host(2).powerOff();
   await drbd.world.until('it is fenced', () => statusOf(drbd.world, 1).nodes[1]?.standing === 'fenced');
   await drbd.world.run(20_000);
@@ -191,7 +193,7 @@ test('a promotion does not fence a live node', async () => {
   void drbd.promote('r0', 1);
   await answered(drbd, 'r0@1 frozen');
   await drbd.world.run(10_000);
-  expect(drbd.world.power.shots).toEqual([]);
+  expect(drbd.world.power.powerCommands).toEqual([]);
   expect(waits(drbd, 1)).toEqual([]);
 });
 
@@ -216,10 +218,10 @@ test('the power state decides for a node that has left', async () => {
   await world.run(30_000);
   expect(drbd.answers).toEqual([]);
   expect(waits(drbd, 1)[0]).toContain('node2 is not a member (left) and may be powered on');
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   world.host(2).powerOff();
   await answered(drbd, 'r0@1 fenced');
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
 });
 
 test('a device that reported off for a live node proves nothing after the node has left', async () => {

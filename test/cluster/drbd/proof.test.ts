@@ -13,7 +13,7 @@ interface Case {
   /** The incarnation of node 2 that is sending heartbeats now. */
   readonly heard?: Incarnation;
   readonly before?: LastFence;
-  readonly told?: string;
+  readonly reportedProof?: string;
   readonly own?: string;
   readonly fence?: 'fenced' | 'running';
   readonly connectedSince?: number;
@@ -33,7 +33,7 @@ function proof({
   standing = 'fenced',
   heard,
   before,
-  told,
+  reportedProof: told,
   own,
   fence = 'fenced',
   connectedSince,
@@ -57,7 +57,7 @@ function proof({
   const note = { resource: 'r0', names: ['node2'], address: '' };
   const deps = {
     membership: () => membership as unknown as Membership,
-    told: () => told,
+    reportedProof: () => told,
     connectedSince: () => connectedSince,
     fencedAt: () => 0,
     isConfigured: () => isConfigured,
@@ -75,10 +75,10 @@ test.each([
   ['the fence had begun before the call', { before: { id: '7-2', fenced: false } }, ID],
   ['the node has restarted since', { standing: 'member', heard: NEW }, 'fence 7-2'],
   ['an earlier fence that was not reported yet', { before: EARLIER }, ID],
-  ['an earlier fence that was reported to this call', { before: EARLIER, told: ID, own: ID }, ID],
+  ['an earlier fence that was reported to this call', { before: EARLIER, reportedProof: ID, own: ID }, ID],
   ['an earlier fence, with DRBD connected until then', { before: EARLIER, connectedSince: 0 }, ID],
   ['an earlier fence, with DRBD connected since', { before: EARLIER, connectedSince: 1 }, undefined],
-  ['an earlier fence that was already reported', { before: EARLIER, told: ID }, undefined],
+  ['an earlier fence that was already reported', { before: EARLIER, reportedProof: ID }, undefined],
   ['an earlier fence, and the node sends heartbeats again', { before: EARLIER, heard: NEW }, undefined],
   [
     'an earlier fence, and the node is a member again',

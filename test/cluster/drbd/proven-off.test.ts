@@ -24,7 +24,7 @@ function reporting(...off: readonly string[]): ReturnType<typeof createProvenOff
 
 test('a peer that is off is listed until the start has finished', async () => {
   const proven = reporting('node2');
-  await proven.tell('r0');
+  await proven.notify('r0');
   expect(readFileSync(join(directory, 'drbd-off-r0'), 'utf8')).toMatch(/^\d+ node2\n$/);
   await proven.over('r0');
   expect(readdirSync(directory)).toEqual([]);
@@ -32,6 +32,6 @@ test('a peer that is off is listed until the start has finished', async () => {
 
 test('a record left by a killed daemon is ignored for a peer that has returned', async () => {
   writeFileSync(join(directory, 'drbd-off-r0'), '1 node2\n');
-  await reporting().tell('r0');
+  await reporting().notify('r0');
   expect(readdirSync(directory)).toEqual([]);
 });

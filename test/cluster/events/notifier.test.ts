@@ -119,7 +119,7 @@ test('a program gets the event on its standard input and in its environment, and
   events.emit({ name: 'peer.up', message: 'not asked for' });
   events.emit(LOST, 'cluster');
   const [line = ''] = await fileHas(`${directory}/in`, 1);
-  expect(JSON.parse(line)).toMatchObject({ cluster: 'sim', teller: 'node1', dropped: 0, event: LOST });
+  expect(JSON.parse(line)).toMatchObject({ cluster: 'sim', sender: 'node1', dropped: 0, event: LOST });
   const env = await fileHas(`${directory}/env`, 13);
   expect(env.filter((one) => !one.startsWith('PICKET_TIME=') && !one.startsWith('PATH='))).toEqual([
     'LC_ALL=C',
@@ -193,7 +193,7 @@ test('a webhook is sent by POST and retried on server errors, and its path is hi
   }));
   events.emit(LOST, 'cluster');
   await until('it has been told', () => received.length === 2);
-  expect(received[1]).toMatchObject({ teller: 'node1', event: LOST });
+  expect(received[1]).toMatchObject({ sender: 'node1', event: LOST });
   expect(notifier.warnings()).toEqual([]);
 });
 

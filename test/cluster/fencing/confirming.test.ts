@@ -22,7 +22,7 @@ describe('confirm-down is refused', () => {
     expect(result).toMatchObject({ code: 'INVAL', message: expect.stringContaining('node2 is alive') });
     await world.run(20_000);
     expect(world.services.starts).toEqual([]);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
   });
 
   test('while heartbeats from a lost member arrive over a one-way link', async () => {
@@ -54,7 +54,7 @@ test('a node that shows up after an operator confirmed it is waited for, not fen
   await world.until('node 2 is heard', () => peerOf(statusOf(world, 1), 'node2')?.peer === 'up');
   world.network.heal();
   await world.until('all are members', () => isWhole(world));
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'member', 'member']);
 });
 

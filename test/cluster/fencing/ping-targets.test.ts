@@ -19,7 +19,7 @@ function isolate(world: World, node: number): void {
 
 /** The commands sent to the devices, without status queries. */
 function offs(world: World): readonly string[] {
-  return [...new Set(world.power.shots.filter((order) => order.startsWith('off')))];
+  return [...new Set(world.power.powerCommands.filter((order) => order.startsWith('off')))];
 }
 
 test('the isolated node does not fence despite its higher priority, and its peer takes over', async () => {

@@ -26,10 +26,10 @@ test.each([
     );
     world.network.cut(1, 2);
     const cut = world.now;
-    await world.until('somebody fences', () => world.power.shots.length > 0);
+    await world.until('somebody fences', () => world.power.powerCommands.length > 0);
     expect(world.now - cut).toBeGreaterThanOrEqual(DELAY_MS);
     await world.run(60_000);
-    expect(world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual([`off node${light}`]);
+    expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([`off node${light}`]);
     expect(world.where('service:big')).toEqual([heavy]);
   },
 );

@@ -38,7 +38,7 @@ function add(
       config: () => config,
       configManager: () => configManager as never,
       agents: agents as never,
-      look: async () => report,
+      inspect: async () => report,
     },
     { name: 'web', drbd: [], dryRun: true, who: 'me', ...command },
   );

@@ -1,8 +1,8 @@
 /** The checks before a guest starts: a guest that is running in libvirt on another node is not started. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
-import { createGuestCare } from '#src/cluster/guests/care.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
+import { createGuestLifecycle } from '#src/cluster/guests/lifecycle.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const START = {
@@ -13,7 +13,7 @@ const START = {
 /** Starts a guest that is running on `there`, and records the steps in order. */
 async function start(there: string | undefined, outdated?: string, unrecorded?: string) {
   const done: string[] = [];
-  const care = createGuestCare({
+  const lifecycle = createGuestLifecycle({
     self: 1,
     ledger: () => new Map(),
     config: () => ({ services: [] }),
@@ -39,7 +39,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
   };
   const agents = guardGuests(
     { agents: { types: ['vm'], find: () => agent as never }, guestsDirectory: '/guests' },
-    () => care,
+    () => lifecycle,
   );
   return { result: await agents.find('vm')?.start(START), done };
 }

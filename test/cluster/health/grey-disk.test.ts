@@ -31,12 +31,12 @@ describe.each(['fail', 'hang'] as const)('a disk whose writes %s', (writes) => {
       world.host(grey).disk.writes = writes;
       await world.run(20_000);
       // Nothing has to be written, so nothing is wrong yet.
-      expect(world.power.shots).toEqual([]);
+      expect(world.power.powerCommands).toEqual([]);
       void world.host(other).daemon?.service({ verb: 'freeze', service: 'db' });
       await world.until('it is off', () => !world.host(grey).powered);
       await world.until('web runs elsewhere', () => world.where('service:web').some((node) => node !== grey));
       expect(world.where('service:db')).toEqual([other]);
-      expect(world.power.shots.filter((shot) => shot.startsWith('off'))).toEqual([`off node${grey}`]);
+      expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([`off node${grey}`]);
       world.host(grey).disk.writes = 'ok';
       await world.until('it is back with a new disk', () => isWhole(world), 90_000);
     },
@@ -51,6 +51,6 @@ test('a briefly slow disk has no effect', async () => {
   world.host(2).disk.writes = 'ok';
   await world.until('both are members', () => isWhole(world));
   await world.run(30_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(world.services.starts).toHaveLength(2);
 });

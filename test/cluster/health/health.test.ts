@@ -78,7 +78,7 @@ describe('a node that fails a health check', () => {
     expect(world.where('service:web')).toEqual([2]);
     expect(statusOf(world, 2).view?.coordinator).toBe('node1');
     world.host(1).powerOff();
-    await world.until('node 1 was fenced', () => world.power.shots.length > 0);
+    await world.until('node 1 was fenced', () => world.power.powerCommands.length > 0);
     await world.run(5_000);
     expect(world.services.stops).toEqual([]);
     world.apply({ kind: 'ping-target', up: true, node: 3 });

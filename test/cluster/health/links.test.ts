@@ -20,7 +20,7 @@ test.each([0, 1])('link %i is cut and stays cut: commands work, nothing is fence
   await world.until('web runs on node2', () => world.where('service:web').includes(2));
   expect(await moved).toMatchObject({ code: 'SUCCESS' });
   await world.run(60_000);
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
   expect(statusOf(world, 1).view?.epoch).toBe(epoch);
   expect(statusOf(world, 1).nodes[1]?.links[link]?.up).toBe(false);
 });

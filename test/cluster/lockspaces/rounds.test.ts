@@ -27,7 +27,7 @@ test('no lockspace resumes while the view cannot make decisions, even if that be
     changed: () => {},
     clock: createClock(timeline, 0, { over: false }),
   });
-  rounds.look();
+  rounds.recheck();
   await timeline.run(500, () => {});
   expect(steps).toEqual(['look']);
   mayDecide = true;
@@ -50,7 +50,7 @@ test('a round is in progress until its members respond, but not while it waits f
     clock: createClock(timeline, 0, { over: false }),
   });
   expect(rounds.underWay()).toBeUndefined();
-  rounds.look();
+  rounds.recheck();
   const round = rounds.underWay();
   expect(round).toBeInstanceOf(Promise);
   answer.resolve(JOINING);
@@ -71,7 +71,7 @@ test('only a member that has reported so has no lockspace, so a non-member canno
     clock: createClock(createTimeline(), 0, { over: false }),
   });
   expect(rounds.has(1)).toBe(true);
-  rounds.look();
+  rounds.recheck();
   await rounds.underWay();
   expect([rounds.has(1), rounds.has(2)]).toEqual([false, true]);
 });
@@ -95,7 +95,7 @@ test('a withdrawn node is released only after every member has started without i
     changed: () => {},
     clock: createClock(timeline, 0, { over: false }),
   });
-  rounds.look();
+  rounds.recheck();
   await timeline.run(1_500, () => {});
   expect(starts).toEqual([2, 2, 1]);
   rounds.stop();

@@ -16,7 +16,7 @@ test('each member receives an update once, and a member that missed one gets the
   let isDeaf = true;
   const share = createShare({
     members: [member(2), member(3)],
-    tell({ id }, { lockspaces }) {
+    sendReport({ id }, { lockspaces }) {
       if (id === 3 && isDeaf) return Promise.resolve(false);
       sent.push(`${id}: ${lockspaces.map(({ name }) => name).join()}`);
       return Promise.resolve(true);

@@ -26,7 +26,7 @@ function lockspace(world: World): string {
 test('the other nodes replay the journal and continue without a fence', async () => {
   const world = await withdrawn([1, 2, 3]);
   await world.until('the lockspace runs without node 1', () => lockspace(world) === 'running: node2, node3');
-  expect(world.power.shots).toEqual([]);
+  expect(world.power.powerCommands).toEqual([]);
 });
 
 test('a node with an older kernel waits for the fence, also under another coordinator', async () => {

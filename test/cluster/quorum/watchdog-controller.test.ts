@@ -27,7 +27,7 @@ function controllerWith(
     refused: () => {},
     ledger: () => new Map(),
     epoch: () => undefined,
-    tell: async () => true,
+    sendReport: async () => true,
     emit: () => {},
     ...deps,
   });
@@ -65,7 +65,7 @@ test.each([
   const controller = controllerWith({
     watchdogs: { open: async () => ({ ...FACTS, identity, feed: () => {}, close: () => {} }) },
     epoch: () => ({ number: 1, coordinator: 1 }) as never,
-    tell: async (report) => {
+    sendReport: async (report) => {
       reported.push(report.reason ?? '');
       return true;
     },

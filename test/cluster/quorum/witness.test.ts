@@ -15,7 +15,7 @@ const PAIR: ClusterPlan = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }], 
 
 /** The nodes for which a power-off command was sent. */
 function powerOffs(world: World): readonly string[] {
-  return [...new Set(world.power.shots.filter((order) => order.startsWith('off')))];
+  return [...new Set(world.power.powerCommands.filter((order) => order.startsWith('off')))];
 }
 
 async function allRunOn(world: World, node: number, within?: number): Promise<void> {
@@ -97,9 +97,9 @@ test('a fence is suspended when the vote is lost, and continues when it is regai
   await world.until('it tries', () => powerOffs(world).includes('off node1'));
   world.witness.setUp(false);
   await world.until('it is not quorate', () => statusOf(world, 2).view?.quorate === false);
-  const before = world.power.shots.length;
+  const before = world.power.powerCommands.length;
   await world.run(30_000);
-  expect(world.power.shots).toHaveLength(before);
+  expect(world.power.powerCommands).toHaveLength(before);
   world.power.setMode(1, 'ok');
   world.witness.setUp(true);
   await allRunOn(world, 2);

@@ -29,7 +29,7 @@ describe('a cold start', () => {
     const first = order.map(({ service }) => service);
     expect(first.toSorted()).toEqual(['service:a', 'service:b', 'service:c']);
     expect(world.services.starts).toHaveLength(3);
-    expect(world.power.shots).toEqual([]);
+    expect(world.power.powerCommands).toEqual([]);
   });
 
   test('spreads services over the nodes', async () => {

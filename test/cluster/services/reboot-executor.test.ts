@@ -19,7 +19,7 @@ function directive(reboot: Partial<Reboot> = {}, more: Partial<DirectiveRecord> 
   return { on: true, who: 'erika', since: 0, reboot: { ...instruction, ...reboot }, ...more };
 }
 
-interface Said {
+interface SessionOutput {
   readonly reboots: number;
   readonly refusals: readonly string[];
 }
@@ -29,7 +29,7 @@ async function follow(
   ledger: Ledger,
   more: Partial<RebootExecutorDeps> = {},
   doubting?: { readonly view: View },
-): Promise<Said> {
+): Promise<SessionOutput> {
   let reboots = 0;
   const refusals: string[] = [];
   const agreement = { ledger, ledgerBeforeDoubt: undefined, activeView: HERE };
@@ -54,7 +54,7 @@ async function follow(
   return { reboots, refusals };
 }
 
-const NOTHING: Said = { reboots: 0, refusals: [] };
+const NOTHING: SessionOutput = { reboots: 0, refusals: [] };
 
 describe('a node that is instructed to reboot', () => {
   test('reboots once, even with a per-node instance', async () => {

@@ -37,7 +37,7 @@ const CALM: StatusInput = {
   peers: [],
   startUp: { decision: { kind: 'nothing' }, since: NOW - 5_000 },
   unplaced: () => undefined,
-  devices: { faults: [], looked: () => true },
+  devices: { faults: [], wasChecked: () => true },
   warnings: [],
 };
 const status = (input: Partial<StatusInput>) => buildStatus({ ...CALM, ...input });
@@ -54,7 +54,7 @@ describe('a node without a view', () => {
   });
 
   test('waits for the missing node until initdead', () => {
-    const decision = { kind: 'wait-initdead', missing: [2], patience: 20_000, alone: true } as const;
+    const decision = { kind: 'wait-initdead', missing: [2], timeout: 20_000, alone: true } as const;
     expect(waits(starting({ kind: 'start-up', decision }))).toEqual([
       {
         what: 'waiting for node2 to join; no services are started',

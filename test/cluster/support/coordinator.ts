@@ -20,10 +20,10 @@ export interface CoordinatorBed {
   readonly orders: readonly string[];
 }
 
-/** One service, web. With `inForce`, every submission is committed immediately. */
+/** One service, web. With `committed`, every submission is committed immediately. */
 export function coordinatorOn(
   ledger: Ledger,
-  options: { readonly inForce?: boolean } & Partial<Pick<CoordinatorDeps, 'leaving'>> = {},
+  options: { readonly committed?: boolean } & Partial<Pick<CoordinatorDeps, 'leaving'>> = {},
 ): CoordinatorBed {
   const config = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
   const submitted = new Map<string, unknown>();
@@ -57,7 +57,7 @@ export function coordinatorOn(
     agents: { types: [], find: () => undefined },
     submit: (values) => {
       for (const [key, value] of values) submitted.set(key, value);
-      return options.inForce === true ? Promise.resolve(true) : new Promise(() => {});
+      return options.committed === true ? Promise.resolve(true) : new Promise(() => {});
     },
     perform: (node, service, operation) => {
       orders.push(`${operation} ${service} on ${node}`);

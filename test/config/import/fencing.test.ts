@@ -235,7 +235,7 @@ it('an imported device controls a real BMC, with the password from its file', as
     both(
       (node) => `stonith_host * ipmilan ${node} 127.0.0.1 ${port} md5 admin admin ${BMC_PASSWORD}`,
     ).replace('beta 127.0.0.1', 'beta 127.0.0.2'),
-    { folder: directory },
+    { directory },
   );
   for (const { name, text } of result.secrets) await writeFile(join(directory, name), text, { mode: 0o600 });
   const device = imported(result).nodes[0]?.fence[0]?.devices[0];

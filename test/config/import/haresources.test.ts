@@ -116,7 +116,7 @@ describe('an haresources entry', () => {
   });
 
   it('becomes an OCF resource only with parameters that the agent supports', () => {
-    const words = [
+    const args = [
       ...['10.0.0.5/24/eth0:1/10.0.0.255', 'IPsrcaddr::1', 'Filesystem::/a::/b::none::bind', 'apache::/x'],
       ...[
         'MailTo::a::b',
@@ -138,7 +138,7 @@ describe('an haresources entry', () => {
       ],
       ...['WinPopup::hosts', 'ldirectord::www.cf'],
     ];
-    for (const word of words) {
+    for (const word of args) {
       const result = convertScript(word, false);
       if (!('resource' in result)) throw new Error(JSON.stringify(result));
       const { agent, ...parameters } = result.resource.attributes;

@@ -31,11 +31,11 @@ function markOf({ name, attributes }: ResourceConfig): number {
 it('for any line, also when the programs are systemd units', () => {
   const line = fc.array(fc.constantFrom(...WORDS), { minLength: 1, maxLength: 12 });
   fc.assert(
-    fc.property(line, fc.boolean(), (words, systemd) => {
-      const text = `alpha ${words.map((word, index) => word(index + 1)).join(' ')}`;
+    fc.property(line, fc.boolean(), (args, systemd) => {
+      const text = `alpha ${args.map((word, index) => word(index + 1)).join(' ')}`;
       const [service] = services(text, { systemd });
       if (service === undefined) throw new Error('no service');
-      const expected = words.map((_, index) => index + 1);
+      const expected = args.map((_, index) => index + 1);
       expect(startOrder(service).map(markOf), text).toEqual(expected);
       expect(stopOrder(service).map(markOf), text).toEqual(expected.toReversed());
     }),

@@ -35,7 +35,7 @@ const OPTIONS: ImportOptions = {
   systemd: false,
   noFencing: false,
   stonithFile: undefined,
-  folder: '/etc/picket',
+  directory: '/etc/picket',
 };
 
 export function runImport(

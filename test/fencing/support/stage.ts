@@ -1,7 +1,7 @@
 /** A harness for the fence machine, with a manual clock and actors that the test controls. */
 import { expect } from 'vitest';
 import { createActor, fromPromise } from 'xstate';
-import type { AttemptFailure, Look, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceContext } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceHelp, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
@@ -29,7 +29,11 @@ export const planFor = (name: string): MethodPlan => ({
   off: [],
   on: [device({ agent: 'fence_ipmilan' })],
 });
-export const FOUND: Look = { kind: 'found', plan: planFor('ipmi'), proof: { ...PROVEN, alreadyOff: true } };
+export const FOUND: PowerCheck = {
+  kind: 'found',
+  plan: planFor('ipmi'),
+  proof: { ...PROVEN, alreadyOff: true },
+};
 
 /** Help from other members, whose result the test controls. */
 export const HELP: FenceHelp = {
@@ -52,9 +56,9 @@ export const HELPED: HelpAnswer = {
 };
 
 interface Answers {
-  look: Look;
+  checkPower: PowerCheck;
   plan: MethodPlan | UnusableMethod;
-  shoot: PowerOffResult | AttemptFailure;
+  powerOff: PowerOffResult | AttemptFailure;
   verify: Proof | AttemptFailure;
   powerOn: boolean;
   announce: boolean;
@@ -82,9 +86,9 @@ export function stage(over: Partial<FenceRequest>) {
     });
   const machine = fenceMachine.provide({
     actors: {
-      look: actorFor('look', () => '') as never,
+      checkPower: actorFor('checkPower', () => '') as never,
       plan: actorFor('plan', (input: { name: string }) => input.name) as never,
-      shoot: actorFor('shoot', (input: MethodPlan) => input.method) as never,
+      powerOff: actorFor('powerOff', (input: MethodPlan) => input.method) as never,
       verify: actorFor('verify', (input: FenceContext) => input.plan?.method ?? '') as never,
       powerOn: actorFor(
         'powerOn',

@@ -13,10 +13,12 @@ const DEVICES = `VERSION=1.1.2
 IDTYPE=sys_wwid IDNAME=naa.5000c500a1b2c3d4 DEVNAME=/dev/sda2 PVID=abc PART=2
 `;
 const ON_VOLUMES = [
-  { minor: 0, resource: 'web0', beneath: ['/dev/vg0/web0', '/dev/dm-3'] },
-  { minor: 1, resource: 'web1', beneath: ['/dev/vg0/web1', '/dev/dm-4'] },
+  { minor: 0, resource: 'web0', underlying: ['/dev/vg0/web0', '/dev/dm-3'] },
+  { minor: 1, resource: 'web1', underlying: ['/dev/vg0/web1', '/dev/dm-4'] },
 ];
-const ON_PARTITION = [{ minor: 0, resource: 'web0', beneath: ['/dev/disk/by-partlabel/web0', '/dev/sdb1'] }];
+const ON_PARTITION = [
+  { minor: 0, resource: 'web0', underlying: ['/dev/disk/by-partlabel/web0', '/dev/sdb1'] },
+];
 const UNTOUCHED = { listed: undefined, all: true };
 const RISK =
   "where guest data is stored. LVM may activate a guest's volume group, which prevents DRBD from becoming Secondary";

@@ -52,7 +52,7 @@ const block = (path: string): string =>
   `<disk type='block' device='disk'><source dev='${path}'/><target dev='vda'/></disk>`;
 const file = (path: string): string =>
   `<disk type='file' device='disk'><source file='${path}'/><target dev='vda'/></disk>`;
-const noVolumes = async () => ({ kind: 'refused', stderr: '', words: 'no pools here' }) as const;
+const noVolumes = async () => ({ kind: 'refused', stderr: '', message: 'no pools here' }) as const;
 
 test.each([
   ['147:6 1024', 'DRBD r1 volume 1', 1024],

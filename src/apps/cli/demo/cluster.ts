@@ -17,7 +17,7 @@ import { type DaemonChoice, type LocalNode, localNode } from './node.ts';
 import { DIRECTORY_PREFIX } from './power.ts';
 
 export interface Cluster {
-  readonly folder: string;
+  readonly directory: string;
   readonly nodes: readonly LocalNode[];
   /** Kills all processes and removes the directory. */
   end(): Promise<void>;
@@ -30,9 +30,9 @@ export interface ClusterOptions extends DaemonChoice {
   /** The <fence_daemon> element. */
   readonly fenceDaemon: string;
   /** Returns the <rm> element for a cluster in the given directory. */
-  readonly rm: (folder: string) => string;
+  readonly rm: (directory: string) => string;
   /** Returns the fence agent script that wraps the given command. */
-  readonly wrapAgent?: (command: string, folder: string) => string;
+  readonly wrapAgent?: (command: string, directory: string) => string;
 }
 
 // Agents run with a minimal environment, so the command includes the full path of Node.js.
@@ -46,7 +46,7 @@ export async function prepareCluster(
 ): Promise<Cluster> {
   const addresses = await findAddresses(options.nodes.length, ports.random);
   // The path of a Unix socket is limited to 107 characters.
-  const folder = mkdtempSync(join(tmpdir().length > 60 ? '/tmp' : tmpdir(), DIRECTORY_PREFIX));
+  const directory = mkdtempSync(join(tmpdir().length > 60 ? '/tmp' : tmpdir(), DIRECTORY_PREFIX));
   const guard = spawn(
     '/bin/sh',
     [
@@ -54,15 +54,15 @@ export async function prepareCluster(
       `trap '' INT TERM HUP; cat; exec "$0" "$1" "$2"`,
       process.execPath,
       programFile('cli/demo/clear-demo'),
-      folder,
+      directory,
     ],
     { detached: true, stdio: ['pipe', 'ignore', 'ignore'], cwd: '/' },
   );
   const ended = new Promise<void>((resolve) => guard.once('exit', () => resolve()));
-  const keyFile = join(folder, 'authkey');
-  const agent = join(folder, 'fence_demo');
+  const keyFile = join(directory, 'authkey');
+  const agent = join(directory, 'fence_demo');
   writeFileSync(keyFile, generateKey(ports.random), { mode: 0o600 });
-  writeFileSync(agent, (options.wrapAgent ?? plainAgent)(AGENT, folder));
+  writeFileSync(agent, (options.wrapAgent ?? plainAgent)(AGENT, directory));
   chmodSync(agent, 0o755);
   const xml = clusterXml({
     name: options.name,
@@ -71,21 +71,21 @@ export async function prepareCluster(
     port: addresses.port,
     timing: options.timing,
     fenceDaemon: options.fenceDaemon,
-    rm: options.rm(folder),
+    rm: options.rm(directory),
     nodes: options.nodes.map((name, index) => ({
       name,
       ips: addresses.ips.map((link) => link[index] ?? ''),
-      fence: { agent, port: name, folder },
+      fence: { agent, port: name, folder: directory },
     })),
   });
-  writeFileSync(join(folder, 'cluster.xml'), xml);
+  writeFileSync(join(directory, 'cluster.xml'), xml);
   for (const name of options.nodes) {
-    mkdirSync(join(folder, name));
-    writeFileSync(join(folder, name, 'power'), 'off\n');
+    mkdirSync(join(directory, name));
+    writeFileSync(join(directory, name, 'power'), 'off\n');
   }
   return {
-    folder,
-    nodes: options.nodes.map((name) => localNode(folder, name, ports, options)),
+    directory,
+    nodes: options.nodes.map((name) => localNode(directory, name, ports, options)),
     end() {
       guard.stdin.end();
       return ended;

@@ -8,7 +8,7 @@ import { cutPower } from './power.ts';
 
 export interface LocalNode {
   readonly name: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly socket: string;
   /** Boots the node with an empty runtime directory and a new boot ID. Calls `ended` when the daemon exits. */
   start(ended?: (how: string) => void): void;
@@ -45,7 +45,7 @@ export function localNode(
   const options = { config: join(parent, 'cluster.xml'), node: name, state: join(directory, 'state'), run };
   return {
     name,
-    folder: directory,
+    directory,
     socket: join(run, 'control.sock'),
     start(ended) {
       mkdirSync(join(directory, 'state'), { recursive: true });

@@ -10,7 +10,7 @@ export interface DemoPrinter {
   /** Adds an event that no daemon reports. */
   note(name: string, at: Millis, message: string): void;
   /** Prints plain text, wrapped. */
-  say(text: string): void;
+  print(text: string): void;
   /** Begins an act, with times relative to `since` (wall-clock ms). */
   open(act: Act, since: Millis): void;
   /** Finishes the act, and resolves when all of its events are printed. */
@@ -63,7 +63,7 @@ export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage):
     note(name, at, message) {
       hear({ event: { sequence: 0, at, name, message }, by: '' });
     },
-    say(text) {
+    print(text) {
       for (const line of prose(text)) print(line);
     },
     open({ title, explanation }, since) {

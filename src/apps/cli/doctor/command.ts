@@ -41,7 +41,7 @@ export interface Examination {
   /** The sorted findings. `well` may still include areas that have errors. */
   readonly report: Report;
   readonly guests: GuestsResult | ControlError;
-  readonly looked: DoctorResult | ControlError;
+  readonly collected: DoctorResult | ControlError;
 }
 
 /** Runs the checks on all nodes and evaluates the results. Rejects only on an internal error. */
@@ -50,12 +50,14 @@ export async function examine(
   status: StatusDocument,
   now: Millis,
 ): Promise<Examination> {
-  const looked = await client.doctor.look().catch(asControlError);
-  const guests = await checkGuests(client, status, looked);
+  const collected = await client.doctor.look().catch(asControlError);
+  const guests = await checkGuests(client, status, collected);
   const hosts =
-    looked instanceof ControlError ? await unseen(looked, status, now) : nodeFindings(looked, now);
+    collected instanceof ControlError ? await unseen(collected, status, now) : nodeFindings(collected, now);
   const documents =
-    looked instanceof ControlError ? [] : looked.nodes.flatMap(({ look }) => look?.status ?? []);
+    collected instanceof ControlError
+      ? []
+      : collected.nodes.flatMap(({ look: diagnostics }) => diagnostics?.status ?? []);
   const all = documents.some(({ node }) => node === status.node) ? documents : [status, ...documents];
   const findings = [
     ...hosts,
@@ -63,11 +65,11 @@ export async function examine(
     ...(guests instanceof ControlError ? [guestCheckFailure(guests, status.node)] : guestFindings(guests)),
   ];
   const well = [
-    ...(looked instanceof ControlError ? [] : healthyNodeAreas(looked)),
+    ...(collected instanceof ControlError ? [] : healthyNodeAreas(collected)),
     ...healthyClusterAreas(status),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
-  return { report: { findings: sorted(findings), well }, guests, looked };
+  return { report: { findings: sorted(findings), well }, guests, collected };
 }
 
 /** `more` holds the JSON fields from the time when `picket doctor` checked only guests. */
@@ -89,13 +91,15 @@ export function wellOf({ findings, well }: Report): readonly Well[] {
 async function checkGuests(
   client: ControlClient,
   { services }: StatusDocument,
-  looked: DoctorResult | ControlError,
+  collected: DoctorResult | ControlError,
 ): Promise<GuestsResult | ControlError> {
   const isAny =
-    looked instanceof ControlError ? services.some(({ id }) => id.startsWith('vm:')) : looked.guests > 0;
-  if (looked instanceof ControlError && looked.kind === 'denied') return { nodes: [], guests: [] };
+    collected instanceof ControlError
+      ? services.some(({ id }) => id.startsWith('vm:'))
+      : collected.guests > 0;
+  if (collected instanceof ControlError && collected.kind === 'denied') return { nodes: [], guests: [] };
   if (!isAny) {
-    const nodes = looked instanceof ControlError ? [] : looked.nodes;
+    const nodes = collected instanceof ControlError ? [] : collected.nodes;
     return { nodes: nodes.map(({ node }) => ({ node, problem: '', findings: [] })), guests: [] };
   }
   const found = await client.withTimeout(GUESTS_TIMEOUT_MS).guests.look([]).catch(asControlError);

@@ -156,9 +156,9 @@ async function fill(
   const placed = parts.map((part, index) => {
     const directory = safeName(part.node);
     const isTaken = parts.slice(0, index).some(({ node }) => safeName(node) === directory);
-    return { part, folder: isTaken ? `${directory}-${index + 1}` : directory };
+    return { part, directory: isTaken ? `${directory}-${index + 1}` : directory };
   });
-  for (const { folder: directory, part } of placed)
+  for (const { directory, part } of placed)
     for (const { name, text } of part.files) await workshop.add(`${directory}/${name}`, text);
   const timelineText = timeline(parts, stamp);
   if (timelineText !== '') await workshop.add('timeline.txt', timelineText);

@@ -9,7 +9,7 @@ export interface Asker {
   ask(question: string, proposal?: string): Promise<string>;
   /** Prompts without echoing the input. */
   secret(question: string): Promise<string>;
-  say(text: string): void;
+  print(text: string): void;
 }
 
 /** The exit code that a shell reports after SIGINT. */
@@ -60,7 +60,7 @@ export function terminalAsker(): Asker | undefined {
       return answer === '' ? (proposal ?? '') : answer;
     },
     secret: (question) => line(`${question}: `, true),
-    say: printError,
+    print: printError,
   };
 }
 
@@ -74,7 +74,7 @@ export async function askFor<T>(
   for (;;) {
     const found = read(await asker.ask(question, proposal));
     if (!isProblem(found)) return found;
-    asker.say(`  ${found.problem}`);
+    asker.print(`  ${found.problem}`);
   }
 }
 

@@ -4,8 +4,8 @@ import type { FencePath } from '#src/api/types/commands.ts';
 import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
 import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
+import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { listed } from '#src/conditions/words.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { SetupHost } from './hosts.ts';
@@ -25,13 +25,13 @@ const START_WITHIN: Millis = 120_000;
 
 /** Copies the files to the host and runs `picket check` there. */
 export async function equip(host: SetupHost, { files }: Plan, picket: string): Promise<HostOutcome> {
-  const { name: node, shell, reach, look } = host;
+  const { name: node, shell, reach, inventory } = host;
   if (shell === undefined) return { node, files: {}, problems: [manualSteps(node, reach ?? node, files)] };
   try {
     const placed = await placeFiles(shell, files);
     const others = [...placed].filter(([, how]) => how === 'other').map(([path]) => path);
     const problems = others.length > 0 ? [otherFiles(node, reach, others)] : [];
-    if (look?.picket === 'missing' && reach !== undefined)
+    if (inventory?.picket === 'missing' && reach !== undefined)
       problems.push(`Picket is not installed on ${node}. See docs/install.md`);
     else if (others.length === 0) {
       const { code, stdout } = await shell.run(`${PATH_LINE}${picket} check 2>&1`, CHECK_WITHIN);
@@ -78,7 +78,7 @@ function otherFiles(node: string, reach: string | undefined, paths: readonly str
  * An unresponsive host does not cause a rejection.
  */
 export async function testFences({ config, hosts }: Plan, picket: string): Promise<readonly FencePath[]> {
-  const able = hosts.filter(({ shell, look }) => shell !== undefined && look?.picket !== 'missing');
+  const able = hosts.filter(({ shell, inventory }) => shell !== undefined && inventory?.picket !== 'missing');
   const here = hosts.filter(({ reach }) => reach === undefined);
   const found = new Map<string, FencePath>();
   for (const { name, fence } of config.nodes) {

@@ -42,7 +42,7 @@ export async function gatherBmcs(
       '--watchdog requires a majority, so a two-node cluster also needs a --witness on a third host (see docs/witness.md)',
       2,
     );
-  const unwatched = watchdog ? hosts.find(({ look }) => look?.hasWatchdog === false) : undefined;
+  const unwatched = watchdog ? hosts.find(({ inventory }) => inventory?.hasWatchdog === false) : undefined;
   if (unwatched !== undefined)
     throw new CliError(`--watchdog: ${unwatched.name} has no /dev/watchdog (see docs/watchdog.md)`);
   /** The node that already uses this BMC. If two nodes shared it, fencing would power off the wrong one. */
@@ -96,9 +96,9 @@ async function givenBmcs(
     perNode(each, names),
   );
   const found = new Map<string, Partial<BmcAnswers>>();
-  for (const { name, look } of hosts) {
+  for (const { name, inventory } of hosts) {
     const address = addresses?.of(name);
-    const ip = address === undefined ? look?.bmc : readIp(address);
+    const ip = address === undefined ? inventory?.bmc : readIp(address);
     if (typeof ip === 'object') throw new CliError(`--bmc: ${ip.problem}`, 2);
     const agent = readAgent(agents?.of(name) ?? AGENT);
     if (typeof agent === 'object') throw new CliError(`--bmc-agent: ${agent.problem}`, 2);
@@ -160,14 +160,14 @@ async function askForBmc(
     const bmc = { agent: known.agent ?? AGENT, ip: address, user, password };
     const { ok, why, power, right, privilege } = await tryBmc(node, bmc);
     if (ok && right !== 'no') {
-      asker.say(`  The BMC responds. The power state of ${node} is ${power ?? 'unknown'}.`);
+      asker.print(`  The BMC responds. The power state of ${node} is ${power ?? 'unknown'}.`);
       return bmc;
     }
-    asker.say(
+    asker.print(
       ok ? `  ${user} has the ${privilege} privilege, but power control requires OPERATOR.` : `  ${why}`,
     );
     if (!ok && isHere)
-      asker.say('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
+      asker.print('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
     if (await agrees(asker, '  Keep these settings anyway', false)) return bmc;
     proposal = bmc;
   }
@@ -179,13 +179,13 @@ async function askForPassword(asker: Asker, node: string, before: BmcAnswers | u
     const password = await asker.secret(`  password (not shown${same})`);
     if (password !== '') return password;
     if (before !== undefined) return before.password;
-    asker.say(`  ${node}'s BMC requires a password`);
+    asker.print(`  ${node}'s BMC requires a password`);
   }
 }
 
 /** Explains the consequences of running a node without fencing, and asks for confirmation. */
 async function confirmNoFencing(asker: Asker, node: string): Promise<boolean> {
-  asker.say(WITHOUT_FENCING(node));
+  asker.print(WITHOUT_FENCING(node));
   return agrees(asker, `Continue with manual fencing for ${node}`, false);
 }
 

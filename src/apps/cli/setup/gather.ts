@@ -32,7 +32,7 @@ export async function gatherHosts(
   const hosts: SetupHost[] = [{ ...own, ips: given.find(isOwn)?.ips ?? [] }];
   for (const one of given) if (!isOwn(one)) hosts.push(await joinHost(one, { asker, open }));
   if (asker === undefined || hosts.length > 1) return hosts;
-  asker.say(`This host is ${own.name}.`);
+  asker.print(`This host is ${own.name}.`);
   for (;;) {
     const isFirst = hosts.length === 1;
     const question = isFirst ? 'Name or address of the second host' : 'Another host (press Enter to finish)';
@@ -47,7 +47,7 @@ export async function gatherHosts(
       hosts.push(await joinHost(answer, { asker, open }));
     } catch (error) {
       if (!(error instanceof UnknownHost)) throw error;
-      asker.say(`  ${error.message}`);
+      asker.print(`  ${error.message}`);
     }
   }
 }
@@ -64,13 +64,13 @@ export async function joinHost(
 ): Promise<SetupHost> {
   const { reach, ips } = given;
   const found = await reachHost(open, given);
-  if ('look' in found) {
-    const { name } = found.look;
+  if ('inventory' in found) {
+    const { name } = found.inventory;
     if (given.name !== undefined && ips.length > 0 && given.name !== name)
       throw new CliError(
         `the host at ${reach} is named ${name}, not ${given.name}. A node name must match its host name`,
       );
-    asker?.say(`  Connected to ${name}.`);
+    asker?.print(`  Connected to ${name}.`);
     // An address without a name only locates the host, and does not select a heartbeat network.
     return { name, reach, ips: given.name === undefined ? [] : ips, ...found };
   }
@@ -79,12 +79,12 @@ export async function joinHost(
   const why = `cannot log in to ${reach} as root over SSH: ${found.why}`;
   if (asker === undefined && (given.name === undefined || ips.length === 0))
     throw new CliError(`${why}. Use --node NAME=ADDRESS to continue, and copy the files there later`);
-  asker?.say(`  ${why}. You can continue and copy the files there later.`);
+  asker?.print(`  ${why}. You can continue and copy the files there later.`);
   const name =
     given.name ??
     (await askFor(must(asker), 'Host name (the output of uname -n on that host)', undefined, readName));
   const known = ips.length > 0 ? ips : [await askFor(must(asker), `Address of ${name}`, undefined, readIp)];
-  return { name, reach: known[0], ips: known, look: undefined, shell: undefined };
+  return { name, reach: known[0], ips: known, inventory: undefined, shell: undefined };
 }
 
 /** Collects all settings. In non-interactive mode, it throws a CliError that lists all missing options. */
@@ -125,7 +125,7 @@ async function chooseNetworks(
   networks: readonly SharedNetwork[],
 ): Promise<readonly SharedNetwork[]> {
   for (const { name, ips } of networks)
-    asker.say(`  ${name}: ${hosts.map((host, index) => `${host.name} ${ips[index]}`).join(', ')}`);
+    asker.print(`  ${name}: ${hosts.map((host, index) => `${host.name} ${ips[index]}`).join(', ')}`);
   if (networks.length < 2) return networks;
   const all = networks.map(({ name }) => name).join(' ');
   return askFor<readonly SharedNetwork[]>(
@@ -152,7 +152,9 @@ async function gatherPing(
   if (ping === false) return undefined;
   if (typeof ping === 'string') return must(readIp(ping), '--ping');
   const taken = new Set(nodes.flatMap(({ ips, bmc }) => [...ips, bmc?.ip]));
-  const [first, ...others] = hosts.flatMap(({ look }) => (look === undefined ? [] : [look.gateways]));
+  const [first, ...others] = hosts.flatMap(({ inventory }) =>
+    inventory === undefined ? [] : [inventory.gateways],
+  );
   const router = first?.find((ip) => !taken.has(ip) && others.every((list) => list.includes(ip)));
   if (asker === undefined) return router;
   const question = 'Router that both nodes can ping to detect isolation (see docs/witness.md; - for none)';

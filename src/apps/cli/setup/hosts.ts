@@ -1,7 +1,7 @@
 /** The future cluster nodes, each with a root shell that is local or connected over SSH. */
 
 import type { GivenHost } from '#src/apps/setup/answers.ts';
-import { type HostInventory, lookAt } from '#src/apps/setup/inventory.ts';
+import { type HostInventory, readInventory } from '#src/apps/setup/inventory.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 
 export interface SetupHost {
@@ -10,13 +10,13 @@ export interface SetupHost {
   readonly ips: readonly string[];
   /** Name or address for ssh; undefined for this host. */
   readonly reach: string | undefined;
-  readonly look: HostInventory | undefined;
+  readonly inventory: HostInventory | undefined;
   /** Undefined if the login as root failed. */
   readonly shell: Shell | undefined;
 }
 
 export type Reached =
-  | { readonly look: HostInventory; readonly shell: Shell }
+  | { readonly inventory: HostInventory; readonly shell: Shell }
   /** The error message from ssh. */
   | { readonly why: string };
 
@@ -30,8 +30,8 @@ const LOGIN: Millis = 180_000;
 export async function reachHost(open: OpenShell, { reach }: Pick<GivenHost, 'reach'>): Promise<Reached> {
   const shell = open(reach);
   try {
-    const look = await lookAt(shell, LOGIN);
-    if (look.isRoot) return { look, shell };
+    const inventory = await readInventory(shell, LOGIN);
+    if (inventory.isRoot) return { inventory, shell };
     shell.close();
     return { why: 'the remote user is not root' };
   } catch (error) {

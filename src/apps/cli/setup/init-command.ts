@@ -5,8 +5,8 @@ import { pathRows } from '#src/apps/cli/fence-test-command.ts';
 import { CliError, explain } from '#src/apps/cli/run.ts';
 import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { lookAt } from '#src/apps/setup/inventory.ts';
-import { listed } from '#src/conditions/words.ts';
+import { readInventory } from '#src/apps/setup/inventory.ts';
+import { listed } from '#src/conditions/format.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
@@ -41,9 +41,9 @@ export async function initCommand(
 
 async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const shell = ports.open();
-  const look = await lookAt(shell);
-  if (!look.isRoot && options.dryRun !== true) throw new CliError('only root can set up a cluster');
-  const own: SetupHost = { name: look.name, ips: [], reach: undefined, look, shell };
+  const inventory = await readInventory(shell);
+  if (!inventory.isRoot && options.dryRun !== true) throw new CliError('only root can set up a cluster');
+  const own: SetupHost = { name: inventory.name, ips: [], reach: undefined, inventory, shell };
   const plan = await makePlan(options, own, ports);
   const output = options.json === true ? (): void => {} : print;
   if (options.dryRun === true) {
@@ -98,7 +98,7 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     output(`${source.name} already has ${CLUSTER_FILE}, which will be copied to this host.`);
     return existingClusterPlan(source, hosts, open, random);
   }
-  const old = hosts.find(({ look }) => look?.hasOldConfig === true);
+  const old = hosts.find(({ inventory }) => inventory?.hasOldConfig === true);
   if (old !== undefined)
     throw new CliError(
       `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
@@ -142,8 +142,10 @@ async function startAll(
   readonly problems: readonly string[];
   readonly areNew: boolean;
 }> {
-  const running = hosts.filter(({ look }) => look?.picket === 'running').map(({ name }) => name);
-  const idle = hosts.filter(({ shell, look }) => shell !== undefined && look?.picket === 'installed');
+  const running = hosts.filter(({ inventory }) => inventory?.picket === 'running').map(({ name }) => name);
+  const idle = hosts.filter(
+    ({ shell, inventory }) => shell !== undefined && inventory?.picket === 'installed',
+  );
   const names = listed(idle.map(({ name }) => name));
   const isWanted =
     idle.length > 0 &&
@@ -176,8 +178,10 @@ function nextSteps(
   const idle = hosts.filter(({ name }) => !running.includes(name)).map(({ name }) => name);
   const { witness } = config.quorum;
   const kept = new Set(config.services.map(({ name }) => name));
-  const guests = new Set(hosts.flatMap(({ look }) => look?.guests ?? []).filter((name) => !kept.has(name)));
-  const [resource] = hosts.flatMap(({ look }) => look?.drbd ?? []);
+  const guests = new Set(
+    hosts.flatMap(({ inventory }) => inventory?.guests ?? []).filter((name) => !kept.has(name)),
+  );
+  const [resource] = hosts.flatMap(({ inventory }) => inventory?.drbd ?? []);
   const steps: (readonly [command: string, why: string])[] = [
     ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
     ...(witness === undefined

@@ -16,7 +16,7 @@ import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
-import { listed } from '#src/conditions/words.ts';
+import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
@@ -152,7 +152,7 @@ function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): 
 function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: SetupHost): readonly string[] {
   const [model] = nodes;
   const ips = links.map((link) => model?.addresses.find((address) => address.link === link)?.ip ?? '');
-  const networks = must(heartbeatNetworks([{ name: model?.name ?? '', ips, look: undefined }, fresh]));
+  const networks = must(heartbeatNetworks([{ name: model?.name ?? '', ips, inventory: undefined }, fresh]));
   return networks.map((network) => network.ips[1] ?? '');
 }
 

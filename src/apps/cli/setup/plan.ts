@@ -23,8 +23,8 @@ export interface Plan {
 }
 
 /** Whether the host already has the file, in which case it must not be replaced. */
-export function has({ look }: SetupHost, path: string): boolean {
-  return look?.files.some((name) => path.endsWith(`/${name}`)) === true;
+export function has({ inventory }: SetupHost, path: string): boolean {
+  return inventory?.files.some((name) => path.endsWith(`/${name}`)) === true;
 }
 
 /** Builds the plan from the cluster.xml on `source`. `known` lists the hosts that are already connected. */
@@ -94,7 +94,7 @@ function goodConfig(text: string, name: string): ClusterConfig {
 
 async function joinNode(name: string, ip: string, open: OpenShell): Promise<SetupHost> {
   const found = await reachHost(open, { reach: ip });
-  return { name, ips: [ip], reach: ip, look: undefined, shell: undefined, ...found };
+  return { name, ips: [ip], reach: ip, inventory: undefined, shell: undefined, ...found };
 }
 
 function must(shell: Shell | undefined): Shell {

@@ -79,7 +79,7 @@ async function add(
   if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
   good(edited.text);
   const output = options.json === true ? (): void => {} : print;
-  if (kind.word === 'database' && parts.fileSystem === undefined)
+  if (kind.name === 'database' && parts.fileSystem === undefined)
     output(
       `Without --device, each node has its own data. Data that ${name} writes does not move with the service.`,
     );

@@ -23,7 +23,7 @@ export interface ServiceOptions extends ChangeOptions {
 }
 
 const NONE = '-';
-const KIND_NAMES = SERVICE_KINDS.map(({ word }) => word);
+const KIND_NAMES = SERVICE_KINDS.map(({ name }) => name);
 
 /** `guest` is handled by a separate command. */
 export async function readKind(
@@ -33,12 +33,12 @@ export async function readKind(
   const read = (text: string): ServiceKind | 'guest' | Problem =>
     text === 'guest'
       ? text
-      : (SERVICE_KINDS.find(({ word }) => word === text) ?? {
+      : (SERVICE_KINDS.find(({ name }) => name === text) ?? {
           problem: `unknown kind of service "${text}". Choose from: ${[...KIND_NAMES, 'guest'].join(', ')}`,
         });
   if (given === undefined && asker !== undefined) {
-    for (const { word, summary } of SERVICE_KINDS) asker.say(`  ${word.padEnd(10)}  ${summary}`);
-    asker.say(`  ${'guest'.padEnd(10)}  a libvirt guest`);
+    for (const { name, summary } of SERVICE_KINDS) asker.print(`  ${name.padEnd(10)}  ${summary}`);
+    asker.print(`  ${'guest'.padEnd(10)}  a libvirt guest`);
     return askFor(asker, 'Kind of service', undefined, read);
   }
   return orFail(read(given ?? ''));
@@ -112,7 +112,7 @@ function readAddress(text: string): string | Problem {
 }
 
 async function askForUnit(asker: Asker, known: readonly string[], { units }: Offers): Promise<string> {
-  if (known.length > 1) asker.say(`  This host has ${known.join(', ')}.`);
+  if (known.length > 1) asker.print(`  This host has ${known.join(', ')}.`);
   return askFor<string>(asker, 'systemd unit', known[0], (text) => {
     const unit = text.replace(/\.service$/, '');
     return units.includes(unit)
@@ -129,7 +129,7 @@ async function askForFileSystem(
   kind: ServiceKind,
   { volumes }: Offers,
 ): Promise<FileSystem | undefined> {
-  for (const { device, type, size } of volumes) asker.say(`  ${device}  ${type}, ${size}`);
+  for (const { device, type, size } of volumes) asker.print(`  ${device}  ${type}, ${size}`);
   const isNeeded = kind.needs === 'fileSystem';
   const question = isNeeded ? 'Shared device' : 'Shared device for the data (- for none)';
   const device = await askFor<string>(asker, question, isNeeded ? volumes[0]?.device : NONE, (text) =>

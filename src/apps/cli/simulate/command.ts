@@ -17,7 +17,7 @@ import {
   whatIf,
   whatIfAnythingFails,
 } from '#src/sim/whatif/question.ts';
-import type { Look } from '#src/views/columns.ts';
+import type { OutputStyle } from '#src/views/columns.ts';
 import { everyFailureText } from './every-failure-text.ts';
 import { eventsText, simulatedText } from './text.ts';
 
@@ -70,7 +70,12 @@ async function answer(given: readonly string[], options: SimulateOptions): Promi
   return 0;
 }
 
-async function simulateAll(question: Question, cluster: string, json: boolean, style: Look): Promise<number> {
+async function simulateAll(
+  question: Question,
+  cluster: string,
+  json: boolean,
+  style: OutputStyle,
+): Promise<number> {
   const { count, rows } = await whatIfAnythingFails(question);
   const failures: FailureOutcome[] = [];
   const isWatched = process.stderr.isTTY && !json;

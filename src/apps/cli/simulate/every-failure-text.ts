@@ -1,11 +1,11 @@
 /** The table that `picket simulate --all` prints. */
 
 import type { Advice } from '#src/conditions/advise.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { firstOf } from '#src/conditions/words.ts';
 import { took } from '#src/config/elapsed-time.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
-import { type Cell, columns, type Look, type Palette } from '#src/views/columns.ts';
+import { type Cell, columns, type OutputStyle, type Palette } from '#src/views/columns.ts';
 
 export interface AllFailuresResult {
   readonly cluster: string;
@@ -15,7 +15,7 @@ export interface AllFailuresResult {
 
 const MOST_NAMES = 2;
 
-export function everyFailureText(result: AllFailuresResult, style: Look): string {
+export function everyFailureText(result: AllFailuresResult, style: OutputStyle): string {
   return [
     style.palette.heading(everyFailureTitle(result)),
     ...columns(everyFailureRows(result, style.palette), style.width, 0),

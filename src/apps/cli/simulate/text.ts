@@ -1,12 +1,12 @@
 /** The output of `picket simulate`: a timeline, the final state of each service, and required operator actions. */
 
-import { firstOf, times } from '#src/conditions/words.ts';
+import { firstOf, times } from '#src/conditions/format.ts';
 import { took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
 import type { ServiceOutcome, Simulated, TimelineEntry } from '#src/sim/whatif/result.ts';
-import { type Cell, columns, type Look } from '#src/views/columns.ts';
+import { type Cell, columns, type OutputStyle } from '#src/views/columns.ts';
 
 const INDENT = 2;
 /** The maximum number of names listed on one line. */
@@ -14,7 +14,7 @@ const MOST_NAMES = 3;
 /** Starts on the same node within this interval are combined into one line. */
 const TOGETHER_MS: Millis = 60_000;
 
-export function simulatedText(result: Simulated, style: Look): string {
+export function simulatedText(result: Simulated, style: OutputStyle): string {
   const { heading, careful } = style.palette;
   const { cluster, asToday, notes, todo } = result;
   const begin = `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}`;
@@ -32,8 +32,8 @@ export function simulatedText(result: Simulated, style: Look): string {
 }
 
 /** Lists the syntax of each event, and the names from cluster.xml that events accept. */
-export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style: Look): string {
-  const forms = FORMS.filter(({ also }) => also !== true).map(({ words }) => [{ text: words }]);
+export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style: OutputStyle): string {
+  const forms = FORMS.filter(({ also }) => also !== true).map(({ syntax: words }) => [{ text: words }]);
   const names = (all: readonly string[]): string => (all.length === 0 ? '-' : firstOf(all, 12));
   const devices = nodes.flatMap(({ fence }) =>
     fence.flatMap((method) => method.devices.map(({ name }) => name)),
@@ -61,12 +61,15 @@ interface Group {
 }
 
 /** Services that arrive on the same node at about the same time share one row. */
-function timelineRows(story: readonly TimelineEntry[], { palette }: Look): readonly (readonly Cell[])[] {
+function timelineRows(
+  timeline: readonly TimelineEntry[],
+  { palette }: OutputStyle,
+): readonly (readonly Cell[])[] {
   const groups: Group[] = [];
   // If the services spread over many nodes, those nodes share one row too.
-  const targets = new Set(story.flatMap(({ name, node }) => (name === 'service.started' ? [node] : [])));
+  const targets = new Set(timeline.flatMap(({ name, node }) => (name === 'service.started' ? [node] : [])));
   const isSpread = targets.size > MOST_NAMES;
-  for (const line of story) {
+  for (const line of timeline) {
     const { name, node, service, at } = line;
     const same = groups.findLast(
       ({ first, last }) =>
@@ -106,7 +109,7 @@ function togetherText(
 }
 
 /** Services with the same outcome share one row, and so do all unaffected services. */
-function outcomeRows({ services, nodes }: Simulated, { palette }: Look): readonly (readonly Cell[])[] {
+function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): readonly (readonly Cell[])[] {
   const alike = new Map<string, ServiceOutcome[]>();
   for (const service of services) {
     const { before, after, lost, twice, down, why } = service;

@@ -29,8 +29,8 @@ export async function statusCommand(client: ControlClient, options: StatusOption
     return await checkCommand(client, json, clock);
   }
   const text = (status: StatusDocument): string => {
-    const look = { width: width(), palette: palette(), all: options.all === true };
-    return timing ? timingText(status, look) : statusText(status, look);
+    const style = { width: width(), palette: palette(), all: options.all === true };
+    return timing ? timingText(status, style) : statusText(status, style);
   };
   const query = async (): Promise<StatusDocument> => {
     const status = await client.status();

@@ -1,6 +1,7 @@
 /** The page's entry point, and the only file that uses the browser's clock and address bar. */
+
+import { createCommandSender } from './commands.js';
 import { createConnection } from './connection.js';
-import { createDesk } from './desk.js';
 import { draw } from './dom.js';
 import { gone, noLink } from './notices.js';
 import { pagePart, spokenOf } from './page.js';
@@ -28,8 +29,8 @@ let session;
 /** Becomes false when a connection attempt fails. It is true during the first attempt. */
 let connected = true;
 
-const desk = createDesk(() => session);
-const panel = createPanel(desk);
+const sender = createCommandSender(() => session);
+const panel = createPanel(sender);
 
 function show() {
   if (session === undefined) return;
@@ -38,7 +39,7 @@ function show() {
   const verdict = connected ? (live?.problem ? 'no response' : (live?.view?.verdict ?? '')) : 'no connection';
   document.title = verdict === 'OK' || verdict === '' ? title : `${verdict}: ${title}`;
   if (!icon.href.endsWith(`/${tone}.svg`)) icon.href = `/${tone}.svg`;
-  const open = { desk, session, about: panel.open, show };
+  const open = { sender, session, about: panel.open, show };
   draw(page, connected ? null : gone(live), live === undefined ? null : pagePart(live, open, connected));
   const text = spokenOf(live, connected);
   if (spoken.textContent !== text) spoken.textContent = text;

@@ -1,17 +1,18 @@
 /** The page layout, from top to bottom: problems and remedies, nodes and services, then history. */
+
+import { doctorPart, drbdPart, whatIfPart } from './doctor.js';
 import { h } from './dom.js';
-import { drbdPart, examPart, whatIfPart } from './exam.js';
 import { failoverLine, failoversPart } from './failovers.js';
 import { nodesPart } from './nodes.js';
 import { startupHint } from './notices.js';
+import { richTextPart } from './rich-text.js';
 import { disksPart, eventsPart, tablePart } from './tables.js';
 import { ordersPart, troublesPart } from './troubles.js';
-import { wordsPart } from './words.js';
 
 /** @import { Live, PageView, SessionView } from '../../../views/web/model.ts' */
-/** @import { Desk } from './desk.js' */
+/** @import { CommandSender } from './commands.js' */
 
-/** @typedef {{ desk: Desk, session: SessionView, about: (name: string) => void, show: () => void }} Open */
+/** @typedef {{ sender: CommandSender, session: SessionView, about: (name: string) => void, show: () => void }} Open */
 
 /** @param {Live} live @param {Open} open @param {boolean} connected */
 export function pagePart({ problem, view, orders, events }, open, connected) {
@@ -21,7 +22,7 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
       : h(
           'div',
           { class: 'banner bad', key: 'silent' },
-          h('p', null, wordsPart(problem, open.desk)),
+          h('p', null, richTextPart(problem, open.sender)),
           startupHint(),
           h(
             'p',
@@ -39,8 +40,8 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
       'main',
       { key: 'main', class: isOld ? 'old' : '' },
       isOld ? null : verdict(view),
-      ordersPart(orders, open.desk),
-      troublesPart(view.troubles, open.desk),
+      ordersPart(orders, open.sender),
+      troublesPart(view.troubles, open.sender),
       view.away && failoverLine(view.failovers),
       nodesPart(view, open),
       h(
@@ -59,10 +60,10 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
           ),
         ),
         clusterPart(view, open),
-        examPart(open.desk, open.show),
+        doctorPart(open.sender, open.show),
         h('section', { key: 'fencing' }, h('h2', null, 'Fencing'), tablePart(view.fencing, 'Unknown.')),
         h('section', { key: 'fences' }, h('h2', null, 'Recent fences'), tablePart(view.fences, 'None.')),
-        whatIfPart(open.desk, open.show),
+        whatIfPart(open.sender, open.show),
         eventsPart(events),
       ),
     ),
@@ -70,9 +71,9 @@ export function pagePart({ problem, view, orders, events }, open, connected) {
 }
 
 /** @param {PageView} view @param {Open} open */
-function header(view, { desk, session }) {
+function header(view, { sender, session }) {
   const { cluster, node, clock } = view;
-  const right = desk.may() ? '' : `, read-only access until ${session.until}`;
+  const right = sender.may() ? '' : `, read-only access until ${session.until}`;
   return h(
     'header',
     { key: 'header' },
@@ -82,16 +83,16 @@ function header(view, { desk, session }) {
 }
 
 /** Cluster-wide information and actions. @param {PageView} view @param {Open} open */
-function clusterPart({ about, locked, maintenance }, { desk }) {
+function clusterPart({ about, locked, maintenance }, { sender }) {
   /** @param {string} label @param {string[]} words */
   const button = (label, ...words) =>
-    h('button', { key: label, onclick: () => desk.give({ line: words.join(' '), words }) }, label);
+    h('button', { key: label, onclick: () => sender.give({ line: words.join(' '), words }) }, label);
   return h(
     'section',
     { key: 'cluster' },
     h('h2', null, 'Cluster'),
     h('p', null, about),
-    desk.may() &&
+    sender.may() &&
       h(
         'div',
         { class: 'buttons' },
@@ -104,11 +105,11 @@ function clusterPart({ about, locked, maintenance }, { desk }) {
 }
 
 /** @param {PageView} view */
-function verdict({ tone, verdict: word, reasons }) {
+function verdict({ tone, verdict: label, reasons }) {
   return h(
     'div',
     { class: `verdict ${tone}`, key: 'verdict' },
-    h('strong', null, word),
+    h('strong', null, label),
     h('span', null, reasons.join('; ')),
   );
 }

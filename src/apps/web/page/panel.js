@@ -1,13 +1,13 @@
 /** The details panel of a service or node: the reason for its state, the available actions, and the eligible nodes. */
 import { ask } from './connection.js';
 import { draw, h } from './dom.js';
-import { wordsPart } from './words.js';
+import { richTextPart } from './rich-text.js';
 
 /** @import { AboutView, Live } from '../../../views/web/model.ts' */
-/** @import { Desk } from './desk.js' */
+/** @import { CommandSender } from './commands.js' */
 
-/** @param {Desk} desk */
-export function createPanel(desk) {
+/** @param {CommandSender} sender */
+export function createPanel(sender) {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('panel'));
   let name = '';
   /** The state that the page shows for it. The details are reloaded only when this changes. */
@@ -22,7 +22,7 @@ export function createPanel(desk) {
     const answered = await ask(`/about?name=${encodeURIComponent(asked)}`).catch(() => undefined);
     if (asked !== name) return;
     const close = () => dialog.close();
-    if (answered?.status === 200) draw(dialog, aboutPart(answered.body, desk, close));
+    if (answered?.status === 200) draw(dialog, aboutPart(answered.body, sender, close));
     else
       draw(dialog, title(name, close), h('p', null, answered?.body.detail ?? 'picket-web is not responding'));
   }
@@ -62,8 +62,8 @@ function title(name, close) {
   );
 }
 
-/** @param {AboutView} about @param {Desk} desk @param {() => void} close */
-function aboutPart({ name, is, because, next, known, rules, places, choices }, desk, close) {
+/** @param {AboutView} about @param {CommandSender} sender @param {() => void} close */
+function aboutPart({ name, is, because, next, known, rules, places, choices }, sender, close) {
   return [
     title(name, close),
     h('p', { class: 'what' }, `${name} ${is}${because === '' ? '' : `: ${because}`}`),
@@ -72,16 +72,16 @@ function aboutPart({ name, is, because, next, known, rules, places, choices }, d
       h(
         'ul',
         { class: 'next' },
-        next.map((way) => h('li', null, wordsPart(way, desk))),
+        next.map((way) => h('li', null, richTextPart(way, sender))),
       ),
     ],
-    desk.may() &&
+    sender.may() &&
       choices.length > 0 &&
       h(
         'div',
         { class: 'choices', key: 'choices' },
         choices.map(({ label, line, words }) =>
-          h('button', { key: line, title: line, onclick: () => desk.give({ line, words }) }, label),
+          h('button', { key: line, title: line, onclick: () => sender.give({ line, words }) }, label),
         ),
       ),
     places.length > 0 && [

@@ -1,12 +1,12 @@
 /** Shows problems and waits with their remedies, and the commands issued from this page. */
 import { h } from './dom.js';
-import { wordsPart } from './words.js';
+import { richTextPart } from './rich-text.js';
 
-/** @import { OrderView, Trouble, Words } from '../../../views/web/model.ts' */
-/** @import { Desk } from './desk.js' */
+/** @import { OrderView, Trouble, RichText } from '../../../views/web/model.ts' */
+/** @import { CommandSender } from './commands.js' */
 
-/** @param {readonly Trouble[]} troubles @param {Desk} desk */
-export function troublesPart(troubles, desk) {
+/** @param {readonly Trouble[]} troubles @param {CommandSender} sender */
+export function troublesPart(troubles, sender) {
   if (troubles.length === 0) return null;
   return h(
     'section',
@@ -14,18 +14,18 @@ export function troublesPart(troubles, desk) {
     h(
       'ul',
       { class: 'troubles' },
-      troubles.map((one) => troublePart(one, desk)),
+      troubles.map((one) => troublePart(one, sender)),
     ),
   );
 }
 
-/** @param {Trouble} trouble @param {Desk} desk */
-function troublePart({ key, tone, what, also, since, until, ways }, desk) {
+/** @param {Trouble} trouble @param {CommandSender} sender */
+function troublePart({ key, tone, what, also, since, until, ways }, sender) {
   const times = [since === '' ? '' : `since ${since}`, until];
   return h(
     'li',
     { key, class: tone },
-    h('p', null, whatPart(what, desk)),
+    h('p', null, whatPart(what, sender)),
     also === '' ? null : h('p', null, `Also affects ${also}`),
     times.some((time) => time !== '') &&
       h('p', { class: 'dim' }, times.filter((time) => time !== '').join(' · ')),
@@ -35,7 +35,7 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
           'dl',
           null,
           ways.map(({ title, text }) =>
-            h('div', null, h('dt', null, title), h('dd', null, wordsPart(text, desk))),
+            h('div', null, h('dt', null, title), h('dd', null, richTextPart(text, sender))),
           ),
         ),
   );
@@ -43,20 +43,20 @@ function troublePart({ key, tone, what, also, since, until, ways }, desk) {
 
 /**
  * Only the first clause is bold, which is easier to scan than three bold lines.
- * @param {Words} words
- * @param {Desk} desk
+ * @param {RichText} text
+ * @param {CommandSender} sender
  */
-function whatPart([first = '', ...rest], desk) {
-  if (typeof first !== 'string') return wordsPart([first, ...rest], desk);
+function whatPart([first = '', ...rest], sender) {
+  if (typeof first !== 'string') return richTextPart([first, ...rest], sender);
   const end = first.search(/[;.] |$/);
   return [
     h('strong', { class: 'what' }, first.slice(0, end)),
-    ...wordsPart([first.slice(end), ...rest], desk),
+    ...richTextPart([first.slice(end), ...rest], sender),
   ];
 }
 
-/** @param {readonly OrderView[]} orders @param {Desk} desk */
-export function ordersPart(orders, desk) {
+/** @param {readonly OrderView[]} orders @param {CommandSender} sender */
+export function ordersPart(orders, sender) {
   if (orders.length === 0) return null;
   return h(
     'ul',
@@ -68,7 +68,7 @@ export function ordersPart(orders, desk) {
         h('span', { class: 'mark', role: 'img', 'aria-label': state }),
         h('code', null, line),
         h('span', { class: 'dim' }, who),
-        h('span', { class: 'said' }, text.length === 0 ? 'in progress ...' : wordsPart(text, desk)),
+        h('span', { class: 'said' }, text.length === 0 ? 'in progress ...' : richTextPart(text, sender)),
       ),
     ),
   );

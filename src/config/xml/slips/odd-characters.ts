@@ -37,14 +37,14 @@ export const ODD_DASHES = classOf('-');
 
 export interface NamedOdd extends Odd {
   /** `a non-breaking space (U+00A0)` */
-  readonly words: string;
+  readonly description: string;
 }
 
 export function oddCharacter(character: string | undefined): NamedOdd | undefined {
   const odd = ODD.get(character ?? '');
   if (character === undefined || odd === undefined) return undefined;
   const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-  return { ...odd, words: `${odd.name} (U+${code})` };
+  return { ...odd, description: `${odd.name} (U+${code})` };
 }
 
 const PASTED = new RegExp(`[${[...ODD.keys()].filter((character) => character > '\u007F').join('')}]`);
@@ -55,9 +55,13 @@ const SECRET = /pass|secret|key|community|login|user/i;
 export function pastedInto(
   name: string,
   value: string,
-): { readonly index: number; readonly words: string; readonly plain: string } | undefined {
+): { readonly index: number; readonly description: string; readonly plain: string } | undefined {
   const index = value.search(PASTED);
   const odd = index === -1 || SECRET.test(name) ? undefined : oddCharacter(value[index]);
   if (odd === undefined) return undefined;
-  return { index, words: odd.words, plain: odd.plain === ' ' ? 'a plain space, or remove it' : odd.plain };
+  return {
+    index,
+    description: odd.description,
+    plain: odd.plain === ' ' ? 'a plain space, or remove it' : odd.plain,
+  };
 }

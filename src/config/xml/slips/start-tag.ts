@@ -41,7 +41,7 @@ export function skipBlanks(notes: Notes, from: number): number {
     at += BLANKS.exec(notes.text)?.[0].length ?? 0;
     const odd = oddCharacter(notes.text[at]);
     if (odd?.plain !== ' ') return at;
-    notes.slip(at, `a tag contains ${odd.words}`, 'replace it with a plain space');
+    notes.slip(at, `a tag contains ${odd.description}`, 'replace it with a plain space');
     notes.patch(at, ' ');
     at += 1;
   }
@@ -98,7 +98,7 @@ function straighten(notes: Notes, at: number, name: string): void {
   for (const [index, character] of [...name].entries()) {
     const odd = oddCharacter(character);
     if (odd === undefined) continue;
-    notes.slip(at + index, `an attribute name contains ${odd.words}`, `replace it with ${odd.plain}`);
+    notes.slip(at + index, `an attribute name contains ${odd.description}`, `replace it with ${odd.plain}`);
     notes.patch(at + index, odd.plain);
   }
 }
@@ -112,6 +112,6 @@ function readUnexpected(notes: Notes, at: number): number | undefined {
     return at + 1;
   }
   const odd = oddCharacter(character);
-  const what = odd?.words ?? (character === '=' || character === '&' ? `"${character}"` : 'a quote');
+  const what = odd?.description ?? (character === '=' || character === '&' ? `"${character}"` : 'a quote');
   return notes.stop(at, `expected an attribute name, but found ${what}`, BEFORE);
 }

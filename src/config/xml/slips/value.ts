@@ -29,7 +29,9 @@ export function readValue(notes: Notes, at: number, name: string): number | unde
       'remove the backslash before each quote',
     );
   const odd = oddCharacter(quote);
-  return odd?.plain === '"' ? readOddlyQuoted(notes, at, odd.words, name) : readUnquoted(notes, at, name);
+  return odd?.plain === '"'
+    ? readOddlyQuoted(notes, at, odd.description, name)
+    : readUnquoted(notes, at, name);
 }
 
 function readQuoted(notes: Notes, at: number, quote: string, name: string): number | undefined {
@@ -79,7 +81,7 @@ function readUnclosed(
     return notes.stop(at, `the value of ${name} has no closing quote`, hint);
   }
   const index = at + 1 + odd.index;
-  const fragment = oddCharacter(odd[0])?.words ?? '';
+  const fragment = oddCharacter(odd[0])?.description ?? '';
   notes.slip(index, `the value of ${name} ends with ${fragment}`, `replace it with a plain ${quote}`);
   notes.patch(index, quote);
   checkValue(notes, at + 1, value.slice(0, odd.index), name);

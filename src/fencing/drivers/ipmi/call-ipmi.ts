@@ -28,7 +28,7 @@ import { IPMI_METADATA } from './metadata.ts';
 import { runLan } from './run-lan.ts';
 import { openedBefore, readSession, type Session } from './session.ts';
 import { fitsEnvironment, type IpmiSettings, readSettings } from './settings.ts';
-import { ATTENTIVE, firstResponseTimeout, type Listening, PATIENT, quick, UNHURRIED } from './timeouts.ts';
+import { ATTENTIVE, firstResponseTimeout, type Listening, LONG_WAIT, quick, UNHURRIED } from './timeouts.ts';
 
 const RETRY_WINDOW: Millis = 60_000;
 const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiCommand>> = {
@@ -120,7 +120,7 @@ async function throughSuites(
     if (session.kind !== 'hindered') {
       learned.suite = suite;
       learned.silentAt = {};
-      learned.slow = ports.clock.now() - startedAt > 2 * settings.patience;
+      learned.slow = ports.clock.now() - startedAt > 2 * settings.replyTimeout;
       return meaning(session);
     }
     switch (session.by) {
@@ -164,7 +164,7 @@ async function retryAfterStall(call: Task, suite: string, startedAt: Millis): Pr
   if (order === 'cycle') return gaveUp();
   for (const next of orders) {
     if (left() <= 0) return gaveUp();
-    const run = await inSession(call, suite, PATIENT, next);
+    const run = await inSession(call, suite, LONG_WAIT, next);
     if (run.kind === 'failed') return run.failure === 'timeout' ? gaveUp() : run;
     const { session } = run;
     if (session.kind === 'hindered') {

@@ -67,12 +67,15 @@ async function readTimer(call: Call): Promise<Timer | Failed> {
     return failed('refused', `reading the watchdog of ${settings.host} through ipmitool is not supported`);
   const live = await anySession(call);
   if (live.kind === 'failed') return live;
-  const response = await live.session.ask(GET_WATCHDOG_TIMER, { within: settings.patience, cancel: stop });
+  const response = await live.session.ask(GET_WATCHDOG_TIMER, {
+    within: settings.replyTimeout,
+    cancel: stop,
+  });
   if (response === undefined) live.session.close();
   else keeper.keep(live);
   await ports.confirmed?.();
   if (stop.aborted) return stopped(call, stalled);
-  if (response === undefined) return failed('timeout', stalled(settings, settings.patience));
+  if (response === undefined) return failed('timeout', stalled(settings, settings.replyTimeout));
   const timer = readWatchdogTimer(response);
   if (timer === undefined) return failed('refused', denial(settings, 'Get Watchdog Timer', response.code));
   return { kind: 'watchdog', ...timer };

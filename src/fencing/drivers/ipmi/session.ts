@@ -5,7 +5,7 @@
 import { type IpmiCommand, OFF, STATUS } from './ipmitool-call.ts';
 
 /** The exit code and output of a program. */
-export interface Said {
+export interface SessionOutput {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -42,7 +42,7 @@ const TAKEN: Readonly<Record<Exclude<IpmiCommand, 'status'>, string>> = {
   cycle: 'Chassis Power Control: Cycle',
 };
 
-export function readSession(output: Said, order: IpmiCommand): Session {
+export function readSession(output: SessionOutput, order: IpmiCommand): Session {
   const parts = inParts(output.stdout);
   if (order === 'status') {
     const on = output.code === 0 ? power(parts.get('') ?? []) : undefined;
@@ -85,7 +85,7 @@ const PATTERNS: readonly (readonly [RegExp, SessionFailure])[] = [
   [/^Get Auth Capabilities (error|command failed)$/m, 'silent'],
 ];
 
-function hindrance({ stderr }: Said): SessionFailure {
+function hindrance({ stderr }: SessionOutput): SessionFailure {
   return PATTERNS.find(([pattern]) => pattern.test(stderr))?.[1] ?? 'refused';
 }
 

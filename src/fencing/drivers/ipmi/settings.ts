@@ -27,7 +27,7 @@ export interface IpmiSettings {
   /** IPMB address behind the BMC. */
   readonly target: string | undefined;
   /** The response timeout. The BMC is considered unreachable after twice this time. */
-  readonly patience: Millis;
+  readonly replyTimeout: Millis;
   readonly program: string;
   /** The setting that requires ipmitool; undefined if the built-in client is used. */
   readonly ipmitoolFor: string | undefined;
@@ -89,7 +89,7 @@ function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
     kg: key(text('hexadecimal_kg')),
     auth: text('auth') === undefined ? undefined : choice('auth', text('auth'), AUTHS, '').toUpperCase(),
     target: text('target'),
-    patience: whole('ipmitool_timeout', text('ipmitool_timeout'), 1, 60) * 1_000,
+    replyTimeout: whole('ipmitool_timeout', text('ipmitool_timeout'), 1, 60) * 1_000,
     program: program(text('ipmitool_path')),
   } as const;
   const ipmitoolFor = text('ipmitool_path') === undefined ? beyondOwnClient(read) : 'ipmitool_path';

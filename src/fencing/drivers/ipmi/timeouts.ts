@@ -13,10 +13,10 @@ export const ATTENTIVE: Listening = { seconds: 4, tries: 2 };
 /** For a BMC that responds, but is slow to open a session. */
 export const UNHURRIED: Listening = { seconds: 4, tries: 1 };
 /** For a BMC that has opened a session: 25 s per response. */
-export const PATIENT: Listening = { seconds: 12, tries: 2 };
+export const LONG_WAIT: Listening = { seconds: 12, tries: 2 };
 
-export function quick({ patience }: IpmiSettings): Listening {
-  return { seconds: patience / 1_000, tries: 1 };
+export function quick({ replyTimeout }: IpmiSettings): Listening {
+  return { seconds: replyTimeout / 1_000, tries: 1 };
 }
 
 export function responseTimeout({ seconds, tries }: Listening): Millis {

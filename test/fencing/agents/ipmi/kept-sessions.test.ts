@@ -142,7 +142,7 @@ async function watched(attributes = {}) {
     ports,
     beingFenced: () => false,
     alive: () => undefined,
-    told: () => [],
+    recordedFaults: () => [],
     emit() {},
     changed() {},
   });

@@ -1,6 +1,6 @@
 /** The samples were recorded from ipmitool 1.8.19 (with -v) and OpenIPMI's ipmi_sim 2.0.33. */
 import { expect, test } from 'vitest';
-import { readSession, type Said, type Session } from '#src/fencing/drivers/ipmi/session.ts';
+import { readSession, type Session, type SessionOutput } from '#src/fencing/drivers/ipmi/session.ts';
 
 const CHATTER = `Loading IANA PEN Registry...
 Running Get VSO Capabilities my_addr 0x20, transit 0, target 0x20
@@ -9,7 +9,7 @@ Discovered IPMB address 0x0
 `;
 const UNABLE = 'Error: Unable to establish IPMI v2 / RMCP+ session\n';
 
-const said = (stdout: string, stderr: string, code: number): Said => ({ stdout, stderr, code });
+const said = (stdout: string, stderr: string, code: number): SessionOutput => ({ stdout, stderr, code });
 const short = (session: Session): string => {
   switch (session.kind) {
     case 'power':
@@ -21,7 +21,7 @@ const short = (session: Session): string => {
   }
 };
 
-test.each<[string, Said, string]>([
+test.each<[string, SessionOutput, string]>([
   ['on', said('Chassis Power is on\n', CHATTER, 0), 'on'],
   ['off', said('Chassis Power is off\n', CHATTER, 0), 'off'],
   [
@@ -80,7 +80,7 @@ test.each<[string, Said, string]>([
   expect(short(readSession(what, 'status'))).toBe(expected);
 });
 
-test.each<[string, Said]>([
+test.each<[string, SessionOutput]>([
   ['with an exit code', said('Chassis Power is off\n', '', 1)],
   ['with a second sentence', said('Chassis Power is off\nChassis Power is on\n', '', 0)],
   ['printed twice', said('Chassis Power is off\nChassis Power is off\n', '', 0)],
@@ -97,7 +97,7 @@ const shell = (off: string, status: string): string =>
   `ipmitool> chassis power off\n${off}ipmitool> chassis power status\n${status}ipmitool> exit\n`;
 const TOOK = 'Chassis Power Control: Down/Off\n';
 
-test.each<[string, Said, string]>([
+test.each<[string, SessionOutput, string]>([
   ['accepted, and read off', said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 0), 'accepted, reads off'],
   ['accepted, and still on', said(shell(TOOK, 'Chassis Power is on\n'), CHATTER, 0), 'accepted, reads on'],
   ['accepted, and nothing read', said(shell(TOOK, ''), CHATTER, 0), 'accepted, nothing read'],

@@ -28,7 +28,7 @@ test('only the address is required', () => {
     kg: undefined,
     auth: undefined,
     target: undefined,
-    patience: 1_000,
+    replyTimeout: 1_000,
     program: '/usr/bin/ipmitool',
   });
   expect(reason({ ip: ' ' })).toBe('fence_ipmi requires ip="...", the address of the BMC');
@@ -57,7 +57,7 @@ test('other fence_ipmilan attributes are supported or ignored', () => {
     privilege: 'OPERATOR',
     target: '0x24',
     port: 9623,
-    patience: 3_000,
+    replyTimeout: 3_000,
   });
   expect(good({ ip: 'bmc', lanplus: '0', auth: 'md5' })).toMatchObject({ protocol: 'lan', auth: 'MD5' });
 });

@@ -1,12 +1,12 @@
 /** Splits a text at its commands, so that the page can make each command clickable. */
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import type { Command, Words } from './model.ts';
+import type { Command, RichText } from './model.ts';
 import { readOrder } from './orders.ts';
 
 /** Commands that do not occur in the text are appended. */
-export function wordsOf(text: string, steps: readonly Step[] = []): Words {
-  let parts: Words = [oneLine(text)];
+export function richTextOf(text: string, steps: readonly Step[] = []): RichText {
+  let parts: RichText = [oneLine(text)];
   const unnamed: Command[] = [];
   for (const step of steps) {
     const command = commandOf(step);
@@ -30,7 +30,7 @@ export function commandOf(step: Step): Command {
 }
 
 /** Splits at each complete occurrence of the command: `picket enable web` must not match `picket enable web2`. */
-function cutAt(text: string, command: Command): Words {
+function cutAt(text: string, command: Command): RichText {
   const { line } = command;
   const parts: (string | Command)[] = [];
   let begin = 0;

@@ -14,10 +14,10 @@ import { commandLine } from '#src/conditions/step.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView } from '#src/views/web/model.ts';
 import { type Order, readOrder } from '#src/views/web/orders.ts';
-import { wordsOf } from '#src/views/web/words.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
 import { type Question, questionFor } from './questions.ts';
 
-export interface Desk {
+export interface CommandHandler {
   /**
    * Starts the command and returns undefined, or returns a question that must be answered first. `answer` is the typed
    * node name, or any text for a plain confirmation. Rejects with ProblemError, and with ControlError if picketd does
@@ -41,7 +41,11 @@ const SHOWN: Millis = 5 * 60_000;
 const MAX_RUNNING = 20;
 
 /** `changed` is called when a command starts and when it finishes. */
-export function createDesk(client: ControlClient, clock: Clock, changed: () => void): Desk {
+export function createCommandHandler(
+  client: ControlClient,
+  clock: Clock,
+  changed: () => void,
+): CommandHandler {
   let orders: readonly IssuedCommand[] = [];
   let last = 0;
 
@@ -49,7 +53,7 @@ export function createDesk(client: ControlClient, clock: Clock, changed: () => v
     const outcome = await order(client, issued.order, issued.who).then(
       (result) => ({
         state: isGood(result) ? ('done' as const) : ('failed' as const),
-        result: wordsOf(resultLine(result, subjectOf(issued.order), args[1] ?? ''), result.steps),
+        result: richTextOf(resultLine(result, subjectOf(issued.order), args[1] ?? ''), result.steps),
       }),
       (error: unknown) => {
         if (!(error instanceof ControlError)) throw error;

@@ -1,23 +1,23 @@
 /** Runs `picket doctor` on request: checks all nodes, and shows the problems and their remedies. */
 import { ask } from './connection.js';
 import { h } from './dom.js';
+import { richTextPart } from './rich-text.js';
 import { tablePart } from './tables.js';
-import { wordsPart } from './words.js';
 
-/** @import { ExamView, WhatIfView } from '../../../views/web/model.ts' */
-/** @import { Desk } from './desk.js' */
+/** @import { DoctorView, WhatIfView } from '../../../views/web/model.ts' */
+/** @import { CommandSender } from './commands.js' */
 
-/** The latest result, or an error message. @type {ExamView | string | undefined} */
-let exam;
+/** The latest result, or an error message. @type {DoctorView | string | undefined} */
+let doctorView;
 let isChecking = false;
 
-/** @param {Desk} desk @param {() => void} show Redraws the page. */
-export function examPart(desk, show) {
+/** @param {CommandSender} sender @param {() => void} show Redraws the page. */
+export function doctorPart(sender, show) {
   const runChecks = async () => {
     isChecking = true;
     show();
     const answered = await ask('/exam', {}).catch(() => undefined);
-    exam =
+    doctorView =
       answered?.status === 200 ? answered.body : (answered?.body.detail ?? 'picket-web is not responding');
     isChecking = false;
     show();
@@ -26,9 +26,9 @@ export function examPart(desk, show) {
     'section',
     { key: 'exam' },
     h('h2', null, 'Health check'),
-    typeof exam === 'string' && h('p', { class: 'bad' }, exam),
-    typeof exam === 'object' && foundPart(exam, desk),
-    desk.may()
+    typeof doctorView === 'string' && h('p', { class: 'bad' }, doctorView),
+    typeof doctorView === 'object' && foundPart(doctorView, sender),
+    sender.may()
       ? h(
           'p',
           null,
@@ -46,8 +46,8 @@ export function examPart(desk, show) {
 let simulation;
 let isSimulating = false;
 
-/** Runs `picket simulate --all` on request. @param {Desk} desk @param {() => void} show */
-export function whatIfPart(desk, show) {
+/** Runs `picket simulate --all` on request. @param {CommandSender} sender @param {() => void} show */
+export function whatIfPart(sender, show) {
   const simulate = async () => {
     isSimulating = true;
     show();
@@ -66,7 +66,7 @@ export function whatIfPart(desk, show) {
       h('p', null, simulation.title),
       tablePart(simulation.table, 'No failures to simulate.'),
     ],
-    desk.may()
+    sender.may()
       ? h(
           'p',
           null,
@@ -84,13 +84,13 @@ export function whatIfPart(desk, show) {
 
 /** The DRBD state on each node, as of the latest health check. */
 export function drbdPart() {
-  return typeof exam === 'object' && exam.drbd.rows.length > 0
-    ? [h('p', { class: 'dim' }, `DRBD at ${exam.clock}:`), tablePart(exam.drbd, '')]
+  return typeof doctorView === 'object' && doctorView.drbd.rows.length > 0
+    ? [h('p', { class: 'dim' }, `DRBD at ${doctorView.clock}:`), tablePart(doctorView.drbd, '')]
     : null;
 }
 
-/** @param {ExamView} found @param {Desk} desk */
-function foundPart({ clock, findings, well }, desk) {
+/** @param {DoctorView} found @param {CommandSender} sender */
+function foundPart({ clock, findings, well }, sender) {
   return [
     h(
       'p',
@@ -105,7 +105,7 @@ function foundPart({ clock, findings, well }, desk) {
           'li',
           null,
           h('p', { class: `${tone} dot` }, text, since === '' ? '' : `, since ${since}`),
-          h('p', null, wordsPart(commands, desk)),
+          h('p', null, richTextPart(commands, sender)),
         ),
       ),
       well.map(({ area, text }) => h('li', { class: 'good dot' }, h('span', null, `${area}: ${text}`))),

@@ -6,11 +6,11 @@ import { draw, h } from './dom.js';
 
 /**
  * @typedef {{ line: string, words: readonly string[] }} Line
- * @typedef {{ may(): boolean, give(command: Line): void }} Desk
+ * @typedef {{ may(): boolean, give(command: Line): void }} CommandSender
  */
 
-/** @param {() => SessionView | undefined} session @returns {Desk} */
-export function createDesk(session) {
+/** @param {() => SessionView | undefined} session @returns {CommandSender} */
+export function createCommandSender(session) {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('question'));
 
   /** @param {Line} command @param {string} [answer] @returns {Promise<void>} */

@@ -9,11 +9,11 @@ import { examine, wellOf } from '#src/apps/cli/doctor/command.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import type { Clock, DrbdResource } from '#src/host/ports.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
-import type { Cell, ExamView, Table } from '#src/views/web/model.ts';
-import { commandOf } from '#src/views/web/words.ts';
+import type { Cell, DoctorView, Table } from '#src/views/web/model.ts';
+import { commandOf } from '#src/views/web/rich-text.ts';
 
 /** Rejects with ControlError if picketd does not respond. */
-export function createExam(client: ControlClient, clock: Clock): () => Promise<ExamView> {
+export function createDoctor(client: ControlClient, clock: Clock): () => Promise<DoctorView> {
   return once(() => runChecks(client, clock));
 }
 
@@ -28,10 +28,10 @@ export function once<T>(work: () => Promise<T>): () => Promise<T> {
   };
 }
 
-async function runChecks(client: ControlClient, clock: Clock): Promise<ExamView> {
+async function runChecks(client: ControlClient, clock: Clock): Promise<DoctorView> {
   const now = clock.wall();
-  const { report, looked } = await examine(client, await client.status(), now);
-  const exam: ExamView = {
+  const { report, collected } = await examine(client, await client.status(), now);
+  const doctorView: DoctorView = {
     clock: clockTime(now, now),
     findings: report.findings.map(({ severity, text, since, steps }) => ({
       tone: severity === 'error' ? 'bad' : 'careful',
@@ -43,9 +43,9 @@ async function runChecks(client: ControlClient, clock: Clock): Promise<ExamView>
       ]),
     })),
     well: wellOf(report),
-    drbd: looked instanceof ControlError ? { head: [], rows: [] } : drbdTable(looked.nodes),
+    drbd: collected instanceof ControlError ? { head: [], rows: [] } : drbdTable(collected.nodes),
   };
-  return mapTexts(exam, oneLine);
+  return mapTexts(doctorView, oneLine);
 }
 
 function drbdTable(nodes: readonly DoctorNode[]): Table {

@@ -12,7 +12,7 @@ import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
-import type { GuestCare } from './guarded-agents.ts';
+import type { GuestLifecycle } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';
 import type { Peers } from './peers.ts';
 import { correctedFile, whyChainIncomplete, whyDisksOutdated } from './start-check.ts';
@@ -22,7 +22,7 @@ import type { SyncResult } from './sync-guest.ts';
 import { detachSnapshots } from './sync-state.ts';
 import type { Synchronizer } from './synchronizer.ts';
 
-export interface GuestCareDeps {
+export interface GuestLifecycleDeps {
   readonly self: NodeId;
   readonly config: () => Pick<ClusterConfig, 'services'>;
   readonly ledger: () => Ledger;
@@ -34,7 +34,7 @@ export interface GuestCareDeps {
   readonly ports: SyncDeps['ports'];
 }
 
-export interface NodeGuestCare extends GuestCare {
+export interface NodeGuestLifecycle extends GuestLifecycle {
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
 }
@@ -57,7 +57,7 @@ interface StartPlan {
   readonly booted?: readonly DiskImage[];
 }
 
-export function createGuestCare(deps: GuestCareDeps): NodeGuestCare {
+export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecycle {
   const { notes, synchronizer, peers, ports } = deps;
   const { clock } = ports;
   /** The guests that the hook admits for an incoming live migration. */

@@ -1,5 +1,5 @@
 /**
- * Stand-ins for the real resource agents. They use the real timeouts and intervals but act on simulated resources.
+ * Stubs for the real resource agents. They use the real timeouts and intervals but act on simulated resources.
  */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -7,7 +7,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
 import { change, simAgent } from '#src/sim/services.ts';
 
-export interface StandIns {
+export interface StubAgents {
   readonly registry: AgentRegistry;
   /** Reports that a service has died on a node, which agents with a watch detect immediately. */
   died(service: string, node: string): void;
@@ -21,7 +21,7 @@ interface Watcher {
 /** The time until a watching agent detects a failure. */
 const NOTICE_MS: Millis = 100;
 
-export function createStandIns(): StandIns {
+export function createStubAgents(): StubAgents {
   const watchers = new Set<Watcher>();
   const made = new Map<string, Agent>();
 

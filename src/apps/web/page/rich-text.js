@@ -1,21 +1,21 @@
 /** Renders text that contains commands. A click runs a command if the page supports it, and copies it otherwise. */
 import { h } from './dom.js';
 
-/** @import { Command, Words } from '../../../views/web/model.ts' */
-/** @import { Desk } from './desk.js' */
+/** @import { Command, RichText } from '../../../views/web/model.ts' */
+/** @import { CommandSender } from './commands.js' */
 
-/** @param {Words} words @param {Desk} desk */
-export function wordsPart(words, desk) {
-  return words.map((part) => (typeof part === 'string' ? part : commandPart(part, desk)));
+/** @param {RichText} text @param {CommandSender} sender */
+export function richTextPart(text, sender) {
+  return text.map((part) => (typeof part === 'string' ? part : commandPart(part, sender)));
 }
 
-/** @param {Command} command @param {Desk} desk */
-function commandPart(command, desk) {
+/** @param {Command} command @param {CommandSender} sender */
+function commandPart(command, sender) {
   const { line, on, given } = command;
-  if (given && desk.may()) {
+  if (given && sender.may()) {
     return h(
       'button',
-      { class: 'command', title: 'Run this command', onclick: () => desk.give(command) },
+      { class: 'command', title: 'Run this command', onclick: () => sender.give(command) },
       line,
     );
   }
