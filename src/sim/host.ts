@@ -78,7 +78,7 @@ export interface HostDeps extends WorldParts {
 }
 
 /** The wall clock at the start of the simulation. */
-const EPOCH_MS = 1_800_000_000_000;
+export const EPOCH_MS = 1_800_000_000_000;
 /** This is shorter than a deadtime, so a host may return before its failure is detected. */
 const MIN_BOOT_MS = 2_000;
 export const MAX_BOOT_MS = 12_000;
