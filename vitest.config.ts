@@ -1,7 +1,7 @@
 /** The test projects. test/run.ts assigns them to `npm test` and `npm run test:integration`. */
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { LAB_STORIES } from './test/thorough.ts';
+import { LAB_ONLY_TESTS } from './test/thorough.ts';
 
 /** Tests of single modules that need root or a Debian package. */
 const PROGRAMS = [
@@ -77,7 +77,7 @@ export default defineConfig({
       {
         name: 'clusters',
         include: CLUSTERS,
-        exclude: LAB_STORIES.map((name) => `test/integration/${name}.test.ts`),
+        exclude: LAB_ONLY_TESTS.map((name) => `test/integration/${name}.test.ts`),
         ...REAL_TIME,
       },
       // These run at the lowest priority, next to the real clusters.

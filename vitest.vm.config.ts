@@ -3,14 +3,14 @@
  * the full versions of the scenarios that `npm test` shortens.
  */
 import { defineConfig } from 'vitest/config';
-import { LONG_STORIES } from './test/thorough.ts';
+import { LONG_TESTS } from './test/thorough.ts';
 
 export default defineConfig({
   test: {
     include: [
       'test/vm/**/*.test.ts',
       'test/sim/sabotage-runs.test.ts',
-      ...LONG_STORIES.map((name) => `test/integration/${name}.test.ts`),
+      ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
     ],
     env: { PICKET_THOROUGH: '1' },
     reporters: ['verbose', './test/reporter.ts'],

@@ -62,7 +62,7 @@ const cluster = await prepareCluster(
       initdead: '20s',
     },
     fenceDaemon: '<fence_daemon/>',
-    rm: (folder) => rmXml(folder, numbers.services, false),
+    rm: (directory) => rmXml(directory, numbers.services, false),
   },
   { clock: createClock(), random: createRandom() },
 );

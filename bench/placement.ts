@@ -55,14 +55,14 @@ function services(count: number, nodes: number): readonly Named[] {
 }
 
 interface Scene {
-  readonly desk: ServiceController;
+  readonly handler: ServiceController;
   /** The keys of the entries submitted to the ledger. */
   readonly decided: string[];
 }
 
 function scene(config: ClusterConfig, missing: number): Scene {
   const decided: string[] = [];
-  const desk = createServiceController({
+  const handler = createServiceController({
     ...UNHINDERED,
     config: () => config,
     ledger: new Map(),
@@ -81,7 +81,7 @@ function scene(config: ClusterConfig, missing: number): Scene {
     log: SILENT,
     changed: () => {},
   });
-  return { desk, decided };
+  return { handler, decided };
 }
 
 function timed(work: () => void): number {
@@ -91,11 +91,11 @@ function timed(work: () => void): number {
 }
 
 function placeAll(config: ClusterConfig): number {
-  const { desk } = scene(config, 0);
-  const ms = timed(() => desk.begin());
+  const { handler } = scene(config, 0);
+  const ms = timed(() => handler.begin());
   // A dependent service waits for its dependency, and the second service of a pair waits for the first.
-  const placed = config.services.filter(({ id }) => desk.entry(id)?.owner !== 0).length;
-  desk.stop();
+  const placed = config.services.filter(({ id }) => handler.entry(id)?.owner !== 0).length;
+  handler.stop();
   if (placed < config.services.length * 0.9) throw new Error(`only ${placed} services were placed`);
   return ms;
 }
@@ -103,25 +103,25 @@ function placeAll(config: ClusterConfig): number {
 /** Removes the last node. Its services are spread over the other nodes in priority order. */
 function die(config: ClusterConfig, dying: number): number {
   const victim = config.nodes.length;
-  const { desk, decided } = scene(config, victim);
+  const { handler, decided } = scene(config, victim);
   const alone = config.services.filter(({ depend, keepTogether, keepApart }) => {
     return depend.length === 0 && keepTogether === undefined && keepApart === undefined;
   });
   const lost = new Set(alone.slice(0, dying).map(({ id }) => id));
   for (const [at, { id }] of config.services.entries()) {
     const node = lost.has(id) ? victim : 1 + (at % (victim - 1));
-    desk.apply(id, { type: 'reported', node, state: 'running' });
+    handler.apply(id, { type: 'reported', node, state: 'running' });
   }
   decided.length = 0;
   const ms = timed(() => {
-    desk.ownerGone(victim, 'fenced by node1');
-    desk.evaluate();
+    handler.ownerGone(victim, 'fenced by node1');
+    handler.evaluate();
   });
   const again = decided
     .slice(-lost.size)
     .map((id) => config.services.find((one) => one.id === id)?.priority ?? 0);
-  const starting = [...lost].filter((id) => desk.entry(id)?.state === 'starting').length;
-  desk.stop();
+  const starting = [...lost].filter((id) => handler.entry(id)?.state === 'starting').length;
+  handler.stop();
   if (starting !== lost.size) throw new Error(`${starting} of ${lost.size} services start elsewhere`);
   if (again.some((priority, at) => priority > (again[at - 1] ?? Infinity)))
     throw new Error('not in order of priority');

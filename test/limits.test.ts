@@ -14,7 +14,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { FRAME_LIMIT } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { broken, complain, SAMPLE } from '#test/config/sample.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
@@ -102,8 +102,8 @@ test('requests: bodies, texts and lists of names', async () => {
 });
 
 test('events: in memory, and in their file', async () => {
-  const folder = await tempFolder();
-  const path = join(folder, 'events.jsonl');
+  const directory = await tempDirectory();
+  const path = join(directory, 'events.jsonl');
   const events = createEventLog({ clock: createClock(), files: createFiles(), log: SILENT, path });
   const emit = (message: string): void => events.emit({ name: 'link.ok', message });
   for (let count = 0; count < 2_000; count++) emit('short');

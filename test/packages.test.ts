@@ -16,7 +16,7 @@ const missing = await run(['rpmbuild', '--version']).then(
   () => 'needs rpm',
 );
 
-let folder: string;
+let directory: string;
 let tree: string;
 let files: readonly string[];
 let packages: readonly string[];
@@ -30,13 +30,13 @@ function layOut(): void {
 }
 
 beforeAll(() => {
-  folder = mkdtempSync(`${tmpdir()}/picket-packages-`);
-  tree = `${folder}/tree`;
+  directory = mkdtempSync(`${tmpdir()}/picket-packages-`);
+  tree = `${directory}/tree`;
   layOut();
   files = filesOf(tree);
-  packages = buildAll({ ...RELEASE, tree, output: folder, quick: true }).built;
+  packages = buildAll({ ...RELEASE, tree, output: directory, quick: true }).built;
 }, 5 * MINUTES);
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test('the tree contains the required files at the expected paths', () => {
   expect(files).toEqual(
@@ -84,7 +84,7 @@ test.skipIf(missing)('all packages have the same files, which belong to root', a
 test.skipIf(missing)(
   'the same sources give the same packages',
   async () => {
-    const again = `${folder}/again`;
+    const again = `${directory}/again`;
     layOut();
     const { built } = buildAll({ ...RELEASE, tree, output: again, quick: true });
     const sums = (paths: readonly string[]): readonly string[] =>
@@ -95,13 +95,13 @@ test.skipIf(missing)(
 );
 
 test('without dpkg-deb and rpmbuild, builds the archive and names the missing tools', () => {
-  const bin = `${folder}/bin`;
+  const bin = `${directory}/bin`;
   mkdirSync(bin);
   for (const program of ['tar', 'gzip', 'sh']) symlinkSync(`/bin/${program}`, `${bin}/${program}`);
   vi.stubEnv('PATH', bin);
-  const small = `${folder}/small`;
+  const small = `${directory}/small`;
   mkdirSync(`${small}/usr/lib/picket`, { recursive: true });
-  const { built, missing: others } = buildAll({ ...RELEASE, tree: small, output: folder, quick: true });
+  const { built, missing: others } = buildAll({ ...RELEASE, tree: small, output: directory, quick: true });
   vi.unstubAllEnvs();
   expect(built).toEqual([expect.stringMatching(/\.tar\.gz$/)]);
   expect(others).toEqual([

@@ -5,7 +5,7 @@
 export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 
 /** Tests that only `npm run test:lab` runs. */
-export const LAB_STORIES: readonly string[] = [
+export const LAB_ONLY_TESTS: readonly string[] = [
   'node-add',
   'replace-host',
   'guest-definitions',
@@ -20,7 +20,7 @@ export const LAB_STORIES: readonly string[] = [
 ];
 
 /** File name prefixes in test/integration. These tests need no virtual machines. */
-export const LONG_STORIES: readonly string[] = [
+export const LONG_TESTS: readonly string[] = [
   'fencing-bmc',
   'fencing-duel',
   'guests-source-dies',
@@ -28,5 +28,5 @@ export const LONG_STORIES: readonly string[] = [
   'simulate',
   'fencing-false-off',
   'episodes/episodes',
-  ...LAB_STORIES,
+  ...LAB_ONLY_TESTS,
 ];

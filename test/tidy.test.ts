@@ -202,7 +202,9 @@ describe('the architecture', () => {
     const upward = broken((source) => {
       const [top, own = '', file] = source.path.split('/');
       if (top !== 'cluster' || file === undefined) return [];
-      const allowed = [own, 'base', ...(CLUSTER_MAY_IMPORT[own] ?? [])].map((folder) => `cluster/${folder}/`);
+      const allowed = [own, 'base', ...(CLUSTER_MAY_IMPORT[own] ?? [])].map(
+        (directory) => `cluster/${directory}/`,
+      );
       return source.imports
         .flatMap((name) => target(source, name) ?? [])
         .filter((path) => path.startsWith('cluster/') && !allowed.some((prefix) => path.startsWith(prefix)));

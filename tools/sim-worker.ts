@@ -1,13 +1,13 @@
 /** A worker process for `npm run sim`. It receives a seed, runs that random scenario, and returns the outcome. */
 import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { runSimulation } from '#src/sim/scenario/run.ts';
-import type { Asked, Played } from './sim/seeds.ts';
+import type { Asked, SeedResult } from './sim/seeds.ts';
 
 process.on('message', ({ seed, nodes, trace }: Asked) => {
   void runSimulation(randomSimulation(seed, nodes === undefined ? {} : { nodes })).then((outcome) => {
     const { log, ...rest } = outcome;
-    const played: Played = { seed, ...rest, log: trace || outcome.violation !== undefined ? log : [] };
-    process.send?.(played);
+    const result: SeedResult = { seed, ...rest, log: trace || outcome.violation !== undefined ? log : [] };
+    process.send?.(result);
   });
 });
 // Without the parent process, the remaining results have no reader.

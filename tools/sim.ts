@@ -10,8 +10,8 @@
  * invalid arguments.
  */
 import { parseArgs } from 'node:util';
-import { playFiles } from './sim/files.ts';
-import { playSeeds, WrongArguments } from './sim/seeds.ts';
+import { runFiles } from './sim/files.ts';
+import { runSeeds, WrongArguments } from './sim/seeds.ts';
 
 const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- [--update] [FILE.scenario ..]
@@ -41,10 +41,10 @@ function read(): Promise<number> {
   const jobs = whole('jobs', values.jobs, [1, 256]) ?? 1;
   if (values.sabotage !== undefined) return sabotage(values.sabotage, jobs);
   if (positionals.length > 0 || values.update === true) {
-    return playFiles(positionals, { update: values.update === true });
+    return runFiles(positionals, { update: values.update === true });
   }
   const minutes = number('minutes', values.minutes, [0.01, 1e6]);
-  return playSeeds({
+  return runSeeds({
     // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
@@ -64,7 +64,7 @@ async function sabotage(name: string, jobs: number): Promise<number> {
   if (name !== 'all' && !names.includes(name)) {
     throw new WrongArguments(`unknown sabotage "${name}". Valid names: all, ${names.join(', ')}`);
   }
-  const { summary } = await runSabotages([name], { jobs, told: (line) => console.log(line) });
+  const { summary } = await runSabotages([name], { jobs, onProgress: (line) => console.log(line) });
   console.log(JSON.stringify(summary));
   return summary.missed.length === 0 ? 0 : 1;
 }

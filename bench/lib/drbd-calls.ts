@@ -24,7 +24,7 @@ export async function noteCalls(lab: Lab): Promise<void> {
 note('begin'); END { note($? ? 'failed' : 'done') }
 `;
   for (const name of ['drbdadm', 'drbdsetup']) {
-    const path = `${lab.folder}/drbd-tools/${name}`;
+    const path = `${lab.directory}/drbd-tools/${name}`;
     const text = await readFile(path, 'utf8');
     await writeFile(
       path,

@@ -99,15 +99,15 @@ export async function failover(stage: Stage, services: number): Promise<Failover
     return found.size >= services ? [...found.values()] : undefined;
   });
   const start = Math.min(...begun);
-  const shots = agentCalls(stage.directory, killed).filter((call) => call.begin < start);
+  const powerCommands = agentCalls(stage.directory, killed).filter((call) => call.begin < start);
   // A start is safe only if the agent completed a power-off after the failure.
-  const off = shots.find((call) => call.action === 'off' || call.action === 'reboot');
+  const off = powerCommands.find((call) => call.action === 'off' || call.action === 'reboot');
   if (off === undefined || start < off.end || start < fenced.at - 1) {
     const what = `kill ${killed}, off ${off?.begin} to ${off?.end}, confirmed ${fenced.at}, first start ${start}`;
     throw new Error(`STARTED BEFORE THE FENCE: ${what} (${SURVIVOR} took over ${VICTIM})`);
   }
   const detection = dead.at - killed;
-  const agent = covered(shots, dead.at, start);
+  const agent = covered(powerCommands, dead.at, start);
   const killToStart = start - killed;
   return {
     detection,

@@ -22,15 +22,15 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 
 const IDS = [1, 2];
-const [id = 0, folder = '', services = 0, runs = 0, port = 0] = process.argv
+const [id = 0, directory = '', services = 0, runs = 0, port = 0] = process.argv
   .slice(2)
   .map((word) => (/^\d+$/.test(word) ? Number(word) : word)) as [number, string, number, number, number];
 const address = (node: number) => ({ host: `127.77.0.${node}`, port });
 
 const files = createFiles();
 const log = createLog({ level: 'warn', journal: false });
-await files.makeDirectory(folder, 0o700);
-const durable = createDurableDirectory(files, folder, log);
+await files.makeDirectory(directory, 0o700);
+const durable = createDurableDirectory(files, directory, log);
 const store = createLedgerStore(files, durable, log);
 const { state } = await store.load();
 
@@ -49,7 +49,7 @@ function entry(run: number): ServiceEntry {
 async function bareWrite(bytes: number): Promise<number> {
   const data = new Uint8Array(bytes).fill(0x20);
   const began = performance.now();
-  await Promise.all(IDS.map((number) => files.writeDurably(`${folder}/bare.${number}`, data, 0o600)));
+  await Promise.all(IDS.map((number) => files.writeDurably(`${directory}/bare.${number}`, data, 0o600)));
   return performance.now() - began;
 }
 
@@ -61,7 +61,7 @@ async function measure(): Promise<void> {
     const began = performance.now();
     if (!(await membership.agreement.replicate(batch))) throw new Error('the view ended');
     const totalMs = performance.now() - began;
-    const { size = 0 } = (await files.stat(`${folder}/ledger`)) ?? {};
+    const { size = 0 } = (await files.stat(`${directory}/ledger`)) ?? {};
     const fsyncMs = await bareWrite(size);
     process.stdout.write(`${JSON.stringify({ totalMs, fsyncMs, size })}\n`);
   }

@@ -15,7 +15,7 @@ export interface StageOptions {
   /** Whether the survivor runs the anchor service (see rmXml). */
   readonly anchor: boolean;
   /** Replaces the default <rm> of measured services and anchor. */
-  readonly rm?: (folder: string) => string;
+  readonly rm?: (directory: string) => string;
 }
 
 export interface Stage {
@@ -53,8 +53,8 @@ export async function loopbackStage(options: StageOptions): Promise<Stage> {
       timing: timing(options),
       // The victim dies in every round.
       fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
-      rm: options.rm ?? ((folder) => rmXml(folder, options.services, options.anchor)),
-      wrapAgent: (command, folder) => stampedAgent(`'${QUICK_AGENT}' ${command}`, folder),
+      rm: options.rm ?? ((directory) => rmXml(directory, options.services, options.anchor)),
+      wrapAgent: (command, directory) => stampedAgent(`'${QUICK_AGENT}' ${command}`, directory),
     },
     { clock: createClock(), random: createRandom() },
   );

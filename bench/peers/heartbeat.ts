@@ -1,7 +1,7 @@
 /** Heartbeat 3 with haresources and STONITH, with the same keepalive and deadtime as Picket. */
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { file, privateFolder } from './hosts.ts';
+import { file, privateDirectory } from './hosts.ts';
 import type { Peer } from './peer.ts';
 
 function haCf(lab: Lab, node: string): string {
@@ -11,7 +11,7 @@ function haCf(lab: Lab, node: string): string {
     const other = lab.nodes.find((candidate) => candidate !== one) ?? '';
     return `stonith_host ${one} external/ipmi ${other} ${lab.bmcAddress(other)} ${BMC_USER} s3cret lan`;
   });
-  return `logfile ${lab.folder}/nodes/${node}/rc.log
+  return `logfile ${lab.directory}/nodes/${node}/rc.log
 keepalive 200ms
 deadtime 1
 warntime 500ms
@@ -31,8 +31,8 @@ export const heartbeat: Peer = {
   needs: ['/usr/libexec/heartbeat/heartbeat', '/usr/lib/stonith/plugins/external/ipmi', '/usr/bin/cl_status'],
   boot: (lab, node) =>
     [
-      privateFolder('/etc/ha.d'),
-      privateFolder('/var/lib/heartbeat'),
+      privateDirectory('/etc/ha.d'),
+      privateDirectory('/var/lib/heartbeat'),
       'mkdir -p /run/heartbeat/ccm /run/heartbeat/dopd /run/heartbeat/crm /run/heartbeat/rsctmp && chown -R hacluster:haclient /run/heartbeat',
       file('/etc/ha.d/ha.cf', haCf(lab, node), '600'),
       file('/etc/ha.d/authkeys', 'auth 1\n1 sha1 peer', '600'),

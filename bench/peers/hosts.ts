@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Lab } from '#test/lab/lab.ts';
 
 /** Returns shell commands that replace a directory with a copy on tmpfs, so that the nodes do not share it. */
-export function privateFolder(directory: string, owner = 'root:root', mode = '755'): string {
+export function privateDirectory(directory: string, owner = 'root:root', mode = '755'): string {
   return `mkdir -p /run/seed ${directory} && cp -a ${directory}/. /run/seed/ && mount -t tmpfs -o mode=755 tmpfs ${directory} && cp -a /run/seed/. ${directory}/
 rm -rf /run/seed; chown ${owner} ${directory}; chmod ${mode} ${directory}`;
 }

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { file, privateFolder } from './hosts.ts';
+import { file, privateDirectory } from './hosts.ts';
 import type { Peer } from './peer.ts';
 
 const TOKEN_MS = 1_000;
@@ -102,11 +102,11 @@ function tuned(name: string, tuning: Tuning): Peer {
     needs: ['/usr/sbin/corosync', '/usr/sbin/pacemakerd', '/usr/sbin/crm_mon', '/usr/sbin/fence_ipmilan'],
     boot: (lab, _node, services) =>
       [
-        privateFolder('/etc/corosync'),
-        privateFolder('/var/lib/corosync'),
-        privateFolder('/var/lib/pacemaker', 'hacluster:haclient', '750'),
-        privateFolder('/var/log/corosync'),
-        privateFolder('/var/log/pacemaker', 'hacluster:haclient', '770'),
+        privateDirectory('/etc/corosync'),
+        privateDirectory('/var/lib/corosync'),
+        privateDirectory('/var/lib/pacemaker', 'hacluster:haclient', '750'),
+        privateDirectory('/var/log/corosync'),
+        privateDirectory('/var/log/pacemaker', 'hacluster:haclient', '770'),
         file('/etc/corosync/corosync.conf', corosyncConf(lab, tuning)),
         file('/etc/corosync/authkey', 'k'.repeat(256), '400'),
         'mkdir -p /var/lib/pacemaker/cib && chown hacluster:haclient /var/lib/pacemaker/cib && chmod 750 /var/lib/pacemaker/cib',

@@ -2,36 +2,36 @@
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createOcfAgent, timingFromMetadata } from '#src/agents/ocf.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 const ocf = createOcfAgent();
 
 /** Creates an agent of the provider `test`. `body` receives the action in $1. */
 function write(name: string, body: string): ReturnType<typeof createOcfAgent> {
-  const folder = bed.path('ocf/resource.d/test');
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(`${folder}/${name}`, `#!/bin/sh\n${body}\n`);
-  chmodSync(`${folder}/${name}`, 0o755);
-  return createOcfAgent(bed.path('ocf'));
+  const directory = fixture.path('ocf/resource.d/test');
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(`${directory}/${name}`, `#!/bin/sh\n${body}\n`);
+  chmodSync(`${directory}/${name}`, 0o755);
+  return createOcfAgent(fixture.path('ocf'));
 }
 
 const mine = (attributes: Record<string, string> = {}) =>
-  bed.operation({ attributes: { provider: 'test', agent: 'It', ...attributes } });
+  fixture.operation({ attributes: { provider: 'test', agent: 'It', ...attributes } });
 
 describe('with Dummy of resource-agents', () => {
   it('starts, monitors and stops; start and stop are idempotent', async () => {
-    const operation = bed.operation({ attributes: { agent: 'Dummy' } });
+    const operation = fixture.operation({ attributes: { agent: 'Dummy' } });
     expect(await ocf.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'not-running' });
     expect(await ocf.start(operation)).toEqual({ ok: true });
     expect(await ocf.start(operation)).toEqual({ ok: true });
     expect(await ocf.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
-    expect(existsSync(bed.path('run/ocf/Dummy-service.web.it.state'))).toBe(true);
+    expect(existsSync(fixture.path('run/ocf/Dummy-service.web.it.state'))).toBe(true);
     expect(await ocf.stop(operation)).toEqual({ ok: true });
     expect(await ocf.stop(operation)).toEqual({ ok: true });
     expect(await ocf.monitor(operation, 0)).toEqual({
@@ -41,15 +41,17 @@ describe('with Dummy of resource-agents', () => {
   });
 
   it('keeps two instances separate and passes attributes', async () => {
-    const one = bed.operation({ attributes: { type: 'ocf:heartbeat:Dummy', state: bed.path('state') } });
-    const two = bed.operation({ attributes: { agent: 'Dummy' } });
+    const one = fixture.operation({
+      attributes: { type: 'ocf:heartbeat:Dummy', state: fixture.path('state') },
+    });
+    const two = fixture.operation({ attributes: { agent: 'Dummy' } });
     expect(await ocf.start(one)).toEqual({ ok: true });
-    expect(existsSync(bed.path('state'))).toBe(true);
+    expect(existsSync(fixture.path('state'))).toBe(true);
     expect(await ocf.monitor(two, 0)).toMatchObject({ status: 'not-running' });
   });
 
   it('takes its timing from the agent', async () => {
-    expect(await ocf.timingOf?.(bed.operation({ attributes: { agent: 'Dummy' } }))).toEqual({
+    expect(await ocf.timingOf?.(fixture.operation({ attributes: { agent: 'Dummy' } }))).toEqual({
       startTimeout: 20_000,
       stopTimeout: 20_000,
       monitors: [{ depth: 0, interval: 10_000, timeout: 20_000 }],
@@ -59,13 +61,13 @@ describe('with Dummy of resource-agents', () => {
 
 describe('the environment of an agent', () => {
   it('contains only what the OCF API requires', async () => {
-    const agent = write('It', `env > ${bed.path('env')}`);
+    const agent = write('It', `env > ${fixture.path('env')}`);
     const operation = mine({ ip: '10.0.0.1', param_name: 'x', param_type: 'y', class: 'ocf' });
     expect(await agent.monitor({ ...operation, timeout: 12_000 }, 10)).toMatchObject({ status: 'running' });
     const shell = ['PWD', 'OLDPWD', '_', 'SHLVL'];
-    const seen = bed.lines('env').filter((line) => !shell.includes(line.split('=')[0] ?? ''));
+    const seen = fixture.lines('env').filter((line) => !shell.includes(line.split('=')[0] ?? ''));
     expect([...seen].sort()).toEqual([
-      `HA_RSCTMP=${bed.path('run/ocf')}`,
+      `HA_RSCTMP=${fixture.path('run/ocf')}`,
       'HOME=/root',
       'LC_ALL=C',
       'OCF_CHECK_LEVEL=10',
@@ -80,7 +82,7 @@ describe('the environment of an agent', () => {
       'OCF_RESOURCE_INSTANCE=service.web.it',
       'OCF_RESOURCE_PROVIDER=test',
       'OCF_RESOURCE_TYPE=It',
-      `OCF_ROOT=${bed.path('ocf')}`,
+      `OCF_ROOT=${fixture.path('ocf')}`,
       'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
       'PICKET_CLUSTER=lab',
       'PICKET_NODE=node1',
@@ -148,7 +150,7 @@ describe('agent results', () => {
   });
 
   it('names a missing agent, which alone does not prove that the resource is stopped', async () => {
-    const operation = bed.operation({ attributes: { agent: 'NoSuchThing' } });
+    const operation = fixture.operation({ attributes: { agent: 'NoSuchThing' } });
     expect(await ocf.start(operation)).toMatchObject({
       ok: false,
       reason:
@@ -165,7 +167,7 @@ describe('agent results', () => {
     [{ agent: 'lsb:foo:bar' }, /only OCF agents/],
     [{ agent: 'Dummy', class: 'systemd' }, /only OCF agents/],
   ])('refuses %j', async (attributes: Record<string, string>, message) => {
-    const operation = bed.operation({ attributes });
+    const operation = fixture.operation({ attributes });
     expect(await ocf.start(operation)).toMatchObject({ ok: false, reason: expect.stringMatching(message) });
     expect(await ocf.monitor(operation, 0)).not.toHaveProperty('notInstalled');
   });

@@ -6,20 +6,20 @@ import { createProcessAgent } from '#src/agents/process.ts';
 import { keepLogsSmall } from '#src/agents/process-log.ts';
 import { readRecord, recordPath } from '#src/agents/process-record.ts';
 import type { ProcessId } from '#src/host/ports.ts';
-import { type Bed, makeBed, ports } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/host/until.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 const agent = createProcessAgent();
 
 function running(attributes: Record<string, string>, fields: Partial<Operation> = {}): Operation {
-  return bed.operation({ attributes: { command: 'exec sleep 1000', ...attributes }, ...fields });
+  return fixture.operation({ attributes: { command: 'exec sleep 1000', ...attributes }, ...fields });
 }
 
 async function recordOf(operation: Operation): Promise<ProcessId> {
@@ -33,12 +33,12 @@ describe('start', () => {
     const operation = running({
       command: 'echo "$PICKET_NODE $PICKET_SERVICE $PICKET_RESOURCE $COLOUR"; pwd; exec sleep 1000',
       env: 'COLOUR=blue SHAPE=round',
-      cwd: bed.folder,
-      log: bed.path('out.log'),
+      cwd: fixture.directory,
+      log: fixture.path('out.log'),
     });
     expect(await agent.start(operation)).toEqual({ ok: true });
-    await until('output', () => bed.lines('out.log').length === 2);
-    expect(bed.lines('out.log')).toEqual(['node1 service:web it blue', bed.folder]);
+    await until('output', () => fixture.lines('out.log').length === 2);
+    expect(fixture.lines('out.log')).toEqual(['node1 service:web it blue', fixture.directory]);
     expect(await agent.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
   });
 
@@ -62,10 +62,10 @@ describe('start', () => {
   });
 
   it('fails with the last output of a program that exits immediately', async () => {
-    writeFileSync(bed.path('app.log'), 'an old line\n');
+    writeFileSync(fixture.path('app.log'), 'an old line\n');
     const operation = running({
       command: 'echo trying; echo "no such database" >&2; exit 3',
-      log: bed.path('app.log'),
+      log: fixture.path('app.log'),
     });
     expect(await agent.start(operation)).toEqual({
       ok: false,
@@ -90,11 +90,11 @@ describe('start', () => {
 
   it('with check: waits until the program is healthy', async () => {
     const operation = running({
-      command: `sleep 0.2; touch ${bed.path('up')}; exec sleep 1000`,
-      check: `test -e ${bed.path('up')}`,
+      command: `sleep 0.2; touch ${fixture.path('up')}; exec sleep 1000`,
+      check: `test -e ${fixture.path('up')}`,
     });
     expect(await agent.start(operation)).toEqual({ ok: true });
-    expect(existsSync(bed.path('up'))).toBe(true);
+    expect(existsSync(fixture.path('up'))).toBe(true);
   });
 
   it('with check: times out and reports the reason', async () => {
@@ -116,17 +116,17 @@ describe('start', () => {
   it('returns when it is canceled', async () => {
     const cancel = new AbortController();
     const began = agent.start(
-      running({ check: `touch ${bed.path('asked')}; false` }, { cancel: cancel.signal, timeout: 60_000 }),
+      running({ check: `touch ${fixture.path('asked')}; false` }, { cancel: cancel.signal, timeout: 60_000 }),
     );
-    await until('the first check', () => existsSync(bed.path('asked')));
+    await until('the first check', () => existsSync(fixture.path('asked')));
     cancel.abort();
     expect(await began).toMatchObject({ ok: false, reason: 'canceled' });
   });
 
   it('first kills processes from the previous run', async () => {
-    const operation = running({ command: `sleep 1000 & echo $! > ${bed.path('pid')}; wait` });
+    const operation = running({ command: `sleep 1000 & echo $! > ${fixture.path('pid')}; wait` });
     await agent.start(operation);
-    await until('the helper', () => bed.lines('pid').length === 1);
+    await until('the helper', () => fixture.lines('pid').length === 1);
     const first = await recordOf(operation);
     process.kill(first.pid, 'SIGKILL');
     await until('end of the main program', () => !ports.commands.alive(first));
@@ -152,31 +152,31 @@ describe('stop', () => {
   });
 
   it('waits for a helper that outlives the main program', async () => {
-    const helper = `trap 'sleep 0.3; echo flushed > ${bed.path('end')}; exit' TERM; echo > ${bed.path('up')}; while :; do sleep 0.02; done`;
+    const helper = `trap 'sleep 0.3; echo flushed > ${fixture.path('end')}; exit' TERM; echo > ${fixture.path('up')}; while :; do sleep 0.02; done`;
     const operation = running({ command: `sh -c "${helper}" & exec sleep 1000` });
     await agent.start(operation);
-    await until('the trap', () => existsSync(bed.path('up')));
+    await until('the trap', () => existsSync(fixture.path('up')));
     expect(await agent.stop(operation)).toEqual({ ok: true });
-    expect(bed.lines('end')).toEqual(['flushed']);
+    expect(fixture.lines('end')).toEqual(['flushed']);
   });
 
   it('lets the program finish its work after SIGTERM', async () => {
     const operation = running({
-      command: `trap 'echo saved > ${bed.path('end')}; exit' TERM; echo > ${bed.path('up')}; while :; do sleep 0.05; done`,
+      command: `trap 'echo saved > ${fixture.path('end')}; exit' TERM; echo > ${fixture.path('up')}; while :; do sleep 0.05; done`,
     });
     await agent.start(operation);
-    await until('the trap', () => existsSync(bed.path('up')));
+    await until('the trap', () => existsSync(fixture.path('up')));
     expect(await agent.stop(operation)).toEqual({ ok: true });
-    expect(bed.lines('end')).toEqual(['saved']);
+    expect(fixture.lines('end')).toEqual(['saved']);
   });
 
   it('kills processes that ignore SIGTERM after stop_timeout, including helpers', async () => {
     const operation = running({
-      command: `trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo > ${bed.path('up')}; while :; do sleep 1; done`,
+      command: `trap '' TERM; (trap '' TERM; while :; do sleep 1; done) & echo > ${fixture.path('up')}; while :; do sleep 1; done`,
       stop_timeout: '200ms',
     });
     await agent.start(operation);
-    await until('the traps', () => existsSync(bed.path('up')));
+    await until('the traps', () => existsSync(fixture.path('up')));
     const process = await recordOf(operation);
     expect(await agent.stop(operation)).toEqual({ ok: true });
     expect(ports.commands.groupAlive(process)).toBe(false);
@@ -197,22 +197,23 @@ describe('stop', () => {
   });
 
   it('fails if the state of the program cannot be determined', async () => {
-    writeFileSync(bed.path('run'), 'a file where a folder should be');
+    writeFileSync(fixture.path('run'), 'a file where a folder should be');
     const operation = running({});
     expect(await agent.stop(operation)).toMatchObject({ ok: false });
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'unknown' });
-    rmSync(bed.path('run'));
+    rmSync(fixture.path('run'));
   });
 });
 
 describe('the log', () => {
   const MEGABYTE = 1024 * 1024;
   const log = 'run/process/service.web.it.log';
-  const size = (name: string): number => (existsSync(bed.path(name)) ? statSync(bed.path(name)).size : 0);
+  const size = (name: string): number =>
+    existsSync(fixture.path(name)) ? statSync(fixture.path(name)).size : 0;
 
   it('is rotated when it grows large, without lost lines or a restart', async () => {
     const operation = running({
-      command: `seq 200000; while [ ! -e ${bed.path('more')} ]; do sleep 0.02; done; echo last; exec sleep 1000`,
+      command: `seq 200000; while [ ! -e ${fixture.path('more')} ]; do sleep 0.02; done; echo last; exec sleep 1000`,
     });
     const lines = Array.from({ length: 200_000 }, (_, index) => `${index + 1}\n`).join('');
     await agent.start(operation);
@@ -220,20 +221,20 @@ describe('the log', () => {
     await until('all is written', () => size(log) === lines.length);
     const end = keepLogsSmall({ ...ports, log: SILENT }, operation.runDirectory);
     await until('the lines are moved', () => size(`${log}.1`) === lines.length);
-    writeFileSync(bed.path('more'), '');
-    await until('logging continues', () => bed.lines(log).at(-1) === 'last');
-    const text = [`${log}.1`, log].map((name) => readFileSync(bed.path(name), 'utf8')).join('');
+    writeFileSync(fixture.path('more'), '');
+    await until('logging continues', () => fixture.lines(log).at(-1) === 'last');
+    const text = [`${log}.1`, log].map((name) => readFileSync(fixture.path(name), 'utf8')).join('');
     expect(text === `${lines}last\n`).toBe(true);
     end();
   });
 
   it('is not rotated if the user specified its path', async () => {
     const operation = running({
-      command: `head -c ${2 * MEGABYTE} /dev/zero; touch ${bed.path('up')}; exec sleep 1000`,
-      log: bed.path('own.log'),
-      check: `test -e ${bed.path('up')}`,
+      command: `head -c ${2 * MEGABYTE} /dev/zero; touch ${fixture.path('up')}; exec sleep 1000`,
+      log: fixture.path('own.log'),
+      check: `test -e ${fixture.path('up')}`,
     });
-    writeFileSync(bed.path('own.log'), 'before');
+    writeFileSync(fixture.path('own.log'), 'before');
     await agent.start(operation);
     await agent.stop(operation);
     expect(size('own.log')).toBe(2 * MEGABYTE + 'before'.length);
@@ -256,11 +257,11 @@ describe('monitor and watch', () => {
   });
 
   it('reports the result of the check', async () => {
-    const operation = running({ check: `test -e ${bed.path('healthy')}` });
-    writeFileSync(bed.path('healthy'), '');
+    const operation = running({ check: `test -e ${fixture.path('healthy')}` });
+    writeFileSync(fixture.path('healthy'), '');
     await agent.start(operation);
     expect(await agent.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
-    rmSync(bed.path('healthy'));
+    rmSync(fixture.path('healthy'));
     expect(await agent.monitor(operation, 0)).toEqual({
       status: 'failed',
       reason: 'check exited with code 1',

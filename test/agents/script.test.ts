@@ -3,13 +3,13 @@ import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 const agent = agents.find('script');
 if (agent === undefined) throw new Error('no agent for script');
@@ -25,13 +25,13 @@ const SERVICE = `
   esac`;
 
 function write(body: string): void {
-  writeFileSync(bed.path('it'), `#!/bin/sh\ncd ${bed.folder}\n${body}\n`);
-  chmodSync(bed.path('it'), 0o755);
+  writeFileSync(fixture.path('it'), `#!/bin/sh\ncd ${fixture.directory}\n${body}\n`);
+  chmodSync(fixture.path('it'), 0o755);
 }
 
 const of = (service = 'service:web', timeout = 10_000): Operation => {
-  const attributes = { file: bed.path('it') };
-  return bed.operation({
+  const attributes = { file: fixture.path('it') };
+  return fixture.operation({
     service,
     timeout,
     attributes,
@@ -48,13 +48,13 @@ describe('a script', () => {
     expect(await script.stop(of())).toEqual({ ok: true });
     expect(await script.stop(of())).toEqual({ ok: true });
     expect(await script.monitor(of(), 0)).toEqual({ status: 'not-running', reason: '' });
-    expect(bed.lines('calls')).toEqual(['status', 'start', 'status', 'stop', 'stop', 'status']);
+    expect(fixture.lines('calls')).toEqual(['status', 'start', 'status', 'stop', 'stop', 'status']);
   });
 
   it('gets the name of its service as under rgmanager', async () => {
     write('echo "$OCF_RESKEY_service_name $OCF_RESKEY_name" > names');
     await script.start(of());
-    expect(bed.lines('names')).toEqual(['web daemon']);
+    expect(fixture.lines('names')).toEqual(['web daemon']);
   });
 
   it.each([
@@ -71,7 +71,7 @@ describe('a script', () => {
 
   it('reports why it failed, and only succeeds with exit code 0', async () => {
     write('echo "no licence" >&2; exit 1');
-    const reason = `${bed.path('it')} start: no licence (exit code 1)`;
+    const reason = `${fixture.path('it')} start: no licence (exit code 1)`;
     expect(await script.start(of())).toEqual({ ok: false, reason, timedOut: false });
     write('exit 5');
     expect(await script.stop(of())).toMatchObject({ ok: false });
@@ -92,7 +92,7 @@ describe('a script', () => {
   it('that was removed after its start cannot be stopped', async () => {
     write(SERVICE);
     await script.start(of());
-    rmSync(bed.path('it'));
+    rmSync(fixture.path('it'));
     expect(await script.stop(of())).toMatchObject({
       ok: false,
       reason: expect.stringContaining('no longer exists'),
@@ -105,16 +105,16 @@ describe('a script', () => {
     await script.start(a);
     await script.start(b);
     expect(await script.stop(a)).toEqual({ ok: true });
-    expect(existsSync(bed.path('up'))).toBe(true);
+    expect(existsSync(fixture.path('up'))).toBe(true);
     expect(await script.monitor(a, 0)).toMatchObject({ status: 'not-running' });
     expect(await script.monitor(b, 0)).toMatchObject({ status: 'running' });
     expect(await script.stop(b)).toEqual({ ok: true });
-    expect(existsSync(bed.path('up'))).toBe(false);
+    expect(existsSync(fixture.path('up'))).toBe(false);
   });
 
   it('is detected as running even if no service started it', async () => {
     write(SERVICE);
-    writeFileSync(bed.path('up'), '');
+    writeFileSync(fixture.path('up'), '');
     expect(await script.monitor({ ...of(), probe: true }, 0)).toMatchObject({ status: 'running' });
   });
 });

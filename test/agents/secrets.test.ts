@@ -78,9 +78,9 @@ const seen = new Map<string, number>();
 
 test.each(agents.types)('%s', async (type) => {
   const reports: unknown[] = [];
-  const say = (fields: object, ...words: readonly unknown[]): void =>
-    void reports.push(Object.values(fields).map(String), words);
-  const log: Log = { debug: say, info: say, warn: say, error: say, child: () => log };
+  const format = (fields: object, ...args: readonly unknown[]): void =>
+    void reports.push(Object.values(fields).map(String), args);
+  const log: Log = { debug: format, info: format, warn: format, error: format, child: () => log };
   const names = (agents.find(type)?.attributes ?? []).filter((one) => /string|path/.test(one.type));
   const planted = names.map(({ name }, index) => [
     name,
@@ -104,7 +104,10 @@ test.each(agents.types)('%s', async (type) => {
     reports.push(await agent.monitor({ ...asked, probe: true }, 20), await agent.objection?.(asked));
     if (agent.migration !== undefined) {
       const target = { nodeName: 'node2', addresses: ['10.0.0.2'] };
-      reports.push(await agent.migration.prepare(asked), await agent.migration.migrate(asked, target, say));
+      reports.push(
+        await agent.migration.prepare(asked),
+        await agent.migration.migrate(asked, target, format),
+      );
     }
     const found = JSON.stringify(reports).match(/.{0,60}planted/g) ?? [];
     if (hidden) expect(found).toEqual([]);
@@ -122,6 +125,6 @@ test('secrets are redacted even if an agent throws', async () => {
   const start = () => Promise.reject(new HostError('EIO', 'cannot read planted-b'));
   const broken = { types: ['ocf'], find: () => ({ ...agent, start }) };
   const asked = operation('ocf', { passwd: 'planted-b' }, SILENT);
-  const words = redactingAgents(broken, createRedactor()).find('ocf')?.start(asked);
-  await expect(words).rejects.toThrow(/^cannot read \*\*\*$/);
+  const args = redactingAgents(broken, createRedactor()).find('ocf')?.start(asked);
+  await expect(args).rejects.toThrow(/^cannot read \*\*\*$/);
 });

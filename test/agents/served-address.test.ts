@@ -4,13 +4,13 @@ import type { Agent, MonitorResult, Operation, OperationResult } from '#src/agen
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { provingAddresses } from '#src/agents/served-address.ts';
 import type { Commands } from '#src/host/ports.ts';
-import { type Bed, makeBed, ports } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 interface Standing {
   readonly ifname: string;
@@ -31,11 +31,15 @@ function host(
   standing: Standing[],
   answers: {
     readonly stop?: OperationResult;
-    readonly look?: MonitorResult;
+    readonly monitor?: MonitorResult;
     readonly deletes?: boolean;
   } = {},
 ): Host {
-  const { stop = { ok: true }, look = { status: 'not-running', reason: '' }, deletes = true } = answers;
+  const {
+    stop = { ok: true },
+    monitor: check = { status: 'not-running', reason: '' },
+    deletes = true,
+  } = answers;
   const exited = (code: number, stdout: string, stderr = '') =>
     ({ kind: 'exited', code, stdout, stderr }) as const;
   const run: Commands['run'] = async ({ file, args }) => {
@@ -61,10 +65,13 @@ function host(
     ...createOcfAgent(),
     start: async () => ({ ok: true }) as const,
     stop: async () => stop,
-    monitor: async () => look,
+    monitor: async () => check,
   };
   const attributes = { agent: 'ocf:heartbeat:IPaddr2', ip: '10.0.0.5', nic: 'eth0' };
-  const operation = bed.operation({ attributes, ports: { ...ports, commands: { ...ports.commands, run } } });
+  const operation = fixture.operation({
+    attributes,
+    ports: { ...ports, commands: { ...ports.commands, run } },
+  });
   return { agent: provingAddresses(ocf), operation, standing };
 }
 
@@ -99,7 +106,9 @@ describe('an address that this version did not add', () => {
   const own = /is this host's own address on eth0/;
 
   it('belongs to the host if it is the primary address of its network', async () => {
-    const { agent, operation, standing } = host([eth('eth0')], { look: { status: 'running', reason: '' } });
+    const { agent, operation, standing } = host([eth('eth0')], {
+      monitor: { status: 'running', reason: '' },
+    });
     expect(await agent.objection?.(operation)).toMatch(own);
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
     expect(await agent.stop(operation)).toEqual({ ok: true });
@@ -107,7 +116,9 @@ describe('an address that this version did not add', () => {
   });
 
   it('belongs to the service if an earlier version may have started the service', async () => {
-    const { agent, operation, standing } = host([eth('eth0')], { look: { status: 'running', reason: '' } });
+    const { agent, operation, standing } = host([eth('eth0')], {
+      monitor: { status: 'running', reason: '' },
+    });
     const updated = { ...operation, unnoted: true };
     expect(await agent.monitor({ ...updated, probe: true }, 0)).toMatchObject({ status: 'running' });
     expect(await agent.stop(updated)).toEqual({ ok: true });
@@ -116,7 +127,7 @@ describe('an address that this version did not add', () => {
 
   it('belongs to the service if it was found next to the host address, even after that is removed', async () => {
     const { agent, operation, standing } = host([{ ...eth('eth0'), secondary: true }], {
-      look: { status: 'running', reason: '' },
+      monitor: { status: 'running', reason: '' },
     });
     expect(await agent.objection?.(operation)).toBeUndefined();
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'running' });

@@ -10,7 +10,7 @@ it.each([
   [`${cause}\n${more}\n`, cause],
   [`${stale}\n${cause}\n${more}\n`, cause],
   ['', 'no reason given'],
-])('%j', (stderr, said) => {
+])('%j', (stderr, output) => {
   const outcome = { kind: 'exited', code: 1, stdout: '', stderr } as const;
-  expect(systemctlReason(outcome, 1_000)).toBe(`systemctl: ${said} (exit code 1)`);
+  expect(systemctlReason(outcome, 1_000)).toBe(`systemctl: ${output} (exit code 1)`);
 });

@@ -4,26 +4,26 @@ import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
 import { judgeUnit, parseSpan, parseUnit } from '#src/agents/systemd-unit.ts';
 import { createUnitGuard } from '#src/agents/unit-guard.ts';
-import { type Bed, makeBed, ports } from '#test/agents/bed.ts';
-import { makeSystemdBed, type SystemdBed } from '#test/agents/systemd-bed.ts';
+import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
+import { makeSystemdFixture, type SystemdFixture } from '#test/agents/systemd-fixture.ts';
 
-let bed: Bed;
-let init: SystemdBed;
+let fixture: Fixture;
+let init: SystemdFixture;
 beforeAll(async () => {
-  init = await makeSystemdBed();
+  init = await makeSystemdFixture();
 });
 afterAll(() => init.end());
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 const agent = agents.find('systemd');
 if (agent === undefined) throw new Error('no agent for systemd');
 const systemd = agent;
 
 const of = (name: string, attributes: Record<string, string> = {}, timeout = 10_000): Operation =>
-  bed.operation({
+  fixture.operation({
     timeout,
     attributes,
     resource: { type: 'systemd', name, attributes },

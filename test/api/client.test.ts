@@ -6,7 +6,7 @@ import { createControlClient } from '#src/api/client.ts';
 import { asControlError } from '#src/api/client-error.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { healthy } from './sample-status.ts';
-import { serve, tempFolder } from './serve.ts';
+import { serve, tempDirectory } from './serve.ts';
 
 test('status and events arrive unchanged', async () => {
   const { client, cluster } = await serve();
@@ -30,7 +30,7 @@ test('commands reach the cluster with all their fields, including names with spe
   await client.restrict({ verb: 'maintenance-off' });
   await client.reload();
   await client.reload(false);
-  expect(cluster.told).toEqual([
+  expect(cluster.received).toEqual([
     { kind: 'service', verb: 'relocate', service: 'service:a/b %ü', node: 'node2' },
     { kind: 'service', verb: 'disable', service: 'vm:x' },
     { kind: 'fence', node: 'node2', action: 'off' },
@@ -97,7 +97,7 @@ test('a follower receives stored events first, then new ones, each once and in o
 });
 
 test('without a daemon, the error includes the socket and the remedy', async () => {
-  const path = join(await tempFolder(), 'control.sock');
+  const path = join(await tempDirectory(), 'control.sock');
   const text = `picketd is not running on this host (cannot connect to ${path}). Start it with systemctl start picket; if it exits again, check journalctl -u picket`;
   await expect(createControlClient(path).status()).rejects.toMatchObject({
     kind: 'no-daemon',
@@ -117,9 +117,9 @@ test('a permission error explains how to get access', () => {
 });
 
 test('a dropped connection is distinguished from a protocol error', async () => {
-  const folder = await tempFolder();
+  const directory = await tempDirectory();
   const listen = async (name: string, answer: string | undefined): Promise<string> => {
-    const path = join(folder, name);
+    const path = join(directory, name);
     const server = createServer((socket) => {
       socket.on('error', () => {});
       socket.on('data', () => (answer === undefined ? socket.destroy() : socket.end(answer)));

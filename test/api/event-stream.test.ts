@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { KEEPALIVE } from '#src/api/event-stream.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { serve } from './serve.ts';
 
 /** Opens an event stream, and returns a function that reports the text received so far. */
@@ -18,7 +18,7 @@ function stream(socketPath: string, headers = ''): () => string {
 }
 
 test('an idle stream sends a keepalive every 15 s', async () => {
-  const clock = handClock();
+  const clock = manualClock();
   const { socketPath } = await serve({ clock });
   const text = stream(socketPath);
   await expect.poll(text).toContain(': picket events');

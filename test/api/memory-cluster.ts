@@ -22,7 +22,7 @@ import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
 
-export type Told =
+export type ReceivedCommand =
   | ({ readonly kind: 'service' } & ServiceCommand)
   | ({ readonly kind: 'fence' } & FenceCommand)
   | ({ readonly kind: 'fence-test' } & FenceTestCommand)
@@ -39,10 +39,10 @@ export type Told =
   | { readonly kind: 'restart' };
 
 export interface MemoryCluster extends ClusterControl {
-  readonly told: Told[];
+  readonly received: ReceivedCommand[];
   document: StatusDocument;
   /** Determines the result of the next commands. */
-  outcome: (told: Told) => CommandResult | Promise<CommandResult>;
+  outcome: (reports: ReceivedCommand) => CommandResult | Promise<CommandResult>;
   /** The response to DRBD. If undefined, the request never completes. */
   drbdOutcome: DrbdFencePeerResult['outcome'] | undefined;
   reloadResult: ReloadResult;
@@ -59,7 +59,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
   const kept: ClusterEvent[] = [];
   const listeners = new Set<(event: ClusterEvent) => void>();
   const cluster: MemoryCluster = {
-    told: [],
+    received: [],
     document,
     outcome: () => ({ code: 'SUCCESS', message: '', owner: 'node1' }),
     drbdOutcome: 'frozen',
@@ -90,21 +90,21 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
         message: `${name} is vm:${name}`,
       }),
       look: (names) => {
-        cluster.told.push({ kind: 'guests', names });
+        cluster.received.push({ kind: 'guests', names });
         return Promise.resolve(cluster.guestsResult);
       },
       add: (command) => {
-        cluster.told.push({ kind: 'guest-add', ...command });
+        cluster.received.push({ kind: 'guest-add', ...command });
         return Promise.resolve(cluster.guestAddResult);
       },
     },
     config: {
       push: (command) => {
-        cluster.told.push({ kind: 'config-push', ...command });
+        cluster.received.push({ kind: 'config-push', ...command });
         return Promise.resolve(cluster.pushResult);
       },
       restore: (command) => {
-        cluster.told.push({ kind: 'config-restore', ...command });
+        cluster.received.push({ kind: 'config-restore', ...command });
         return Promise.resolve(cluster.pushResult);
       },
       diff: (text, name) => Promise.resolve(text === 'broken' ? brokenFile(name) : DIFF),
@@ -124,7 +124,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     service: (command) => act({ kind: 'service', ...command }),
     fence: (command) => act({ kind: 'fence', ...command }),
     fenceTest: (command) => {
-      cluster.told.push({ kind: 'fence-test', ...command });
+      cluster.received.push({ kind: 'fence-test', ...command });
       return Promise.resolve(cluster.testResult);
     },
     confirmDown: (command) => act({ kind: 'confirm-down', ...command }),
@@ -138,22 +138,22 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
         : { code: 'NOSERVICE', message: `unknown node or service ${name}`, owner: null, answers: [] },
     drbd: {
       fencePeer: (command) => {
-        cluster.told.push({ kind: 'drbd-fence-peer', ...command });
+        cluster.received.push({ kind: 'drbd-fence-peer', ...command });
         const outcome = cluster.drbdOutcome;
         return outcome === undefined
           ? new Promise(() => {})
           : Promise.resolve({ outcome, message: 'because' });
       },
       useData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
-      synced: (command) => void cluster.told.push({ kind: 'drbd-synced', ...command }),
+      synced: (command) => void cluster.received.push({ kind: 'drbd-synced', ...command }),
     },
     restrict: (command) => act({ kind: 'restrict', ...command }),
     reload: (wait = true) => {
-      cluster.told.push({ kind: 'reload', wait });
+      cluster.received.push({ kind: 'reload', wait });
       return Promise.resolve(cluster.reloadResult);
     },
     restart: () => {
-      cluster.told.push({ kind: 'restart' });
+      cluster.received.push({ kind: 'restart' });
       return Promise.resolve({ ok: true, message: 'picketd on node1 is restarting; services keep running' });
     },
     emit: (event) => {
@@ -163,9 +163,9 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     },
     listeners: () => listeners.size,
   };
-  const act = async (told: Told): Promise<CommandResult> => {
-    cluster.told.push(told);
-    return await cluster.outcome(told);
+  const act = async (reports: ReceivedCommand): Promise<CommandResult> => {
+    cluster.received.push(reports);
+    return await cluster.outcome(reports);
   };
   return cluster;
 }

@@ -44,7 +44,7 @@ test('the node refuses an operator command from the other thread', async () => {
   const reply = new Promise((resolve) => port2.once('message', resolve));
   port2.postMessage({ id: 1, question: ['restart', []] });
   expect(await reply).toEqual({ id: 1, failed: 'Error: restart is only for operators' });
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('no response overtakes an event, and the last events are delivered on shutdown', async () => {

@@ -16,17 +16,17 @@ import { healthy } from './sample-status.ts';
 export interface Served {
   readonly cluster: MemoryCluster;
   readonly client: ControlClient;
-  readonly folder: string;
+  readonly directory: string;
   readonly socketPath: string;
   readonly server: ControlServer;
   /** The errors that the server logged. */
   readonly errors: unknown[];
 }
 
-export async function tempFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-control-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+export async function tempDirectory(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'picket-control-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 export async function serve(
@@ -39,9 +39,9 @@ export async function serve(
     at?: string;
   } = {},
 ): Promise<Served> {
-  const folder = await tempFolder();
+  const directory = await tempDirectory();
   const access = options.access ?? 'write';
-  const socketPath = options.at ?? join(folder, access === 'read' ? 'status.sock' : 'control.sock');
+  const socketPath = options.at ?? join(directory, access === 'read' ? 'status.sock' : 'control.sock');
   const cluster = options.cluster ?? memoryCluster(healthy());
   const errors: unknown[] = [];
   const log: Log = { ...SILENT, error: (fields) => errors.push(fields), child: () => log };
@@ -53,7 +53,7 @@ export async function serve(
     sockets: { claim, publish, remove },
   });
   onTestFinished(() => server.close());
-  return { cluster, client: createControlClient(socketPath), folder, socketPath, server, errors };
+  return { cluster, client: createControlClient(socketPath), directory, socketPath, server, errors };
 }
 
 export interface RawAnswer {

@@ -154,7 +154,7 @@ test.each(REFUSALS)(
     const document = JSON.parse(answer.body);
     expect(document).toMatchObject({ type: 'about:blank', status, title: expect.any(String) });
     expect(document.detail).toMatch(detail);
-    expect(cluster.told).toEqual([]);
+    expect(cluster.received).toEqual([]);
     expect(errors).toEqual([]);
   },
 );
@@ -188,7 +188,7 @@ test('the read-only socket serves queries and refuses commands', async () => {
   const answer = await ask(socketPath, 'POST', '/v1/nodes/node2/fence', '{"action":"off"}');
   expect(answer.status).toBe(403);
   expect(JSON.parse(answer.body).detail).toContain('control.sock');
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('the command socket is for its owner and group, and the read-only socket is for everyone', async () => {
@@ -219,7 +219,7 @@ test('an operation continues after its client disconnects', async () => {
   sent.destroy();
   finish({ code: 'SUCCESS', message: 'done', owner: 'node1' });
   expect((await createControlClient(socketPath).status()).cluster).toBe('an-cluster');
-  expect(cluster.told).toHaveLength(1);
+  expect(cluster.received).toHaveLength(1);
 });
 
 test('idle clients and partial requests do not block others', async () => {
@@ -251,17 +251,17 @@ test('at the connection limit, the oldest idle connection is closed, but a pendi
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
   });
-  const enter = async (words = ''): Promise<Socket> => {
+  const enter = async (message = ''): Promise<Socket> => {
     const socket = connect(socketPath);
     socket.on('error', () => {});
     socket.resume();
     await new Promise((resolve) => socket.once('connect', resolve));
-    if (words !== '') socket.write(words);
+    if (message !== '') socket.write(message);
     sockets.push(socket);
     return socket;
   };
   const held = await enter('POST /v1/services/web/enable HTTP/1.1\r\nhost: x\r\ncontent-length: 0\r\n\r\n');
-  await expect.poll(() => cluster.told).toHaveLength(1);
+  await expect.poll(() => cluster.received).toHaveLength(1);
   const oldest = await enter();
   const gone = new Promise((resolve) => oldest.once('close', resolve));
   while (sockets.length < 300) await enter();
@@ -290,7 +290,7 @@ test('event streams leave connections free for other requests', async () => {
 
 test('a daemon that starts after a crash replaces the socket that was left behind', async () => {
   const first = await serve();
-  const path = join(first.folder, 'stale.sock');
+  const path = join(first.directory, 'stale.sock');
   // This creates a socket file without a listener.
   const { createServer } = await import('node:net');
   const crashed = createServer();

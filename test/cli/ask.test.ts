@@ -9,8 +9,8 @@ function atTerminal(lines: string, typed: string): Promise<Omit<Ran, 'stderr'>> 
     import { run } from '#src/apps/cli/run.ts';
     const asker = terminalAsker();
     await run('picket', async () => { ${lines}; return 0; });`;
-  const words = `${process.execPath} --input-type=module-typescript -e "$PROGRAM"`;
-  const child = spawn('/usr/bin/script', ['-qec', words, '/dev/null'], {
+  const args = `${process.execPath} --input-type=module-typescript -e "$PROGRAM"`;
+  const child = spawn('/usr/bin/script', ['-qec', args, '/dev/null'], {
     env: { PATH: process.env['PATH'], TERM: 'dumb', PROGRAM: program },
     timeout: 60_000,
     killSignal: 'SIGKILL',

@@ -30,6 +30,6 @@ test.each([
     ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((name) => service(name, 'n2')),
     'It owns service:a, service:b, service:c, service:d, service:e and 2 more.',
   ],
-])('lists the services that may be running on n2 (%#)', (services, words) => {
-  expect(atStake({ services }, 'n2')).toBe(words);
+])('lists the services that may be running on n2 (%#)', (services, message) => {
+  expect(atStake({ services }, 'n2')).toBe(message);
 });

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 const GOOD = `<cluster name="pair" config_version="1">
@@ -25,7 +25,7 @@ const GOOD = `<cluster name="pair" config_version="1">
 `;
 
 async function fileWith(text: string | Uint8Array): Promise<string> {
-  const path = join(await tempFolder(), 'cluster.xml');
+  const path = join(await tempDirectory(), 'cluster.xml');
   await writeFile(path, text);
   return path;
 }
@@ -86,14 +86,14 @@ test('on a node, a service address that belongs to the host is an error', async 
 });
 
 test('the installed file must list this host, and missing programs are reported only on a node', async () => {
-  const folder = await tempFolder();
+  const directory = await tempDirectory();
   const path = '/etc/picket/cluster.xml';
   const lacking = GOOD.replace('/bin/sleep 1000', '/opt/nowhere/run');
-  await mkdir(join(folder, 'picket'));
-  await writeFile(join(folder, 'picket/cluster.xml'), lacking);
+  await mkdir(join(directory, 'picket'));
+  await writeFile(join(directory, 'picket/cluster.xml'), lacking);
   // Simulates another host, with its own name and the file at the path that the daemon reads.
   const onHost = (name: string, file: string) => {
-    const host = `hostname ${name}; cp -a /etc/. ${folder}; mount --bind ${folder} /etc`;
+    const host = `hostname ${name}; cp -a /etc/. ${directory}; mount --bind ${directory} /etc`;
     return runCli('/usr/bin/unshare', ['-mun', 'sh', '-c', `${host}; exec ${BIN}/picket check ${file}`]);
   };
   const stranger = await onHost('alpha', path);
@@ -157,8 +157,13 @@ test('--json reports the same problems', async () => {
 });
 
 test('a path that is not a cluster.xml is reported without a stack trace', async () => {
-  const folder = await tempFolder();
-  for (const path of [folder, join(folder, 'missing.xml'), await fileWith(''), await fileWith('not xml')]) {
+  const directory = await tempDirectory();
+  for (const path of [
+    directory,
+    join(directory, 'missing.xml'),
+    await fileWith(''),
+    await fileWith('not xml'),
+  ]) {
     const { code, stdout, stderr } = await runCli('picket', ['check', path]);
     expect(code).toBe(1);
     expect(stdout).toBe('');
@@ -169,8 +174,8 @@ test('a path that is not a cluster.xml is reported without a stack trace', async
 });
 
 test('keygen creates a different key each time, readable only by its owner', async () => {
-  const folder = await tempFolder();
-  const paths = [join(folder, 'one'), join(folder, 'two')];
+  const directory = await tempDirectory();
+  const paths = [join(directory, 'one'), join(directory, 'two')];
   for (const path of paths) {
     const { code, stdout } = await runCli('picket', ['keygen', path]);
     expect(code).toBe(0);
@@ -184,7 +189,7 @@ test('keygen creates a different key each time, readable only by its owner', asy
 });
 
 test('keygen overwrites a key only with --force', async () => {
-  const path = join(await tempFolder(), 'authkey');
+  const path = join(await tempDirectory(), 'authkey');
   await writeFile(path, 'the old one');
   const { code, stderr } = await runCli('picket', ['keygen', path]);
   expect(code).toBe(1);
@@ -195,9 +200,9 @@ test('keygen overwrites a key only with --force', async () => {
 });
 
 test('keygen reports a missing directory', async () => {
-  const folder = await tempFolder();
-  await mkdir(join(folder, 'sub'));
-  const { code, stderr } = await runCli('picket', ['keygen', join(folder, 'nowhere', 'key')]);
+  const directory = await tempDirectory();
+  await mkdir(join(directory, 'sub'));
+  const { code, stderr } = await runCli('picket', ['keygen', join(directory, 'nowhere', 'key')]);
   expect(code).toBe(1);
   expect(stderr).toMatch(/^picket: cannot .*\(ENOENT\)\n$/);
 });

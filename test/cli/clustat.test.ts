@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, NOW, node, service } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const LONG_NAME = 'node2.a-rather-long-domain-name.example.com';
@@ -177,7 +177,7 @@ test('handles -I, -v, -h and usage errors', async () => {
 });
 
 test("without a daemon it prints rgmanager's error, followed by Picket's", async () => {
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const ran = await runCli('clustat', [], { socket });
   expect(ran).toMatchObject({ code: 1, stdout: '' });
   expect(ran.stderr.split('\n')[0]).toBe('Could not connect to CMAN: No such file or directory');

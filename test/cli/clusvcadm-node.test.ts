@@ -40,7 +40,7 @@ test.each([
   ['node20', 'No matches'],
   ['west.c.example.com', 'No matches'],
   ['node1-old.example.com', 'No matches'],
-])('%s matches no single node', (wanted, said) => {
-  const lines = [`'${wanted}' not in membership list`, `${said} for '${wanted}' found`];
+])('%s matches no single node', (wanted, output) => {
+  const lines = [`'${wanted}' not in membership list`, `${output} for '${wanted}' found`];
   expect(matchNode(wanted, MEMBERS)).toEqual({ kind: 'none', lines });
 });

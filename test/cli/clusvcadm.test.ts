@@ -1,10 +1,10 @@
 /** clusvcadm has rgmanager's output and exit codes, so that existing scripts keep working. */
 import { expect, test } from 'vitest';
 import type { ResultCode } from '#src/api/types/result-code.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
-const LINES: readonly (readonly [args: string, owner: string | null, stdout: string, told: object])[] = [
+const LINES: readonly (readonly [args: string, owner: string | null, stdout: string, reports: object])[] = [
   [
     '-e web',
     'node1',
@@ -92,13 +92,13 @@ const LINES: readonly (readonly [args: string, owner: string | null, stdout: str
   ['-q -d web', null, '', { verb: 'disable', service: 'service:web' }],
 ];
 
-test.each(LINES)('clusvcadm %s prints what rgmanager printed', async (args, owner, stdout, told) => {
+test.each(LINES)('clusvcadm %s prints what rgmanager printed', async (args, owner, stdout, reports) => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = () => ({ code: 'SUCCESS', message: 'done', owner });
   const ran = await runCli('clusvcadm', args.split(' '), { socket: socketPath, env: { SUDO_USER: 'erika' } });
   expect(ran).toEqual({ code: 0, stdout, stderr: '' });
-  expect(cluster.told).toHaveLength(1);
-  expect(cluster.told).toEqual([{ kind: 'service', who: 'erika', ...told }]);
+  expect(cluster.received).toHaveLength(1);
+  expect(cluster.received).toEqual([{ kind: 'service', who: 'erika', ...reports }]);
 });
 
 const RESULTS: readonly (readonly [code: ResultCode, exit: number, text: string])[] = [
@@ -140,7 +140,7 @@ test.each(NODES)('-n %s is not guessed', async (name, code, stdout) => {
     stdout,
     stderr: '',
   });
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('-n accepts an unambiguous prefix', async () => {
@@ -157,28 +157,35 @@ test('-n accepts an unambiguous prefix', async () => {
   );
 });
 
-const LOCKS: readonly (readonly [args: string, locked: boolean, stdout: string, told: readonly object[]])[] =
-  [
-    ['-l', false, 'Resource groups locked\n', [{ kind: 'restrict', verb: 'lock', who: 'erika' }]],
-    ['-u', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
-    ['-S', true, 'Resource groups locked\n', []],
-    ['-S', false, 'Resource groups unlocked\n', []],
-    // These options take effect immediately, regardless of the others.
-    ['-e web -q -l', false, '', [{ kind: 'restrict', verb: 'lock', who: 'erika' }]],
-    ['-u -d web', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
-  ];
+const LOCKS: readonly (readonly [
+  args: string,
+  locked: boolean,
+  stdout: string,
+  reports: readonly object[],
+])[] = [
+  ['-l', false, 'Resource groups locked\n', [{ kind: 'restrict', verb: 'lock', who: 'erika' }]],
+  ['-u', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
+  ['-S', true, 'Resource groups locked\n', []],
+  ['-S', false, 'Resource groups unlocked\n', []],
+  // These options take effect immediately, regardless of the others.
+  ['-e web -q -l', false, '', [{ kind: 'restrict', verb: 'lock', who: 'erika' }]],
+  ['-u -d web', true, 'Resource groups unlocked\n', [{ kind: 'restrict', verb: 'unlock', who: 'erika' }]],
+];
 
-test.each(LOCKS)('clusvcadm %s (locked: %s) sets or prints the lock', async (args, locked, stdout, told) => {
-  const { socketPath, cluster } = await serve();
-  if (locked) cluster.document = { ...cluster.document, locked: { who: 'root', since: 1 } };
-  const env = { SUDO_USER: 'erika' };
-  expect(await runCli('clusvcadm', args.split(' '), { socket: socketPath, env })).toEqual({
-    code: 0,
-    stdout,
-    stderr: '',
-  });
-  expect(cluster.told).toEqual(told);
-});
+test.each(LOCKS)(
+  'clusvcadm %s (locked: %s) sets or prints the lock',
+  async (args, locked, stdout, reports) => {
+    const { socketPath, cluster } = await serve();
+    if (locked) cluster.document = { ...cluster.document, locked: { who: 'root', since: 1 } };
+    const env = { SUDO_USER: 'erika' };
+    expect(await runCli('clusvcadm', args.split(' '), { socket: socketPath, env })).toEqual({
+      code: 0,
+      stdout,
+      stderr: '',
+    });
+    expect(cluster.received).toEqual(reports);
+  },
+);
 
 test.each([
   ['-l', 'Lock operation failed\n'],
@@ -213,12 +220,12 @@ test('-M requires a node that is online', async () => {
   cluster.document = { ...full, view: view && { ...view, members: ['node1'] } };
   expect(await migrate('-n', 'node2')).toEqual({ code: 1, stdout: "'node2' is offline\n", stderr: '' });
   cluster.document = full;
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
   expect(await migrate('-n', 'node2')).toMatchObject({
     code: 0,
     stdout: 'Trying to migrate service:web to node2...Success\n',
   });
-  expect(cluster.told).toMatchObject([{ verb: 'migrate', service: 'service:web', node: 'node2' }]);
+  expect(cluster.received).toMatchObject([{ verb: 'migrate', service: 'service:web', node: 'node2' }]);
 });
 
 test('a usage error prints the usage and exits with 1', async () => {
@@ -241,7 +248,7 @@ test('-v prints the version, -F excludes -n', async () => {
 });
 
 test("without a daemon it prints rgmanager's error, followed by Picket's", async () => {
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const ran = await runCli('clusvcadm', ['-e', 'web'], { socket });
   expect(ran.code).toBe(1);
   expect(ran.stdout).toBe('');

@@ -58,7 +58,7 @@ describe('names', () => {
     const { socketPath, cluster } = await serve();
     cluster.outcome = () => ({ code: 'SUCCESS', message: 'done', owner: null });
     expect(await runCli('picket', line.split(' '), { socket: socketPath })).toMatchObject({ code: 0 });
-    expect(cluster.told).toMatchObject([request]);
+    expect(cluster.received).toMatchObject([request]);
   });
 
   test('picket service list --json prints the services', async () => {

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const HA_CF = `keepalive 1
@@ -18,30 +18,33 @@ const ADDRESSES = ['--address', 'alpha=10.0.0.1', '--address', 'beta=10.0.0.2'];
 
 async function set(
   haCf = HA_CF,
-): Promise<{ folder: string; run: (...more: readonly string[]) => Promise<Ran> }> {
-  const folder = await tempFolder();
-  await writeFile(join(folder, 'ha.cf'), haCf);
-  await writeFile(join(folder, 'haresources'), 'alpha 10.0.0.5/24 Filesystem::/dev/sdb1::/srv::ext4 httpd\n');
-  await writeFile(join(folder, 'authkeys'), 'auth 1\n1 sha1 SecretOfHeartbeat\n');
+): Promise<{ directory: string; run: (...more: readonly string[]) => Promise<Ran> }> {
+  const directory = await tempDirectory();
+  await writeFile(join(directory, 'ha.cf'), haCf);
+  await writeFile(
+    join(directory, 'haresources'),
+    'alpha 10.0.0.5/24 Filesystem::/dev/sdb1::/srv::ext4 httpd\n',
+  );
+  await writeFile(join(directory, 'authkeys'), 'auth 1\n1 sha1 SecretOfHeartbeat\n');
   const words = [
     'config',
     'import',
     '--ha.cf',
-    join(folder, 'ha.cf'),
+    join(directory, 'ha.cf'),
     '--haresources',
-    join(folder, 'haresources'),
+    join(directory, 'haresources'),
   ];
-  return { folder, run: (...more) => runCli('picket', [...words, ...more]) };
+  return { directory, run: (...more) => runCli('picket', [...words, ...more]) };
 }
 
 const mode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
 test('writes a valid cluster.xml, and a new key and password files that only root can read', async () => {
-  const { folder, run } = await set();
-  const output = join(folder, 'cluster.xml');
-  const ran = await run('--authkeys', join(folder, 'authkeys'), ...ADDRESSES, '--output', output);
+  const { directory, run } = await set();
+  const output = join(directory, 'cluster.xml');
+  const ran = await run('--authkeys', join(directory, 'authkeys'), ...ADDRESSES, '--output', output);
   expect(ran).toMatchObject({ code: 0, stdout: '' });
-  expect(readdirSync(folder).sort()).toEqual([
+  expect(readdirSync(directory).sort()).toEqual([
     'authkey',
     'authkeys',
     'cluster.xml',
@@ -51,11 +54,11 @@ test('writes a valid cluster.xml, and a new key and password files that only roo
     'haresources',
   ]);
   expect(
-    ['authkey', 'fence-ipmi-alpha.passwd', 'cluster.xml'].map((name) => mode(join(folder, name))),
+    ['authkey', 'fence-ipmi-alpha.passwd', 'cluster.xml'].map((name) => mode(join(directory, name))),
   ).toEqual(['600', '600', '644']);
-  expect(await readFile(join(folder, 'fence-ipmi-beta.passwd'), 'utf8')).toBe('secret-of-beta\n');
+  expect(await readFile(join(directory, 'fence-ipmi-beta.passwd'), 'utf8')).toBe('secret-of-beta\n');
   const xml = await readFile(output, 'utf8');
-  const key = (await readFile(join(folder, 'authkey'), 'utf8')).trim().split(' ').at(-1) ?? '';
+  const key = (await readFile(join(directory, 'authkey'), 'utf8')).trim().split(' ').at(-1) ?? '';
   expect(key).toMatch(/^[0-9a-f]{64}$/);
   for (const secret of ['secret-of', 'SecretOfHeartbeat', key]) {
     expect(xml).not.toContain(secret);
@@ -68,37 +71,42 @@ test('writes a valid cluster.xml, and a new key and password files that only roo
 });
 
 test('without --output the file goes to standard output and the notes to standard error', async () => {
-  const { folder, run } = await set();
+  const { directory, run } = await set();
   const { code, stdout, stderr } = await run(...ADDRESSES);
   expect(code).toBe(0);
   expect(stdout).toMatch(/^<\?xml .*<\/cluster>\n$/s);
   expect(stderr).toContain('note: write the password to /etc/picket/fence-ipmi-alpha.passwd with mode 0600');
-  expect(readdirSync(folder).sort()).toEqual(['authkeys', 'ha.cf', 'haresources']);
-  const path = join(folder, 'copy.xml');
+  expect(readdirSync(directory).sort()).toEqual(['authkeys', 'ha.cf', 'haresources']);
+  const path = join(directory, 'copy.xml');
   await writeFile(path, stdout);
   expect((await runCli('picket', ['check', path])).code).toBe(0);
 });
 
 test('writes nothing if one of the files exists', async () => {
-  const { folder, run } = await set();
-  await writeFile(join(folder, 'fence-ipmi-beta.passwd'), 'mine');
-  const output = join(folder, 'cluster.xml');
+  const { directory, run } = await set();
+  await writeFile(join(directory, 'fence-ipmi-beta.passwd'), 'mine');
+  const output = join(directory, 'cluster.xml');
   const { code, stderr } = await run(...ADDRESSES, '--output', output);
   expect(code).toBe(1);
   expect(stderr).toContain('fence-ipmi-beta.passwd: the file already exists and will not be overwritten');
-  expect(await readFile(join(folder, 'fence-ipmi-beta.passwd'), 'utf8')).toBe('mine');
-  expect(readdirSync(folder).sort()).toEqual(['authkeys', 'fence-ipmi-beta.passwd', 'ha.cf', 'haresources']);
+  expect(await readFile(join(directory, 'fence-ipmi-beta.passwd'), 'utf8')).toBe('mine');
+  expect(readdirSync(directory).sort()).toEqual([
+    'authkeys',
+    'fence-ipmi-beta.passwd',
+    'ha.cf',
+    'haresources',
+  ]);
 });
 
 test('reports all errors together and writes nothing', async () => {
-  const { folder, run } = await set(HA_CF.replace('keepalive 1', 'keepalve 1'));
-  const { code, stdout, stderr } = await run('--output', join(folder, 'cluster.xml'));
+  const { directory, run } = await set(HA_CF.replace('keepalive 1', 'keepalve 1'));
+  const { code, stdout, stderr } = await run('--output', join(directory, 'cluster.xml'));
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   expect(stderr.split('\n').slice(0, 2)).toEqual([
-    `error: ${folder}/ha.cf:1: "keepalve" is not an ha.cf directive (did you mean "keepalive"?)`,
-    `error: ${folder}/ha.cf:3: the node addresses on eth0 are unknown. Add --address alpha=IP --address beta=IP`,
+    `error: ${directory}/ha.cf:1: "keepalve" is not an ha.cf directive (did you mean "keepalive"?)`,
+    `error: ${directory}/ha.cf:3: the node addresses on eth0 are unknown. Add --address alpha=IP --address beta=IP`,
   ]);
-  expect(readdirSync(folder)).not.toContain('cluster.xml');
+  expect(readdirSync(directory)).not.toContain('cluster.xml');
 });
 
 test('--json reports the same result', async () => {
@@ -116,12 +124,12 @@ test('--json reports the same result', async () => {
 });
 
 test('only root can read cluster.xml if it must contain a secret', async () => {
-  const { folder, run } = await set(
+  const { directory, run } = await set(
     HA_CF.replace(/^stonith_host.*\n/gm, '').concat(
       'stonith_host * apcmastersnmp 10.9.0.9 161 community-word\n',
     ),
   );
-  const output = join(folder, 'cluster.xml');
+  const output = join(directory, 'cluster.xml');
   const { code, stderr } = await run(...ADDRESSES, '--outlet', 'alpha=1', 'beta=2', '--output', output);
   expect(code, stderr).toBe(0);
   expect(mode(output)).toBe('600');
@@ -131,11 +139,11 @@ test('only root can read cluster.xml if it must contain a secret', async () => {
 test.each([
   [['--address', 'alpha'], '--address must be NODE=IP'],
   [['--outlet', 'alpha'], '--outlet must be NODE=PLUG'],
-])('usage error %j exits with 2', async (words, said) => {
+])('usage error %j exits with 2', async (words, output) => {
   const { run } = await set();
   const { code, stderr } = await run(...words);
   expect(code).toBe(2);
-  expect(stderr).toContain(said);
+  expect(stderr).toContain(output);
 });
 
 test('a missing file is reported by name', async () => {
@@ -145,15 +153,15 @@ test('a missing file is reported by name', async () => {
 });
 
 test('files saved on Windows produce the same cluster.xml, and an unknown encoding is reported with its line', async () => {
-  const { folder, run } = await set();
+  const { directory, run } = await set();
   const clean = await run(...ADDRESSES);
-  await writeFile(join(folder, 'ha.cf'), `\uFEFF${HA_CF.replaceAll('\n', '\r\n')}`, 'utf16le');
+  await writeFile(join(directory, 'ha.cf'), `\uFEFF${HA_CF.replaceAll('\n', '\r\n')}`, 'utf16le');
   expect(await run(...ADDRESSES)).toEqual(clean);
-  await writeFile(join(folder, 'ha.cf'), HA_CF.replaceAll(' ', '\u00A0').replaceAll('\n', '\u200B\r'));
+  await writeFile(join(directory, 'ha.cf'), HA_CF.replaceAll(' ', '\u00A0').replaceAll('\n', '\u200B\r'));
   expect(await run(...ADDRESSES)).toEqual(clean);
-  await writeFile(join(folder, 'ha.cf'), `# B\u00FCro\n${HA_CF}`, 'latin1');
+  await writeFile(join(directory, 'ha.cf'), `# B\u00FCro\n${HA_CF}`, 'latin1');
   expect((await run(...ADDRESSES)).code).toBe(0);
-  await writeFile(join(folder, 'ha.cf'), `# B\u00FCro\n${HA_CF}`.replace('alpha', '\u00E4lpha'), 'latin1');
+  await writeFile(join(directory, 'ha.cf'), `# B\u00FCro\n${HA_CF}`.replace('alpha', '\u00E4lpha'), 'latin1');
   const { code, stderr } = await run(...ADDRESSES);
   expect(code).toBe(1);
   expect(stderr).toContain(

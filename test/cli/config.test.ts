@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 async function file(text: string): Promise<string> {
-  const path = join(await tempFolder(), 'cluster.xml');
+  const path = join(await tempDirectory(), 'cluster.xml');
   writeFileSync(path, text);
   return path;
 }
@@ -54,7 +54,7 @@ test('diff lists what would stop and start, and changes nothing', async () => {
     'applied immediately: how node2 is fenced',
     '',
   ]);
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('diff of a file with errors prints them with file and line', async () => {
@@ -73,7 +73,7 @@ test('push sends the file, the user and the reason', async () => {
   const ran = await runCli('picket', args, { socket: socketPath, env: { SUDO_USER: 'alice' } });
   expect(ran).toEqual({ code: 0, stdout: 'version 10 is active\n', stderr: '' });
   const command = { text: '<cluster name="x"/>', name: path, who: 'alice on node1', why: 'more memory' };
-  expect(cluster.told).toEqual([{ kind: 'config-push', ...command }]);
+  expect(cluster.received).toEqual([{ kind: 'config-push', ...command }]);
 });
 
 test('a refused push shows every reason and exits with 1, also as JSON', async () => {
@@ -100,7 +100,7 @@ test('restore sends the version, the user and the reason', async () => {
   const ran = await runCli('picket', args, { socket: socketPath, env: { SUDO_USER: 'alice' } });
   expect(ran).toEqual({ code: 0, stdout: 'version 10 is active\n', stderr: '' });
   const command = { version: 8, who: 'alice on node1', why: 'the new one was wrong' };
-  expect(cluster.told).toEqual([{ kind: 'config-restore', ...command }]);
+  expect(cluster.received).toEqual([{ kind: 'config-restore', ...command }]);
   const wrong = await runCli('picket', ['config', 'restore', 'old'], { socket: socketPath });
   expect(wrong).toMatchObject({ code: 2, stderr: expect.stringContaining('config history') });
 });
@@ -110,10 +110,10 @@ test("restore requires either a version or --file, which restores only this node
   const restore = (...args: readonly string[]) =>
     runCli('picket', ['config', 'restore', ...args], { socket: socketPath, env: { SUDO_USER: 'alice' } });
   expect(await restore('--file')).toMatchObject({ code: 0, stderr: '' });
-  expect(cluster.told).toEqual([{ kind: 'config-restore', file: true, who: 'alice on node1', why: '' }]);
+  expect(cluster.received).toEqual([{ kind: 'config-restore', file: true, who: 'alice on node1', why: '' }]);
   for (const args of [[], ['8', '--file']])
     expect(await restore(...args)).toMatchObject({ code: 2, stderr: expect.stringContaining('--file') });
-  expect(cluster.told).toHaveLength(1);
+  expect(cluster.received).toHaveLength(1);
 });
 
 test('push sends a large file unchanged, including its byte order mark', async () => {
@@ -122,7 +122,7 @@ test('push sends a large file unchanged, including its byte order mark', async (
   const path = await file(text);
   const { code } = await runCli('picket', ['config', 'push', path, '--quiet'], { socket: socketPath });
   expect(code).toBe(0);
-  expect(cluster.told).toMatchObject([{ kind: 'config-push', text }]);
+  expect(cluster.received).toMatchObject([{ kind: 'config-push', text }]);
 });
 
 test('history lists each version with its user and reason', async () => {

@@ -18,7 +18,7 @@ test('confirm-down warns, and continues once the node name is typed', async () =
   expect(stdout).toContain('It owns service:db.');
   expect(stdout).toContain('node2 is recorded as down');
   expect(code).toBe(0);
-  expect(cluster.told).toMatchObject([{ kind: 'confirm-down', node: 'node2' }]);
+  expect(cluster.received).toMatchObject([{ kind: 'confirm-down', node: 'node2' }]);
 });
 
 test.each(['yes\n', 'node1\n', '\n', '\x04'])('confirm-down does nothing on the answer %j', async (typed) => {
@@ -26,7 +26,7 @@ test.each(['yes\n', 'node1\n', '\n', '\x04'])('confirm-down does nothing on the 
   const { code, stdout } = await atTerminal(socketPath, 'confirm-down node2', typed);
   expect(code).toBe(1);
   expect(stdout).toContain('nothing was changed');
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('without a terminal, --yes is required', async () => {
@@ -39,14 +39,14 @@ test('without a terminal, --yes is required', async () => {
     expect(code).toBe(2);
     expect(stderr).toContain('--yes');
   }
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('the record names the confirming user, even under sudo', async () => {
   const { socketPath, cluster } = await serve({ cluster: memoryCluster(wounded()) });
   const env = { USER: 'root', SUDO_USER: 'erika' };
   await runCli('picket', ['confirm-down', 'node2', '--yes'], { socket: socketPath, env });
-  expect(cluster.told).toEqual([{ kind: 'confirm-down', node: 'node2', who: 'erika' }]);
+  expect(cluster.received).toEqual([{ kind: 'confirm-down', node: 'node2', who: 'erika' }]);
 });
 
 test('an unknown node is rejected with the list of nodes', async () => {
@@ -54,14 +54,14 @@ test('an unknown node is rejected with the list of nodes', async () => {
   const { code, stderr } = await runCli('picket', ['fence', 'nod2', '--yes'], { socket: socketPath });
   expect(code).toBe(1);
   expect(stderr).toBe('picket: unknown node nod2. The cluster nodes are node1, node2\n');
-  expect(cluster.told).toEqual([]);
+  expect(cluster.received).toEqual([]);
 });
 
 test('fence reboots the node unless --off is given', async () => {
   const { socketPath, cluster } = await serve();
   await runCli('picket', ['fence', 'node2', '--yes'], { socket: socketPath });
   await runCli('picket', ['fence', 'node2', '--yes', '--off'], { socket: socketPath });
-  expect(cluster.told).toEqual([
+  expect(cluster.received).toEqual([
     { kind: 'fence', node: 'node2', action: 'reboot' },
     { kind: 'fence', node: 'node2', action: 'off' },
   ]);
@@ -85,7 +85,7 @@ test('fence --test does not prompt, prints every fence path, and fails if one of
   const { code, stdout } = await runCli('picket', ['fence', 'node2', '--test'], { socket: socketPath, env });
   expect(code).toBe(1);
   await expect(stdout).toMatchFileSnapshot('golden/fence-test.txt');
-  expect(cluster.told).toMatchObject([{ kind: 'fence-test', node: 'node2' }]);
+  expect(cluster.received).toMatchObject([{ kind: 'fence-test', node: 'node2' }]);
   cluster.testResult = {
     ...cluster.testResult,
     code: 'SUCCESS',
@@ -112,6 +112,6 @@ test.each(['--off', '--reboot'])(
       socket: socketPath,
     });
     expect(code).toBe(2);
-    expect(cluster.told).toEqual([]);
+    expect(cluster.received).toEqual([]);
   },
 );

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 
 interface Dialog extends Asker {
-  readonly said: readonly string[];
+  readonly output: readonly string[];
   /** The expected prompts that have not appeared. */
   readonly left: () => readonly string[];
 }
@@ -11,17 +11,17 @@ interface Dialog extends Asker {
 /** Each turn is the start of a prompt and its answer, where '' is Enter. An unexpected prompt fails the test. */
 export function dialog(...turns: readonly (readonly [question: string, answer: string])[]): Dialog {
   const open = [...turns];
-  const said: string[] = [];
+  const output: string[] = [];
   const next = (question: string): string => {
     const [expected = 'no question', answer = ''] = open.shift() ?? [];
     expect(question.trim()).toMatch(new RegExp(`^${expected}`));
     return answer;
   };
   return {
-    said,
+    output,
     left: () => open.map(([question]) => question),
     ask: async (question, proposal) => next(question) || (proposal ?? ''),
     secret: async (question) => next(question),
-    print: (text) => void said.push(text),
+    print: (text) => void output.push(text),
   };
 }

@@ -151,11 +151,11 @@ describe('a node', () => {
   });
 
   test('with an earlier version is a warning, and one that does not respond is an error', () => {
-    const told = (problem: string): DoctorNode => ({ node: 'node2', problem, look: null, clock: null });
-    expect(judged(FIRST, told("its version can't tell"))).toEqual([
+    const reports = (problem: string): DoctorNode => ({ node: 'node2', problem, look: null, clock: null });
+    expect(judged(FIRST, reports("its version can't tell"))).toEqual([
       'warning node2: cannot check the host of node2: its picketd is too old | on node2: picket --version',
     ]);
-    expect(judged(FIRST, told('it did not answer: no answer within 20 s'))).toEqual([
+    expect(judged(FIRST, reports('it did not answer: no answer within 20 s'))).toEqual([
       'error node2: node2: it did not answer: no answer within 20 s | on node2: systemctl status picket',
     ]);
   });
@@ -332,7 +332,7 @@ describe('the cluster', () => {
   });
 
   test('reports directives and clocks once, although the status also warns about them', () => {
-    const said = { who: 'root', since: NOW - 60_000 };
+    const directive = { who: 'root', since: NOW - 60_000 };
     const frozen = 'service:db is frozen by root: not monitored, so it may be down; not restarted, not moved';
     const resting = 'node2 is in standby by root: it takes no services, also when another node fails';
     const thaw = { command: ['picket', 'thaw', 'service:db'] };
@@ -344,8 +344,8 @@ describe('the cluster', () => {
     ];
     const advice = [thaw, online].map((step, index) => ({ warning: warnings[index] ?? '', steps: [step] }));
     const status = healthy({
-      nodes: [node(1), node(2, { standby: said })],
-      services: [service('service:db', { frozen: true, frozenBy: said })],
+      nodes: [node(1), node(2, { standby: directive })],
+      services: [service('service:db', { frozen: true, frozenBy: directive })],
       warnings,
       advice,
     });
@@ -377,10 +377,10 @@ describe('the cluster', () => {
   });
 
   test('reports a warning once and without its remedy, whichever node reports it', () => {
-    const said = 'the log of a service is too long. To see it: ls -l /var/log';
+    const directive = 'the log of a service is too long. To see it: ls -l /var/log';
     const steps = [{ command: ['ls', '-l', '/var/log'], on: 'node1' }];
-    const here = healthy({ ...CALM, warnings: [said], advice: [{ warning: said, steps }] });
-    const warning = `node1: ${said}`;
+    const here = healthy({ ...CALM, warnings: [directive], advice: [{ warning: directive, steps }] });
+    const warning = `node1: ${directive}`;
     const there = healthy({ ...CALM, node: 'node2', warnings: [warning], advice: [{ warning, steps }] });
     expect(judged(here, there)).toEqual([
       'error node1: the log of a service is too long | on node1: ls -l /var/log',
@@ -496,7 +496,7 @@ quorum:       quorate with node1 and node2
 links:        bcn and sn are up in both directions
 services:     1 started
 `);
-    expect(cluster.told).toEqual([]);
+    expect(cluster.received).toEqual([]);
   });
 
   test('prints problems first, with their commands, and exits with 1', async () => {

@@ -5,7 +5,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';
 import { BIN, type Ran, runCli } from './run-cli.ts';
 
@@ -47,27 +47,27 @@ test.each([
   const ran = await handler(socketPath, ENV_84);
   expect(ran).toMatchObject({ code, stdout: '', stderr: expect.stringContaining('r0: because') });
   const call = { kind: 'drbd-fence-peer', resource: 'r0', names: ['node2'], address: '10.99.0.2' };
-  expect(cluster.told).toEqual([{ ...call, patience: 1_000 }]);
+  expect(cluster.received).toEqual([{ ...call, patience: 1_000 }]);
 });
 
 test('DRBD 9 identifies the peer by its node ID', async () => {
   const { socketPath, cluster } = await serve();
   await handler(socketPath, ENV_9);
-  expect(cluster.told).toMatchObject([{ resource: 'r0', names: ['node2'], peerId: 1 }]);
+  expect(cluster.received).toMatchObject([{ resource: 'r0', names: ['node2'], peerId: 1 }]);
 });
 
 test('without a daemon it exits with 1 within the timeout, and leaves a note for the next daemon', async () => {
-  const folder = await tempFolder();
-  const ran = await handler(`${folder}/run/control.sock`, ENV_84);
+  const directory = await tempDirectory();
+  const ran = await handler(`${directory}/run/control.sock`, ENV_84);
   expect(ran).toMatchObject({ code: 1, stderr: expect.stringContaining('picketd is not running') });
-  expect(await readdir(`${folder}/run`)).toEqual([expect.stringMatching(/^drbd-call-.*r0.*\.json$/)]);
+  expect(await readdir(`${directory}/run`)).toEqual([expect.stringMatching(/^drbd-call-.*r0.*\.json$/)]);
 });
 
 test('the request is retried if the daemon restarts in time', async () => {
   const first = await serve();
   first.cluster.drbdOutcome = undefined;
   const ran = handler(first.socketPath, ENV_84, ['--timeout', '20']);
-  await until('the handler asks', () => first.cluster.told[0]);
+  await until('the handler asks', () => first.cluster.received[0]);
   await first.server.close();
   const again = await serve({ at: first.socketPath });
   again.cluster.drbdOutcome = 'fenced';
@@ -81,7 +81,7 @@ test('a repeated call makes the previous one exit with 1, while calls for other 
   const calls: Promise<Ran>[] = [];
   for (const env of [ENV_84, { ...ENV_84, DRBD_RESOURCE: 'r1' }, ENV_9, ENV_84]) {
     calls.push(handler(socketPath, env, ['--timeout', '60']));
-    await until('the handler asks', () => cluster.told[calls.length - 1]);
+    await until('the handler asks', () => cluster.received[calls.length - 1]);
   }
   const [earlier, ...others] = calls;
   expect(await earlier).toMatchObject({ code: 1, stderr: expect.stringContaining('the handler again') });
@@ -101,11 +101,11 @@ test('a process that reuses the PID of an earlier call is not killed', async () 
 });
 
 test('a request to a hung daemon times out', async () => {
-  const folder = await tempFolder();
+  const directory = await tempDirectory();
   const server = createServer(() => {});
   onTestFinished(() => void server.close());
-  await new Promise<void>((resolve) => server.listen(`${folder}/control.sock`, resolve));
-  expect(await handler(`${folder}/control.sock`, ENV_84)).toMatchObject({
+  await new Promise<void>((resolve) => server.listen(`${directory}/control.sock`, resolve));
+  expect(await handler(`${directory}/control.sock`, ENV_84)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('did not respond'),
   });
@@ -115,21 +115,21 @@ test.each([
   ['not called by DRBD', { PATH: ENV_84.PATH }, [], 'DRBD_RESOURCE is not set'],
   ['a wrong option', ENV_84, ['--timout', '9'], 'usage: picket-drbd-fence-peer'],
   ['a zero timeout', ENV_84, ['--timeout', '0'], 'usage: picket-drbd-fence-peer'],
-] as const)('%s: exit code 1', async (_what, env, args, words) => {
+] as const)('%s: exit code 1', async (_what, env, args, message) => {
   const { socketPath } = await serve();
   expect(await handler(socketPath, env, args)).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining(words),
+    stderr: expect.stringContaining(message),
   });
 });
 
 // Node.js exits with 5 or 7 on internal errors, which DRBD would interpret as "assumed dead" and "was fenced".
 test.each([3, 4, 5, 6, 7, 0, 137])('the handler exits with 1 if the runtime exits with %i', async (code) => {
-  const folder = await tempFolder();
-  const words = code === 0 ? 'not fenced' : 'fenced';
-  const command = `mkdir -p "${folder}/bin" && cp "${BIN}/picket-drbd-fence-peer" "${folder}/bin/handler" &&
-    printf '#!/bin/sh\\necho ${words}\\nexit ${code}\\n' > "${folder}/bin/node" && chmod +x "${folder}/bin/node" &&
-    exec "${folder}/bin/handler"`;
+  const directory = await tempDirectory();
+  const message = code === 0 ? 'not fenced' : 'fenced';
+  const command = `mkdir -p "${directory}/bin" && cp "${BIN}/picket-drbd-fence-peer" "${directory}/bin/handler" &&
+    printf '#!/bin/sh\\necho ${message}\\nexit ${code}\\n' > "${directory}/bin/node" && chmod +x "${directory}/bin/node" &&
+    exec "${directory}/bin/handler"`;
   expect((await runCli('/bin/sh', ['-c', command])).code).toBe(1);
 });
 
@@ -145,7 +145,7 @@ test('the daemon is notified after a resync, and a failure does not block DRBD',
   const run = (socket: string, args: readonly string[]): Promise<Ran> =>
     runCli('picket-drbd-unfence-peer', args, { socket, env: ENV_84 });
   expect(await run(socketPath, ['after-resync-target'])).toEqual({ code: 0, stdout: '', stderr: '' });
-  expect(cluster.told).toEqual([{ kind: 'drbd-synced', resource: 'r0', handler: 'after-resync-target' }]);
+  expect(cluster.received).toEqual([{ kind: 'drbd-synced', resource: 'r0', handler: 'after-resync-target' }]);
   expect(await run('/nowhere/control.sock', [])).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('picketd is not running'),
@@ -172,6 +172,6 @@ test.each([
     const until = Math.floor((await uptime()) + seconds);
     await writeFile(`${socketPath.replace(/\/[^/]*$/, '')}/drbd-off-r0`, `${until} ${off}\n`);
     expect((await handler(socketPath, env)).code).toBe(code);
-    expect(cluster.told.length).toBe(code === 7 ? 0 : 1);
+    expect(cluster.received.length).toBe(code === 7 ? 0 : 1);
   },
 );

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test.each([
@@ -19,7 +19,7 @@ test.each([
     stdout: '',
     stderr,
   });
-  expect(cluster.told).toEqual([{ kind: 'fence', node: 'node2', action: 'reboot' }]);
+  expect(cluster.received).toEqual([{ kind: 'fence', node: 'node2', action: 'reboot' }]);
 });
 
 test('-v shows the result of each agent, for this fence only', async () => {
@@ -70,7 +70,7 @@ test.each([
 
 test('reports a missing node argument and a missing daemon', async () => {
   expect(await runCli('fence_node', [])).toMatchObject({ code: 1, stdout: '' });
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const { code, stderr } = await runCli('fence_node', ['node2'], { socket });
   expect(code).toBe(1);
   expect(stderr).toContain('picketd is not running on this host');

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readConfig } from '#src/apps/cli/given-file.ts';
 import { createFiles } from '#src/host/files.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 const files = createFiles();
 const LIMIT = 7 * 1024 * 1024;
 
 test('devices and named pipes are rejected', async () => {
-  const pipe = join(await tempFolder(), 'pipe');
+  const pipe = join(await tempDirectory(), 'pipe');
   execFileSync('mkfifo', [pipe]);
   await expect(readConfig(files, pipe)).rejects.toThrow(
     `cannot read ${pipe}: it is a named pipe, not a regular file`,
@@ -23,7 +23,7 @@ test('devices and named pipes are rejected', async () => {
 });
 
 test('the limit for cluster.xml is 7 MiB in every encoding', async () => {
-  const path = join(await tempFolder(), 'cluster.xml');
+  const path = join(await tempDirectory(), 'cluster.xml');
   const refused = 'MiB; the limit for cluster.xml is 7 MiB (shorten the comments';
   for (const encoding of ['utf8', 'utf16le'] as const) {
     for (const size of [LIMIT - 1, LIMIT]) {

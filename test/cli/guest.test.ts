@@ -40,7 +40,7 @@ ${DIFF.join('\n')}
 version 10 is active
 `);
   const wanted = { kind: 'guest-add', name: 'web0', drbd: ['r0'], domain: 'first', attributes: { a: 'b=c' } };
-  expect(cluster.told).toMatchObject([
+  expect(cluster.received).toMatchObject([
     { ...wanted, dryRun: true },
     { ...wanted, dryRun: false, expect: 'd1' },
   ]);
@@ -53,7 +53,7 @@ test.each([
   const { socketPath, cluster } = await serve();
   const ran = await runCli('picket', ['guest', 'add', 'web0', ...args], { socket: socketPath });
   expect(ran).toMatchObject({ code, stderr });
-  expect(cluster.told).toMatchObject([{ kind: 'guest-add', dryRun: true }]);
+  expect(cluster.received).toMatchObject([{ kind: 'guest-add', dryRun: true }]);
 });
 
 test('guest add reports why it was refused', async () => {
@@ -69,13 +69,13 @@ test('guest add reports why it was refused', async () => {
   const ran = await runCli('picket', ['guest', 'add', 'web0', '--yes'], { socket: socketPath });
   expect(ran.code).toBe(1);
   expect(ran.stderr).toBe(`${problems[0]}\npicket: web0 was not added; use --force to add it anyway\n`);
-  expect(cluster.told).toHaveLength(1);
+  expect(cluster.received).toHaveLength(1);
 });
 
 test('the exit code for the libvirt hook distinguishes allowed, denied and no daemon', async () => {
   const { socketPath } = await serve();
-  const ask = async (socket: string, ...words: readonly string[]): Promise<number | null> =>
-    (await runCli('picket', ['guest', 'may-start', ...words], { socket })).code;
+  const ask = async (socket: string, ...args: readonly string[]): Promise<number | null> =>
+    (await runCli('picket', ['guest', 'may-start', ...args], { socket })).code;
   expect(await ask(socketPath, '--', 'mine')).toBe(0);
   expect(await ask(socketPath, '--coming', '--', 'mine')).toBe(1);
   expect(await ask(socketPath, '--coming', '--', '-theirs')).toBe(0);
@@ -109,7 +109,7 @@ db0    vm:db0   -           -           node1
   const named = await runCli('picket', ['doctor', 'db0'], { socket: socketPath });
   expect(named.code).toBe(1);
   expect(named.stdout).toMatch(/^node2:\n {2}warning: no hook\n {4}install it\nweb0 /);
-  expect(cluster.told).toEqual([
+  expect(cluster.received).toEqual([
     { kind: 'guests', names: [] },
     { kind: 'guests', names: [] },
     { kind: 'guests', names: ['db0'] },

@@ -16,7 +16,7 @@ const N1 = inventory('n1', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24'], {
 const OWN: SetupHost = { name: 'n1', ips: [], reach: undefined, inventory: N1, shell: undefined };
 
 /** The output of the inventory script on n2. */
-const TOLD = `== name\nn2\n== user\n0\n== interfaces
+const OUTPUT = `== name\nn2\n== user\n0\n== interfaces
 [{"ifname":"eth0","flags":[],"addr_info":[{"local":"10.0.0.2","prefixlen":24}]},{"ifname":"eth1","flags":[],"addr_info":[{"local":"10.1.0.2","prefixlen":24}]}]
 == gateway\n10.0.0.254\n== program\n/usr/bin/picketd\n`;
 
@@ -24,7 +24,7 @@ function open(reach?: string): Shell {
   const run = async (): Promise<{ code: number; stdout: string }> => {
     if (reach !== '10.0.0.2' && reach !== 'n2')
       throw new HostError('EPIPE', 'Permission denied (publickey).');
-    return { code: 0, stdout: TOLD };
+    return { code: 0, stdout: OUTPUT };
   };
   return { run, close: () => {} };
 }
@@ -108,8 +108,8 @@ test.each<[string, InitOptions, string]>([
     { node: ['n2'], watchdog: true },
     'also needs a --witness on a third host',
   ],
-])('%s is refused', async (_what, options, words) => {
-  await expect(answer(options)).rejects.toThrow(words);
+])('%s is refused', async (_what, options, message) => {
+  await expect(answer(options)).rejects.toThrow(message);
 });
 
 test('no fence device is configured with --no-fencing', async () => {
@@ -148,8 +148,8 @@ test('prompts for the rest, repeats a prompt after an invalid answer, and tests 
     { ...login, ip: '10.9.0.1' },
     { ...login, ip: '10.9.0.2' },
   ]);
-  expect(asker.said.join('\n')).toContain('n2 was already added');
-  expect(asker.said.join('\n')).toContain('the BMC rejected the password');
+  expect(asker.output.join('\n')).toContain('n2 was already added');
+  expect(asker.output.join('\n')).toContain('the BMC rejected the password');
 });
 
 test('prompts for the details of a host that SSH cannot reach', async () => {
@@ -170,5 +170,5 @@ test('prompts for the details of a host that SSH cannot reach', async () => {
     { name: 'n1', ips: ['10.0.0.1'] },
     { name: 'n3', ips: ['10.0.0.3'], bmc: undefined },
   ]);
-  expect(asker.said.join('\n')).toContain('picket confirm-down n3');
+  expect(asker.output.join('\n')).toContain('picket confirm-down n3');
 });

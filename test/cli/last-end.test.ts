@@ -11,21 +11,23 @@ test.each([
   [AT, 1, 214, expect.stringMatching(/denied it real-time scheduling .*CPUSchedulingPolicy=other/)],
   ['', 0, 0, undefined],
   ['n/a', 0, 0, undefined],
-])('exited at "%s" with code %i and status %i', async (at, code, status, said) => {
+])('exited at "%s" with code %i and status %i', async (at, code, status, output) => {
   const stdout = `ExecMainExitTimestamp=${at}\nExecMainCode=${code}\nExecMainStatus=${status}\nActiveExitTimestamp=${at}\n`;
-  expect(await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) })).toEqual(said);
+  expect(await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) })).toEqual(
+    output,
+  );
 });
 
 test('a daemon that has failed to start since boot is not dated by its last attempt', async () => {
   const stdout = `ExecMainExitTimestamp=${AT}\nExecMainCode=1\nExecMainStatus=1\nActiveExitTimestamp=\n`;
-  const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
-  expect(said).toMatch(/^It has not run since this host booted, /);
+  const output = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
+  expect(output).toMatch(/^It has not run since this host booted, /);
 });
 
 test('the time of the last run is also reported during a start attempt', async () => {
   const stdout = `NRestarts=7\nExecMainExitTimestamp=\nExecMainCode=0\nActiveExitTimestamp=${AT}\n`;
-  const said = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
-  expect(said).toBe(`It has not run since ${AT}`);
+  const output = await lastEnd({ run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) });
+  expect(output).toBe(`It has not run since ${AT}`);
 });
 
 test('nothing is reported on a host without systemd', async () => {

@@ -12,28 +12,28 @@ import { BIN } from './run-cli.ts';
 
 const has = (program: string): boolean => spawnSync(program, ['--version']).error === undefined;
 
-let folder: string;
+let directory: string;
 beforeAll(() => {
-  folder = mkdtempSync(`${tmpdir()}/picket-manual-`);
+  directory = mkdtempSync(`${tmpdir()}/picket-manual-`);
   for (const [path, text] of manualFiles(BIN, '1.2.3')) {
-    mkdirSync(dirname(`${folder}/${path}`), { recursive: true });
-    writeFileSync(`${folder}/${path}`, path.endsWith('.gz') ? gunzipSync(text) : text);
+    mkdirSync(dirname(`${directory}/${path}`), { recursive: true });
+    writeFileSync(`${directory}/${path}`, path.endsWith('.gz') ? gunzipSync(text) : text);
   }
   // This stub responds like a running daemon.
   writeFileSync(
-    `${folder}/picket`,
+    `${directory}/picket`,
     '#!/bin/sh\n[ "$1" = names ] || exit 1\ncase $2 in nodes) echo n1; echo n2 ;; *) echo service:web; echo vm:db ;; esac\n',
   );
-  chmodSync(`${folder}/picket`, 0o755);
+  chmodSync(`${directory}/picket`, 0o755);
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 it('docs/commands.md has the commands and options of the program (vitest run test/cli/manual.test.ts -u)', async () => {
   await expect(referencePage(commandFacts())).toMatchFileSnapshot('../../docs/commands.md');
 });
 
 it.skipIf(!has('groff'))('the man pages render without warnings and describe the commands', () => {
-  const pages = `${folder}/usr/share/man`;
+  const pages = `${directory}/usr/share/man`;
   const { stdout, stderr } = spawnSync('sh', ['-c', `groff -man -Tascii -P-cbou -ww ${pages}/*/*`], {
     encoding: 'utf8',
   });
@@ -59,16 +59,16 @@ const LINES = Object.keys(TYPED);
 
 /** Parses a shell's output, which has one line of completions in any order for each typed line. */
 function proposals(command: readonly string[], input = ''): Readonly<Record<string, string>> {
-  const [file = '', ...words] = command;
-  const env = { PATH: `${folder}:/usr/bin:/bin`, HOME: folder, LC_ALL: 'C.UTF-8' };
-  const { stdout } = spawnSync(file, words, { env, input, encoding: 'utf8', timeout: 50_000 });
-  const said = stdout.split('\n').map((line) => [...new Set(line.trim().split(' '))].sort().join(' '));
-  return Object.fromEntries(LINES.map((line, index) => [line, said[index] ?? '']));
+  const [file = '', ...args] = command;
+  const env = { PATH: `${directory}:/usr/bin:/bin`, HOME: directory, LC_ALL: 'C.UTF-8' };
+  const { stdout } = spawnSync(file, args, { env, input, encoding: 'utf8', timeout: 50_000 });
+  const output = stdout.split('\n').map((line) => [...new Set(line.trim().split(' '))].sort().join(' '));
+  return Object.fromEntries(LINES.map((line, index) => [line, output[index] ?? '']));
 }
 
 it.skipIf(!has('fish'))('fish completes commands, options, nodes and services', () => {
   const each = LINES.map((line) => `echo (complete -C "${line}" | string replace -r '\\t.*' '')`);
-  const script = [`source ${folder}/usr/share/fish/vendor_completions.d/picket.fish`, ...each].join('\n');
+  const script = [`source ${directory}/usr/share/fish/vendor_completions.d/picket.fish`, ...each].join('\n');
   expect(proposals(['fish', '--no-config', '-c', script])).toEqual(TYPED);
 });
 
@@ -76,17 +76,17 @@ const BASH_COMPLETION = '/usr/share/bash-completion/bash_completion';
 it.skipIf(!existsSync(BASH_COMPLETION))('bash completes commands, options, nodes and services', () => {
   const each = LINES.map((line) => {
     // Readline treats a colon as a separate word.
-    const words = [...(line.match(/[^\s:]+|:/g) ?? []), ...(line.endsWith(' ') ? [''] : [])];
-    const typed = `COMP_LINE='${line}' COMP_POINT=${line.length} COMP_CWORD=${words.length - 1}`;
-    return `${typed}; COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); _picket; echo "\${COMPREPLY[*]}"`;
+    const args = [...(line.match(/[^\s:]+|:/g) ?? []), ...(line.endsWith(' ') ? [''] : [])];
+    const typed = `COMP_LINE='${line}' COMP_POINT=${line.length} COMP_CWORD=${args.length - 1}`;
+    return `${typed}; COMP_WORDS=(${args.map((word) => `'${word}'`).join(' ')}); _picket; echo "\${COMPREPLY[*]}"`;
   });
-  const sources = [BASH_COMPLETION, `${folder}/usr/share/bash-completion/completions/picket`];
+  const sources = [BASH_COMPLETION, `${directory}/usr/share/bash-completion/completions/picket`];
   const script = [...sources.map((file) => `source ${file}`), 'COMP_WORDBREAKS=" :="', ...each].join('\n');
   expect(proposals(['bash', '--norc', '-c', script])).toEqual(TYPED);
 });
 
 it.skipIf(!has('zsh'))('zsh completes commands, options, nodes and services', () => {
-  const place = `${folder}/usr/share/zsh/site-functions`;
+  const place = `${directory}/usr/share/zsh/site-functions`;
   const script = `${import.meta.dirname}/completion.zsh`;
   // zsh lists file names without their directory.
   expect(proposals(['zsh', '-f', script, place], `${LINES.join('\n')}\n`)).toEqual({

@@ -1,6 +1,6 @@
 /** `picket metrics` prints a complete file for node_exporter, even if the daemon is not running. */
 import { expect, test } from 'vitest';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('prints the metrics of the daemon', async () => {
@@ -14,7 +14,7 @@ test('prints the metrics of the daemon', async () => {
 });
 
 test('without a daemon, picket_up is 0', async () => {
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const { stdout, code } = await runCli('picket', ['metrics'], { socket });
   expect(code).toBe(0);
   expect(stdout.split('\n').slice(2)).toEqual(['picket_up 0', '']);

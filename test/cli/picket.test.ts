@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, NOW, service, wounded } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
 test('status shows waits and problems first', async () => {
@@ -129,7 +129,7 @@ test('a command is sent with all its arguments, and shows its progress and resul
   const { code, stdout, stderr } = await runCli('picket', ['relocate', 'web', 'node2'], {
     socket: socketPath,
   });
-  expect(cluster.told).toEqual([
+  expect(cluster.received).toEqual([
     { kind: 'service', verb: 'relocate', service: 'service:web', node: 'node2', who: expect.any(String) },
   ]);
   expect(stdout).toBe('service:web is now running on node2\n');
@@ -185,7 +185,7 @@ test('enabling a running service succeeds', async () => {
 test.each(['repair', 'convalesce'])('%s starts the stopped resources of a running service', async (verb) => {
   const { socketPath, cluster } = await serve();
   expect(await runCli('picket', [verb, 'web'], { socket: socketPath })).toMatchObject({ code: 0 });
-  expect(cluster.told).toMatchObject([{ verb: 'convalesce', service: 'service:web' }]);
+  expect(cluster.received).toMatchObject([{ verb: 'convalesce', service: 'service:web' }]);
 });
 
 test('reload shows the errors in the new file', async () => {
@@ -195,7 +195,7 @@ test('reload shows the errors in the new file', async () => {
     stdout: 'version 10 is active\n',
   });
   expect(await runCli('picket', ['reload', '--no-wait'], { socket: socketPath })).toMatchObject({ code: 0 });
-  expect(cluster.told).toEqual([true, false].map((wait) => ({ kind: 'reload', wait })));
+  expect(cluster.received).toEqual([true, false].map((wait) => ({ kind: 'reload', wait })));
   cluster.reloadResult = {
     ok: false,
     message: 'cluster.xml has 1 error',
@@ -209,7 +209,7 @@ test('reload shows the errors in the new file', async () => {
 });
 
 test('without a daemon, commands print one line with the remedy and exit with 1, also with --json', async () => {
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const line = `picketd is not running on this host (cannot connect to ${socket}). Start it with systemctl start picket; if it exits again, check journalctl -u picket`;
   for (const args of [
     ['status'],
@@ -285,13 +285,13 @@ test.runIf(process.getuid?.() === 0)(
     const { chmodSync, symlinkSync } = await import('node:fs');
     const write = await serve();
     const read = await serve({ access: 'read', cluster: write.cluster });
-    const folder = await tempFolder();
-    for (const each of [write.folder, read.folder, folder]) chmodSync(each, 0o755);
-    symlinkSync(write.socketPath, `${folder}/control.sock`);
-    symlinkSync(read.socketPath, `${folder}/status.sock`);
-    const user = { socket: `${folder}/control.sock`, uid: 65534 };
-    const look = await runCli('picket', ['status'], user);
-    expect(look).toMatchObject({ code: 0, stderr: '' });
+    const directory = await tempDirectory();
+    for (const each of [write.directory, read.directory, directory]) chmodSync(each, 0o755);
+    symlinkSync(write.socketPath, `${directory}/control.sock`);
+    symlinkSync(read.socketPath, `${directory}/status.sock`);
+    const user = { socket: `${directory}/control.sock`, uid: 65534 };
+    const check = await runCli('picket', ['status'], user);
+    expect(check).toMatchObject({ code: 0, stderr: '' });
     const command = await runCli('picket', ['disable', 'web'], user);
     expect(command.code).toBe(1);
     expect(command.stderr).toContain('run as root or join the group picket');
@@ -300,7 +300,7 @@ test.runIf(process.getuid?.() === 0)(
       code: 238,
       stdout: 'Local machine disabling service:web...Permissing denied\n',
     });
-    expect(write.cluster.told).toEqual([]);
+    expect(write.cluster.received).toEqual([]);
   },
 );
 
@@ -336,7 +336,7 @@ test('fences shows each fence in full, newest first, optionally for one node', a
   expect(none.stderr).toContain('unknown node node9. The cluster nodes are node1, node2');
 });
 
-test.each<readonly [program: 'picket' | 'fence_node', args: readonly string[], told: object]>([
+test.each<readonly [program: 'picket' | 'fence_node', args: readonly string[], reports: object]>([
   ['picket', ['relocate', 'web', 'Node2'], { kind: 'service', verb: 'relocate', node: 'node2' }],
   ['picket', ['standby', 'NODE2'], { kind: 'restrict', verb: 'standby', node: 'node2' }],
   ['picket', ['online', 'NODE2'], { kind: 'restrict', verb: 'online', node: 'node2' }],
@@ -345,9 +345,9 @@ test.each<readonly [program: 'picket' | 'fence_node', args: readonly string[], t
   ['picket', ['fence', 'Node2', '--test'], { kind: 'fence-test', node: 'node2' }],
   ['picket', ['confirm-down', 'Node2', '--yes'], { kind: 'confirm-down', node: 'node2' }],
   ['fence_node', ['Node2'], { kind: 'fence', node: 'node2' }],
-])('%s %j ignores the case of the node name', async (program, args, told) => {
+])('%s %j ignores the case of the node name', async (program, args, reports) => {
   const cluster = memoryCluster(healthy());
   const { socketPath } = await serve({ cluster });
   await runCli(program, [...args], { socket: socketPath });
-  expect(cluster.told).toEqual([expect.objectContaining(told)]);
+  expect(cluster.received).toEqual([expect.objectContaining(reports)]);
 });

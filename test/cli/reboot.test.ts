@@ -31,8 +31,8 @@ test('waits until the node has rejoined, and shows where its services are', asyn
   const had = services.map(({ id }) => id);
   const args = ['reboot', 'node2', '--stop', '--timeout', '15m'];
   const ran = await runCli('picket', args, { socket: socketPath, env: ENV });
-  const told = { verb: 'reboot', node: 'node2', who: 'erika', wait: false, stop: true, timeout: 900_000 };
-  expect(cluster.told).toEqual([{ kind: 'restrict', ...told }]);
+  const reports = { verb: 'reboot', node: 'node2', who: 'erika', wait: false, stop: true, timeout: 900_000 };
+  expect(cluster.received).toEqual([{ kind: 'restrict', ...reports }]);
   expect(ran).toMatchObject({ code: 0, stderr: `${TAKEN.message}\n` });
   const [first, ...lines] = ran.stdout.trimEnd().split('\n');
   expect(first).toBe('node2 has rejoined and can run services again');
@@ -100,7 +100,7 @@ test('--no-wait returns once the command is accepted', async () => {
   cluster.outcome = () => ({ code: 'SUCCESS', message, owner: null });
   const ran = await runCli('picket', ['reboot', 'node2', '--no-wait'], { socket: socketPath });
   expect(ran).toEqual({ code: 0, stdout: `${message}\n`, stderr: '' });
-  expect(cluster.told).toMatchObject([{ verb: 'reboot', wait: false, stop: false }]);
+  expect(cluster.received).toMatchObject([{ verb: 'reboot', wait: false, stop: false }]);
 });
 
 test.each([[[]], [['node2', '--timeout', 'soon']], [['node2', '--timeout', '0']]])(

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readTime } from '#src/apps/cli/report/command.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { pretendedTools } from '#test/report/pretended-tools.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
@@ -32,22 +32,22 @@ test.each(['', 'yesterday', '25:00', '2026-02-30', '4', '12:60', '2026-11-1902:0
 );
 
 async function bench(): Promise<{
-  readonly folder: string;
+  readonly directory: string;
   report(...args: readonly string[]): Promise<Ran>;
 }> {
-  const folder = await tempFolder();
-  const env = { PATH: pretendedTools(`${folder}/tools`, 'seq 100000 103000') };
-  const places = ['--state', `${folder}/none`, '--config', `${folder}/none.xml`];
-  const socket = `${folder}/control.sock`;
+  const directory = await tempDirectory();
+  const env = { PATH: pretendedTools(`${directory}/tools`, 'seq 100000 103000') };
+  const places = ['--state', `${directory}/none`, '--config', `${directory}/none.xml`];
+  const socket = `${directory}/control.sock`;
   return {
-    folder,
+    directory,
     report: (...args) => runCli('picket', ['report', ...places, ...args], { socket, env, deadline: 120_000 }),
   };
 }
 
 test('without a daemon, the archive covers only this host, and a note explains why', async () => {
-  const { folder, report } = await bench();
-  const archive = `${folder}/a.tar.gz`;
+  const { directory, report } = await bench();
+  const archive = `${directory}/a.tar.gz`;
   expect(await report('-o', archive)).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('picketd is not running on this host'),
@@ -63,8 +63,8 @@ test('without a daemon, the archive covers only this host, and a note explains w
 test.runIf(process.getuid?.() === 0)(
   'a full disk produces a clear error and leaves no partial file',
   async () => {
-    const { folder, report } = await bench();
-    const disk = `${folder}/disk`;
+    const { directory, report } = await bench();
+    const disk = `${directory}/disk`;
     mkdirSync(disk);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'tmpfs', disk]);
     try {

@@ -7,7 +7,7 @@ import { BIN, runCli } from './run-cli.ts';
 
 const ENV = { SUDO_USER: 'erika' };
 
-const WORDS: readonly (readonly [args: string, told: object])[] = [
+const WORDS: readonly (readonly [args: string, reports: object])[] = [
   ['standby node2', { verb: 'standby', node: 'node2', wait: false, stop: false }],
   ['standby node2 --wait --stop -q', { verb: 'standby', node: 'node2', wait: true, stop: true }],
   ['online node2', { verb: 'online', node: 'node2' }],
@@ -17,13 +17,13 @@ const WORDS: readonly (readonly [args: string, told: object])[] = [
   ['maintenance off', { verb: 'maintenance-off' }],
 ];
 
-test.each(WORDS)('picket %s sends the name of the requesting user', async (args, told) => {
+test.each(WORDS)('picket %s sends the name of the requesting user', async (args, reports) => {
   const { socketPath, cluster } = await serve();
   cluster.outcome = () => ({ code: 'SUCCESS', message: 'it is done', owner: null });
   const ran = await runCli('picket', args.split(' '), { socket: socketPath, env: ENV });
   expect(ran).toMatchObject({ code: 0, stderr: '' });
   expect(ran.stdout).toMatch(/^\S+: it is done\n$/);
-  expect(cluster.told).toEqual([{ kind: 'restrict', who: 'erika', ...told }]);
+  expect(cluster.received).toEqual([{ kind: 'restrict', who: 'erika', ...reports }]);
 });
 
 test('a service that cannot be moved is reported with exit code 1, also with --json', async () => {
@@ -87,7 +87,7 @@ test('Ctrl-C stops waiting and reports that the operation continues', async () =
 
 test('status and clustat show the active restrictions', async () => {
   const { socketPath, cluster } = await serve();
-  const said = { who: 'erika', since: NOW - 60_000 };
+  const directive = { who: 'erika', since: NOW - 60_000 };
   const { view } = healthy();
   cluster.document = healthy({
     view: view && {
@@ -95,13 +95,13 @@ test('status and clustat show the active restrictions', async () => {
       mayStart: false,
       reason: 'the cluster is in maintenance by erika: picket maintenance off',
     },
-    nodes: [node(1), node(2, { standby: said })],
-    locked: said,
-    maintenance: said,
+    nodes: [node(1), node(2, { standby: directive })],
+    locked: directive,
+    maintenance: directive,
     waits: [
       {
         what: 'the cluster is locked by erika: nothing new is started',
-        since: said.since,
+        since: directive.since,
         until: null,
         ends: 'run: picket unlock',
       },

@@ -59,8 +59,8 @@ test.each<[string, string, ServiceOptions, string]>([
     {},
     'unknown kind of service "webserver". Choose from: address, filesystem, web, database, guest',
   ],
-])('refused: %s', async (_what, word, options, words) => {
-  await expect(gather(word, options)).rejects.toThrow(words);
+])('refused: %s', async (_what, word, options, message) => {
+  await expect(gather(word, options)).rejects.toThrow(message);
 });
 
 test('prompts offer defaults and are repeated after an invalid answer', async () => {
@@ -79,5 +79,5 @@ test('prompts offer defaults and are repeated after an invalid answer', async ()
     address: '10.0.0.80',
   });
   expect(asker.left()).toEqual([]);
-  expect(asker.said.join('\n')).toContain('ngin is not installed on this host');
+  expect(asker.output.join('\n')).toContain('ngin is not installed on this host');
 });

@@ -6,12 +6,12 @@ import { type SimulateOptions, simulateCommand } from '#src/apps/cli/simulate/co
 import { everyFailureText } from '#src/apps/cli/simulate/every-failure-text.ts';
 import { simulatedText } from '#src/apps/cli/simulate/text.ts';
 import type { ServiceOutcome, Simulated } from '#src/sim/whatif/result.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const EXAMPLE = 'cluster.xml.example';
 const NO_DAEMON = '/nonexistent/control.sock';
-const LOOK = {
+const STYLE = {
   width: Number.POSITIVE_INFINITY,
   palette: { good: String, bad: String, careful: String, heading: String, dim: String },
 };
@@ -77,21 +77,21 @@ test.each<[readonly string[], SimulateOptions, string]>([
   [['web fails'], { startTime: ['web'] }, '2 invalid start time "web": expected SERVICE=TIME'],
   [['web fails'], { startTime: ['web=soon'] }, '2 invalid start time "soon"'],
   [['web fails'], { bootTime: '-3s' }, '2 invalid boot time "-3s": a duration cannot be negative'],
-])('%j with %j is rejected with an explanation', async (args, options, words) => {
-  expect(await refused(options, EXAMPLE, ...args)).toContain(words);
+])('%j with %j is rejected with an explanation', async (args, options, message) => {
+  expect(await refused(options, EXAMPLE, ...args)).toContain(message);
 });
 
 test('a missing, invalid or oversized file is rejected immediately', async () => {
-  const folder = await tempFolder();
+  const directory = await tempDirectory();
   const text = readFileSync(EXAMPLE, 'utf8');
-  writeFileSync(`${folder}/wrong.xml`, text.replace('deadtime="10s"', 'deadtime="soon"'));
+  writeFileSync(`${directory}/wrong.xml`, text.replace('deadtime="10s"', 'deadtime="soon"'));
   const guests = Array.from({ length: 301 }, (_, index) => `<vm name="g${index}"/>`);
-  writeFileSync(`${folder}/large.xml`, text.replace('</rm>', `${guests.join('')}</rm>`));
-  const said = (file: string): Promise<string> => refused({}, `${folder}/${file}`, 'web fails');
-  expect(await said('none.xml')).toBe(`1 ${folder}/none.xml does not exist`);
-  expect(await said('wrong.xml')).toMatch(/^1 .*wrong\.xml:\d+:\d+: .*deadtime.*picket check/);
-  expect(await said('large.xml')).toContain('1 ');
-  expect(await said('large.xml')).toContain('at most 300 services, but this file has 304');
+  writeFileSync(`${directory}/large.xml`, text.replace('</rm>', `${guests.join('')}</rm>`));
+  const output = (file: string): Promise<string> => refused({}, `${directory}/${file}`, 'web fails');
+  expect(await output('none.xml')).toBe(`1 ${directory}/none.xml does not exist`);
+  expect(await output('wrong.xml')).toMatch(/^1 .*wrong\.xml:\d+:\d+: .*deadtime.*picket check/);
+  expect(await output('large.xml')).toContain('1 ');
+  expect(await output('large.xml')).toContain('at most 300 services, but this file has 304');
 });
 
 test('services with the same outcome share one line', () => {
@@ -130,7 +130,7 @@ test('services with the same outcome share one line', () => {
         service('service:db', { after: 'n1', down: 0 }),
       ],
     },
-    LOOK,
+    STYLE,
   );
   expect(text.split('\n')).toEqual([
     'c, current state',
@@ -177,7 +177,7 @@ test('each failure is a row with the affected services, their downtime and the r
     },
     { ...row, events: ['cut link lan'], down: [], apart: ['n2'] },
   ];
-  const text = everyFailureText({ cluster: 'c', asToday: false, failures }, LOOK);
+  const text = everyFailureText({ cluster: 'c', asToday: false, failures }, STYLE);
   const rows = text.split('\n').map((line) => line.split(/ {2,}/));
   expect(rows.slice(1, 5)).toEqual([
     ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'],

@@ -127,7 +127,7 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
     }),
 
   /** One service keeps failing, and another cannot be stopped. */
-  unsteady: () => {
+  flapping: () => {
     const series = { node: 'node1', since: NOW - 740_000, last: NOW - 2_000, count: 57 };
     const why = 'process:shopd: too many open files, accept() fails';
     const failure = 'stop of process:old timed out after 20 s';

@@ -7,7 +7,7 @@ import { check, checkLine } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, service } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 import { guests, SITUATIONS } from './status-situations.ts';
 
@@ -26,7 +26,7 @@ test.each([
   ['not-fenced', 2, 'PICKET CRITICAL: node2 is lost and not fenced yet (15 services waiting); no redundancy'],
   ['taken-over', 1, 'PICKET WARNING: no redundancy: node2 offline since '],
   [
-    'unsteady',
+    'flapping',
     2,
     'PICKET CRITICAL: 1 service failed: service:old; 1 service failing repeatedly: service:shop',
   ],
@@ -46,7 +46,7 @@ test('status --check prints one line, and reports UNKNOWN without a daemon', asy
     stdout: 'PICKET WARNING: a / b c\n',
     stderr: '',
   });
-  const socket = `${await tempFolder()}/control.sock`;
+  const socket = `${await tempDirectory()}/control.sock`;
   const { code, stdout, stderr } = await runCli('picket', ['status', '--check'], { socket });
   expect({ code, stderr }).toEqual({ code: 3, stderr: '' });
   expect(stdout).toMatch(/^PICKET UNKNOWN: picketd is not running on this host .*\n$/);

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, service } from '#test/api/sample-status.ts';
-import { serve, tempFolder } from '#test/api/serve.ts';
+import { serve, tempDirectory } from '#test/api/serve.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const CONF = 'test/rgmanager';
 
 async function fileWith(rm: string, around = ''): Promise<string> {
-  const path = join(await tempFolder(), 'cluster.xml');
+  const path = join(await tempDirectory(), 'cluster.xml');
   await writeFile(path, `<cluster name="lab" config_version="1">${around}<rm>${rm}</rm></cluster>\n`);
   return path;
 }
@@ -155,10 +155,10 @@ describe('real operations', () => {
     rm = SERVICE,
   ): Promise<{ readonly run: (op: string, ...more: readonly string[]) => Promise<Ran> }> {
     const path = await fileWith(rm);
-    const folder = join(await tempFolder(), 'run');
+    const directory = join(await tempDirectory(), 'run');
     const run = (op: string, ...more: readonly string[]): Promise<Ran> =>
-      runCli('picket', ['test', op, path, 'service:web', '--run', folder, ...more], {
-        socket: `${folder}/none.sock`,
+      runCli('picket', ['test', op, path, 'service:web', '--run', directory, ...more], {
+        socket: `${directory}/none.sock`,
       });
     onTestFinished(async () => {
       await run('stop');
@@ -205,7 +205,7 @@ describe('real operations', () => {
   test('stops a service that the daemon reports as failed, but does not start it', async () => {
     const failed = { ...service('service:web'), state: 'failed' } as const;
     const daemon = await serve({ cluster: memoryCluster(healthy({ services: [failed] })) });
-    const args = [await fileWith(SERVICE), 'service:web', '--run', await tempFolder()];
+    const args = [await fileWith(SERVICE), 'service:web', '--run', await tempDirectory()];
     const run = (op: string) => runCli('picket', ['test', op, ...args], { socket: daemon.socketPath });
     expect((await run('stop')).code).toBe(0);
     expect((await run('start')).stderr).toContain('manages service:web (failed');
@@ -230,7 +230,7 @@ describe('real operations', () => {
         },
       },
     });
-    const args = ['test', 'stop', 'web', '--run', await tempFolder()];
+    const args = ['test', 'stop', 'web', '--run', await tempDirectory()];
     const stop = async () => (await runCli('picket', args, { socket: daemon.socketPath })).stdout;
     expect(await stop()).toBe('[stop] process:now\nservice:web: stopped\n');
     changing = ['service:web'];
@@ -240,15 +240,15 @@ describe('real operations', () => {
   test('does not start or stop a service that the local daemon manages, but shows its status', async () => {
     const daemon = await serve({ cluster: memoryCluster(healthy({ services: [service('service:web')] })) });
     const path = await fileWith(SERVICE);
-    const folder = await tempFolder();
-    const args = [path, 'service:web', '--run', folder];
+    const directory = await tempDirectory();
+    const args = [path, 'service:web', '--run', directory];
     for (const op of ['start', 'stop']) {
       const ran = await runCli('picket', ['test', op, ...args], { socket: daemon.socketPath });
       expect([ran.code, ran.stdout]).toEqual([1, '']);
       expect(ran.stderr).toContain('picketd on this node manages service:web (started on node1)');
     }
-    const look = await runCli('picket', ['test', 'status', ...args], { socket: daemon.socketPath });
-    expect(look.stdout).toContain('[status] ocf:d: not running');
+    const check = await runCli('picket', ['test', 'status', ...args], { socket: daemon.socketPath });
+    expect(check.stdout).toContain('[status] ocf:d: not running');
     const other = await serve({ cluster: memoryCluster(healthy({ services: [service('service:db')] })) });
     expect((await runCli('picket', ['test', 'start', ...args], { socket: other.socketPath })).code).toBe(0);
     expect((await runCli('picket', ['test', 'stop', ...args], { socket: other.socketPath })).code).toBe(0);
@@ -265,28 +265,28 @@ describe('real operations', () => {
     const nodes =
       '<clusternodes><clusternode name="a" nodeid="1"/><clusternode name="b" nodeid="2"/></clusternodes>';
     const path = await fileWith('<service name="web"><ocf name="d" agent="Dummy"/></service>', nodes);
-    const folder = await tempFolder();
-    const args = (op: string): string[] => ['test', op, path, 'web', '--run', folder, '--node', 'a'];
-    const { code, stderr } = await runCli('picket', args('start'), { socket: `${folder}/none.sock` });
+    const directory = await tempDirectory();
+    const args = (op: string): string[] => ['test', op, path, 'web', '--run', directory, '--node', 'a'];
+    const { code, stderr } = await runCli('picket', args('start'), { socket: `${directory}/none.sock` });
     expect([code, stderr]).toEqual([
       0,
       expect.stringContaining('service:web is not running on another node'),
     ]);
-    expect((await runCli('picket', args('stop'), { socket: `${folder}/none.sock` })).code).toBe(0);
+    expect((await runCli('picket', args('stop'), { socket: `${directory}/none.sock` })).code).toBe(0);
   });
 
   test('Ctrl-C interrupts a slow start', async () => {
     const path = await fileWith(
       '<service name="web"><process name="p" command="sleep 1000" check="false" start_timeout="60s"/></service>',
     );
-    const folder = await tempFolder();
-    const args = (op: string): string[] => ['test', op, path, 'web', '--run', folder];
+    const directory = await tempDirectory();
+    const args = (op: string): string[] => ['test', op, path, 'web', '--run', directory];
     const ran = await runCli('picket', args('start'), {
-      socket: `${folder}/none.sock`,
+      socket: `${directory}/none.sock`,
       enough: (stdout) => stdout.includes('[start] process:p'),
     });
     expect([ran.code, ran.stderr]).toEqual([1, expect.stringContaining('interrupted')]);
-    expect((await runCli('picket', args('stop'), { socket: `${folder}/none.sock` })).code).toBe(0);
+    expect((await runCli('picket', args('stop'), { socket: `${directory}/none.sock` })).code).toBe(0);
     expect(await readFile(path, 'utf8')).toContain('start_timeout');
   });
 });

@@ -2,15 +2,15 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
 test('they work through relative and absolute symbolic links, from another directory', async () => {
-  const folder = await tempFolder();
-  await mkdir(join(folder, 'sbin'));
-  await symlink(join(BIN, 'clustat'), join(folder, 'real'));
-  await symlink('../real', join(folder, 'sbin', 'clustat'));
-  const command = `cd "${folder}/sbin" && ./clustat -v && PATH="${folder}/sbin:$PATH" clustat -v`;
+  const directory = await tempDirectory();
+  await mkdir(join(directory, 'sbin'));
+  await symlink(join(BIN, 'clustat'), join(directory, 'real'));
+  await symlink('../real', join(directory, 'sbin', 'clustat'));
+  const command = `cd "${directory}/sbin" && ./clustat -v && PATH="${directory}/sbin:$PATH" clustat -v`;
   expect(await runCli('/bin/sh', ['-c', command])).toEqual({
     code: 0,
     stdout: 'clustat version 0.1.0\nclustat version 0.1.0\n',
@@ -19,9 +19,9 @@ test('they work through relative and absolute symbolic links, from another direc
 });
 
 test('a missing Node.js is reported', async () => {
-  const folder = await tempFolder();
-  await mkdir(join(folder, 'bin'));
-  const command = `cp "${BIN}/picket" "${folder}/bin/picket" && PATH=/nowhere /bin/sh "${folder}/bin/picket" status`;
+  const directory = await tempDirectory();
+  await mkdir(join(directory, 'bin'));
+  const command = `cp "${BIN}/picket" "${directory}/bin/picket" && PATH=/nowhere /bin/sh "${directory}/bin/picket" status`;
   const { code, stderr } = await runCli('/bin/sh', ['-c', command]);
   expect(code).toBe(1);
   expect(stderr).toContain('picket: needs Node.js 24 or later (found: none)');

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { createLifeSign, type LifeSign } from '#src/cluster/life-sign.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 const settled = (): Promise<void> => new Promise((done) => setImmediate(done));
 
 /** One host, on which daemons start and are killed. */
 function host(silence: Millis) {
-  const clock = handClock();
+  const clock = manualClock();
   let mayAct = true;
   let text = '';
   const files = {

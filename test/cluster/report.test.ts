@@ -7,7 +7,7 @@ import {
   type ReportExchange,
   type ReportExchangeDeps,
 } from '#src/cluster/report/exchange.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 const SPAN = { from: 1, to: 2 };
 const NODES = [
@@ -16,7 +16,7 @@ const NODES = [
 ];
 
 interface Bench {
-  readonly desk: ReportExchange;
+  readonly handler: ReportExchange;
   /** Lets a minute pass. */
   wait(): void;
 }
@@ -26,16 +26,16 @@ function bench(
   ask: (argument: object) => Promise<unknown>,
   members = [1, 2],
 ): Bench {
-  const clock = handClock();
+  const clock = manualClock();
   const view = { members: members.map((id) => ({ id })) };
-  const desk = createReportExchange({
+  const handler = createReportExchange({
     node: { self: NODES[0], ...(gather && { gatherReport: gather }) },
     config: () => ({ nodes: NODES }),
     membership: () => ({ agreement: { activeView: view } }),
     rpc: () => ({ ask: (_to: unknown, _question: unknown, argument: object) => ask(argument) }),
     clock,
   } as unknown as ReportExchangeDeps);
-  return { desk, wait: () => clock.advance(60_000) };
+  return { handler, wait: () => clock.advance(60_000) };
 }
 
 const data = (answer: ReportAnswer): Buffer => Buffer.from('data' in answer ? answer.data : '', 'base64');
@@ -43,37 +43,37 @@ const unreachable = (): Promise<unknown> => Promise.resolve(new Error('nobody'))
 
 test('a part is unchanged after its pieces are reassembled', async () => {
   const bytes = Buffer.alloc(2 * PIECE_BYTES + 5, 'abcdefg');
-  const { desk } = bench(async () => bytes, unreachable);
-  expect(await desk.ask('n1', SPAN)).toEqual({ part: 1, pieces: 3 });
+  const { handler } = bench(async () => bytes, unreachable);
+  expect(await handler.ask('n1', SPAN)).toEqual({ part: 1, pieces: 3 });
   const pieces = [];
-  for (const piece of [0, 1, 2]) pieces.push(data(await desk.ask('n1', { part: 1, piece })));
+  for (const piece of [0, 1, 2]) pieces.push(data(await handler.ask('n1', { part: 1, piece })));
   expect(Buffer.concat(pieces).equals(bytes)).toBe(true);
-  expect(data(await desk.ask('n1', { part: 1, piece: 2 }))).toHaveLength(5);
-  expect(await desk.ask('n1', { part: 1, piece: 3 })).toHaveProperty('problem');
+  expect(data(await handler.ask('n1', { part: 1, piece: 2 }))).toHaveLength(5);
+  expect(await handler.ask('n1', { part: 1, piece: 3 })).toHaveProperty('problem');
 });
 
 test('a node collects one part at a time, and discards a part that is not fetched', async () => {
   const gathered = Promise.withResolvers<Uint8Array>();
-  const { desk, wait } = bench(() => gathered.promise, unreachable);
-  const first = desk.answer(SPAN);
+  const { handler, wait } = bench(() => gathered.promise, unreachable);
+  const first = handler.answer(SPAN);
   const busy = { problem: expect.stringContaining('another report') };
   const other = { from: 1, to: 3 };
-  expect(await desk.answer(other)).toEqual(busy);
-  const again = desk.answer(SPAN);
+  expect(await handler.answer(other)).toEqual(busy);
+  const again = handler.answer(SPAN);
   gathered.resolve(Buffer.from('x'));
   expect(await first).toEqual({ part: 1, pieces: 1 });
   expect(await again).toEqual({ part: 1, pieces: 1 });
-  expect(await desk.answer(other)).toEqual(busy);
+  expect(await handler.answer(other)).toEqual(busy);
   wait();
-  expect(await desk.answer({ part: 1, piece: 0 })).toHaveProperty('problem');
-  expect(await desk.answer(SPAN)).toEqual({ part: 2, pieces: 1 });
-  await desk.answer({ part: 2, piece: 0 });
-  expect(await desk.answer(SPAN)).toEqual({ part: 3, pieces: 1 });
+  expect(await handler.answer({ part: 1, piece: 0 })).toHaveProperty('problem');
+  expect(await handler.answer(SPAN)).toEqual({ part: 2, pieces: 1 });
+  await handler.answer({ part: 2, piece: 0 });
+  expect(await handler.answer(SPAN)).toEqual({ part: 3, pieces: 1 });
 });
 
 test('a request is repeated if the view ended while it was in progress', async () => {
   let asked = 0;
-  const { desk, wait } = bench(undefined, async () => {
+  const { handler, wait } = bench(undefined, async () => {
     setImmediate(wait);
     return ++asked % 3 !== 0
       ? new Error('the view is over')
@@ -81,21 +81,21 @@ test('a request is repeated if the view ended while it was in progress', async (
         ? { part: 1, pieces: 1 }
         : { data: 'eA==' };
   });
-  expect(await desk.ask('n2', SPAN)).toEqual({ part: 1, pieces: 1 });
-  expect(await desk.ask('n2', { part: 1, piece: 0 })).toEqual({ data: 'eA==' });
+  expect(await handler.ask('n2', SPAN)).toEqual({ part: 1, pieces: 1 });
+  expect(await handler.ask('n2', { part: 1, piece: 0 })).toEqual({ data: 'eA==' });
 });
 
 test('a missing part is reported with the reason', async () => {
   const older = { code: 'INVAL', message: 'the coordinator does not know "report"', owner: null };
-  expect(await bench(undefined, async () => older).desk.ask('n2', SPAN)).toEqual({
+  expect(await bench(undefined, async () => older).handler.ask('n2', SPAN)).toEqual({
     problem: 'it runs an older version of Picket that cannot collect reports',
   });
-  expect(await bench(undefined, unreachable, [1]).desk.ask('n2', SPAN)).toEqual({
+  expect(await bench(undefined, unreachable, [1]).handler.ask('n2', SPAN)).toEqual({
     problem: 'it is not a member of the cluster',
   });
-  expect(await bench(undefined, unreachable).desk.ask('n1', SPAN)).toHaveProperty('problem');
+  expect(await bench(undefined, unreachable).handler.ask('n1', SPAN)).toHaveProperty('problem');
   for (const nonsense of [{}, { from: 'x', to: 1 }, { part: 1, piece: -1 }])
-    expect(await bench(async () => Buffer.from(''), unreachable).desk.answer(nonsense)).toHaveProperty(
+    expect(await bench(async () => Buffer.from(''), unreachable).handler.answer(nonsense)).toHaveProperty(
       'problem',
     );
 });

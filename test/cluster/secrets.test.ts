@@ -37,14 +37,14 @@ test('no secret leaves the daemon, regardless of what its programs print', async
   ];
   const notify = [{ kind: 'program', target: '/bin/tell', events: ['*'], timeout: 1_000 } as const];
   const outputs: string[] = [];
-  const tellAll: Program = ({ command, exit }) => {
+  const printSecrets: Program = ({ command, exit }) => {
     const { args, env, input } = command;
     if (args[0] === 'monitor') exit(NOT_RUNNING);
     else exit(1, '', `\u001b[2J\u202e${JSON.stringify({ args, env, input })}`);
   };
   const programs = new Map<string, Program>([
-    [SERVICE_PROGRAM, tellAll],
-    [FENCE_PROGRAM, tellAll],
+    [SERVICE_PROGRAM, printSecrets],
+    [FENCE_PROGRAM, printSecrets],
     ['/bin/health', ({ exit }) => exit(1, '', `cluster.xml: ${Object.values(ATTRIBUTES).join(' ')}`)],
     [
       '/bin/tell',

@@ -48,9 +48,9 @@ test.each([
   ['a power switch', '10.0.0.81', '10.0.9.3', '16:', 'the address of fence device "pdu" on line 12'],
   ['the witness', '10.0.0.81', '10.0.0.9', '16:', 'the address of the witness on line 9'],
   ['a ping target', '10.0.0.81', '10.0.0.254', '16:', 'a ping target on line 2'],
-])('a service may not have the address of %s', (_, from, to, line, words) => {
+])('a service may not have the address of %s', (_, from, to, line, message) => {
   const text = FILE.replace(from, to);
-  expect(about(text)).toEqual([expect.stringContaining(words)]);
+  expect(about(text)).toEqual([expect.stringContaining(message)]);
   expect(about(text)[0]).toMatch(new RegExp(`^f:${line}\\d+: error: `));
   // The released version accepted this file, so a cluster that uses it must keep running.
   expect(loadConfig(text, 'f', agents).config).toBeDefined();
@@ -81,8 +81,8 @@ test.each([
     '"10.0.0.1"',
     /^f:11:\d+: error: fence device "bmc1": 10.0.0.1 is .*line 4/,
   ],
-])('refuses %s', (_, from, to, words) => {
-  expect(about(FILE.replace(from, to))).toEqual([expect.stringMatching(words)]);
+])('refuses %s', (_, from, to, message) => {
+  expect(about(FILE.replace(from, to))).toEqual([expect.stringMatching(message)]);
 });
 
 test('accepts an all-loopback demo cluster, and a witness on a ping target', () => {

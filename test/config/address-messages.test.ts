@@ -52,32 +52,32 @@ describe('an existing cluster.conf', () => {
     {
       title: 'an unknown node',
       given: 'vm01.example.net=10.20.0.1 vm02.example.net=10.20.0.2 vm03.example.net=10.20.0.3',
-      said: [
+      expected: [
         '4:25: error: addresses: unknown node "vm03.example.net" (did you mean "vm01.example.net" or "vm02.example.net"?)',
       ],
     },
     {
       title: 'a host name instead of an address',
       given: 'vm01.example.net=vm01 vm02.example.net=10.20.0.2',
-      said: [
+      expected: [
         '4:25: error: <heartbeat>: "vm01" of node "vm01.example.net" is not an IP address (host names are not resolved)',
       ],
     },
     {
       title: 'an address without its node',
       given: '10.20.0.1 vm02.example.net=10.20.0.2',
-      said: [
+      expected: [
         '4:25: error: <heartbeat>: each entry in addresses must be NODE=IP, not "10.20.0.1" (e.g. node1=10.0.0.1)',
       ],
     },
     {
       title: 'a duplicate node',
       given: 'vm01.example.net=10.20.0.1 vm02.example.net=10.20.0.2 vm01.example.net=10.20.0.3',
-      said: ['4:25: error: node "vm01.example.net": two addresses for link "default"'],
+      expected: ['4:25: error: node "vm01.example.net": two addresses for link "default"'],
     },
-  ])('is refused for $title', ({ given, said }) => {
+  ])('is refused for $title', ({ given, expected }) => {
     const { errors } = judge(`<heartbeat addresses="${given}"/>`);
-    expect(errors).toEqual(expect.arrayContaining(said.map((line) => `cluster.conf:${line}`)));
+    expect(errors).toEqual(expect.arrayContaining(expected.map((line) => `cluster.conf:${line}`)));
   });
 
   it('is rejected if the addresses could belong to either link', () => {

@@ -29,10 +29,15 @@ function delta(
   return serviceDelta(service({ resources: before }), service({ resources: after }), agents);
 }
 
-function words(found: ServiceDelta | undefined): readonly string[] {
+function message(found: ServiceDelta | undefined): readonly string[] {
   if (found === undefined) return [];
-  const say = (op: string, list: readonly ResourceConfig[]): string[] => list.map(({ id }) => `${op} ${id}`);
-  return [...say('stop', found.stop), ...say('start', found.start), ...say('reconfigure', found.reconfigure)];
+  const format = (op: string, list: readonly ResourceConfig[]): string[] =>
+    list.map(({ id }) => `${op} ${id}`);
+  return [
+    ...format('stop', found.stop),
+    ...format('start', found.start),
+    ...format('reconfigure', found.reconfigure),
+  ];
 }
 
 const web = [resource('ip:a'), resource('fs:data', resource('script:db'), resource('script:app'))];
@@ -48,7 +53,7 @@ describe('a changed service', () => {
       resource('ip:a'),
       withAttributes(web[1] ?? resource('fs:x'), { device: '/dev/sdb' }),
     ]);
-    expect(words(found)).toEqual([
+    expect(message(found)).toEqual([
       ...['stop script:app', 'stop script:db', 'stop fs:data'],
       ...['start fs:data', 'start script:db', 'start script:app'],
     ]);
@@ -60,7 +65,7 @@ describe('a changed service', () => {
   it('ignores explicit defaults and attributes without effect', () => {
     const bare = resource('fs:data');
     expect(delta([bare], [withAttributes(bare, { options: 'rw', quick_status: '1' })])).toBeUndefined();
-    expect(words(delta([bare], [withAttributes(bare, { options: 'ro' })]))).toEqual([
+    expect(message(delta([bare], [withAttributes(bare, { options: 'ro' })]))).toEqual([
       'stop fs:data',
       'start fs:data',
     ]);
@@ -69,29 +74,29 @@ describe('a changed service', () => {
   it('applies reloadable attributes to a running resource', () => {
     const bare = resource('fs:data', resource('script:s'));
     const found = delta([bare], [withAttributes(bare, { status_program: '/bin/look' })]);
-    expect(words(found)).toEqual(['reconfigure fs:data']);
+    expect(message(found)).toEqual(['reconfigure fs:data']);
     const more = delta([bare], [withAttributes(bare, { status_program: '/bin/look', device: '/dev/sdb' })]);
-    expect(words(more)).toEqual(['stop script:s', 'stop fs:data', 'start fs:data', 'start script:s']);
+    expect(message(more)).toEqual(['stop script:s', 'stop fs:data', 'start fs:data', 'start script:s']);
   });
 
   it('restarts nothing for a changed interval, timeout or recovery policy', () => {
     const bare = resource('script:s');
     const action = { name: 'monitor', depth: 0, interval: 5_000, timeout: undefined } as const;
-    expect(words(delta([bare], [{ ...bare, actions: [action] }]))).toEqual(['reconfigure script:s']);
-    expect(words(delta([bare], [{ ...bare, independent: 'restart' }]))).toEqual(['reconfigure script:s']);
+    expect(message(delta([bare], [{ ...bare, actions: [action] }]))).toEqual(['reconfigure script:s']);
+    expect(message(delta([bare], [{ ...bare, independent: 'restart' }]))).toEqual(['reconfigure script:s']);
   });
 
   it('stops and starts a resource that moves to another parent', () => {
     const moved = [resource('ip:a', resource('script:app')), resource('fs:data', resource('script:db'))];
     const found = delta(web, moved);
-    expect(words(found)).toEqual(['stop script:app', 'start script:app']);
+    expect(message(found)).toEqual(['stop script:app', 'start script:app']);
     expect([found?.added, found?.removed, found?.changed]).toEqual([[], [], []]);
     expect(found?.moved).toEqual(['script:app']);
   });
 
   it('starts added resources and stops removed ones', () => {
     const found = delta(web, [resource('fs:data', resource('script:db'), resource('script:new'))]);
-    expect(words(found)).toEqual(['stop ip:a', 'stop script:app', 'start script:new']);
+    expect(message(found)).toEqual(['stop ip:a', 'stop script:app', 'start script:new']);
     expect([found?.added, found?.removed]).toEqual([['script:new'], ['ip:a', 'script:app']]);
   });
 
@@ -101,7 +106,7 @@ describe('a changed service', () => {
       service({ resources: web, domain: 'd', recovery: 'relocate', maxRestarts: 3 }),
       agents,
     );
-    expect(words(found)).toEqual([]);
+    expect(message(found)).toEqual([]);
     expect(found?.settings.toSorted()).toEqual(['domain', 'max_restarts', 'recovery']);
   });
 });
@@ -121,18 +126,18 @@ describe('a whole configuration', () => {
       'service:one removed',
       'service:two added',
     ]);
-    expect(found.map(words)).toEqual([['stop ip:a', 'stop fs:data'], ['start ip:b']]);
+    expect(found.map(message)).toEqual([['stop ip:a', 'stop fs:data'], ['start ip:b']]);
   });
 
   it('leaves a removed guest running, unless a service takes it over', () => {
     const [left] = configDelta([guest], [], agents);
-    expect([left?.leftAlone, words(left)]).toEqual([true, []]);
+    expect([left?.leftAlone, message(left)]).toEqual([true, []]);
     const around = service({ id: 'service:g', name: 'g', resources: [resource('drbd:d'), resource('vm:g')] });
     const [taken, added] = configDelta([guest], [around], agents);
-    expect([taken?.leftAlone, words(taken)]).toEqual([false, ['stop vm:g']]);
-    expect(words(added)).toEqual(['start drbd:d', 'start vm:g']);
+    expect([taken?.leftAlone, message(taken)]).toEqual([false, ['stop vm:g']]);
+    expect(message(added)).toEqual(['start drbd:d', 'start vm:g']);
     const deep = { ...guest, resources: [resource('vm:g', resource('script:s'))] };
-    expect(words(configDelta([deep], [], agents)[0])).toEqual(['stop script:s', 'stop vm:g']);
+    expect(message(configDelta([deep], [], agents)[0])).toEqual(['stop script:s', 'stop vm:g']);
   });
 });
 

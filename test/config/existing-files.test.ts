@@ -171,68 +171,68 @@ describe('resources that rgmanager skipped with only a log message', () => {
     {
       title: 'a missing attribute, after which rgmanager dropped all following resources',
       rm: '<service name="a"><fs name="f" mountpoint="/m"/></service>',
-      said: ['f:3:19: error: fs "f": attribute "device" is missing'],
+      expected: ['f:3:19: error: fs "f": attribute "device" is missing'],
     },
     {
       title: 'an attribute that cannot be inherited from any parent',
       rm: '<service name="a"><nfsexport name="e"/></service>',
-      said: [
+      expected: [
         'f:3:19: error: nfsexport "e": attribute "path" is missing (set it here, or nest this resource in one that has mountpoint)',
       ],
     },
     {
       title: 'an attribute that is inherited only from the direct parent',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"><script name="s" file="/s"><nfsexport name="e"/></script></fs></service>',
-      said: [
+      expected: [
         'f:3:91: error: nfsexport "e": attribute "path" is missing (set it here, or nest this resource in one that has mountpoint)',
       ],
     },
     {
       title: 'an address that two services have',
       rm: '<service name="a"><ip address="10.1.1.1"/></service>\n<service name="b"><ip address="10.1.1.1"/></service>',
-      said: [
+      expected: [
         'f:4:32: error: ip "10.1.1.1": the name is already used by the ip on line 3 (choose a unique name)',
       ],
     },
     {
       title: 'a mount point that two resources have',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"/><fs name="g" device="/dev/y" mountpoint="/m"/></service>',
-      said: ['f:3:106: error: fs "g": mountpoint "/m" is already used by fs "f" on line 3'],
+      expected: ['f:3:106: error: fs "g": mountpoint "/m" is already used by fs "f" on line 3'],
     },
     {
       title: 'an export inside an address',
       rm: '<service name="a"><ip address="10.1.1.1"><nfsexport name="e" path="/m"/></ip></service>',
-      said: [
+      expected: [
         'f:3:42: error: <nfsexport> is not allowed inside <ip>; rgmanager silently ignored it (put it next to <ip>, or inside the file system that it exports)',
       ],
     },
     {
       title: 'an export inside a mount of another server',
       rm: '<service name="a"><netfs name="n" host="h" export="/x" mountpoint="/m"><nfsexport name="e"/></netfs></service>',
-      said: [
+      expected: [
         'f:3:72: error: <nfsexport> is not allowed inside <netfs>; rgmanager silently ignored it (put it next to <netfs>, or inside the file system that it exports)',
       ],
     },
     {
       title: 'an export inside an NFS server',
       rm: '<service name="a"><fs name="f" device="/dev/x" mountpoint="/m"><nfsserver name="n"><nfsexport name="e" path="/m"/></nfsserver></fs></service>',
-      said: [
+      expected: [
         'f:3:84: error: <nfsexport> is not allowed inside <nfsserver>; rgmanager silently ignored it (use one <nfsserver> with its <nfsclient> elements directly inside, which is what rgmanager started)',
       ],
     },
     {
       title: 'a second use of a resource that belongs to one service',
       rm: '<resources><ip address="10.1.1.1"/></resources><service name="a"><ip ref="10.1.1.1"/></service>\n<service name="b"><ip ref="10.1.1.1"/></service>',
-      said: [
+      expected: [
         'f:4:28: error: ip ref "10.1.1.1": the resource is already used by service "a" on line 3 (a resource can belong to only one service, because it could otherwise run on two nodes)',
       ],
     },
     {
       title: 'a service without a name',
       rm: '<service><script name="s" file="/s"/></service><service name="b"><script name="t" file="/t"/></service>',
-      said: ['f:3:1: error: service "": attribute "name" is missing'],
+      expected: ['f:3:1: error: service "": attribute "name" is missing'],
     },
-  ])('the file is refused for $title', ({ rm, said: lines }) => {
+  ])('the file is refused for $title', ({ rm, expected: lines }) => {
     expect(messagesFor(rm).filter((line) => line.includes(' error: '))).toEqual(lines);
   });
 

@@ -110,12 +110,12 @@ test.each([
     'the active version has no value for it',
   ],
   ['an attribute that it did not have', 'login="admin" ', 'snmp_priv_passwd="***" ', 'has no value for it'],
-])('refuses %s, with the place', (_, from, to, words) => {
+])('refuses %s, with the place', (_, from, to, expected) => {
   const shown = SHOWN.replace(from, to);
   const { problems } = unmask(shown, 'new.xml', TRUE, secret);
   expect(problems).toEqual([expect.objectContaining({ severity: 'error', file: 'new.xml' })]);
   const [{ line = 0, column = 0, message = '' } = {}] = problems;
-  expect(message).toContain(words);
+  expect(message).toContain(expected);
   expect(shown.split('\n')[line - 1]?.slice(column - 1)).toMatch(/^\*\*\*"/);
 });
 

@@ -27,9 +27,9 @@ test.each([
     'url must start with http:// or https:// and include a host',
   ],
   ['<notify url="https://me:pw@h.example/" events="*"/>', 'credentials in url are not supported'],
-])('%s is refused', (element, said) => {
+])('%s is refused', (element, expected) => {
   const found = broken(CMAN, `${CMAN}${element}`);
-  expect(found.join('\n')).toContain(`<notify>: ${said}`);
+  expect(found.join('\n')).toContain(`<notify>: ${expected}`);
   expect(found.join('\n')).not.toContain('me:pw');
 });
 

@@ -8,7 +8,7 @@ import { formatProblems } from '#src/config/report.ts';
 function read(rm: string) {
   const text = `<cluster name="c" config_version="1"><rm>${rm}</rm></cluster>`;
   const { services, problems } = loadServices(text, 'f', agents);
-  return { services, said: formatProblems(problems).map((line) => line.replace(/^f:\d+:\d+: /, '')) };
+  return { services, output: formatProblems(problems).map((line) => line.replace(/^f:\d+:\d+: /, '')) };
 }
 
 describe('an enumerated agent attribute', () => {
@@ -32,8 +32,8 @@ describe('an enumerated agent attribute', () => {
       { vg_access_mode: 'lvmlockd', activation_mode: 'shared' },
     ],
   ])('%s is normalized for the agent', (resource, attributes) => {
-    const { services, said } = read(`<service name="s">${resource}</service>`);
-    expect(said).toEqual([]);
+    const { services, output: expected } = read(`<service name="s">${resource}</service>`);
+    expect(expected).toEqual([]);
     expect(services[0]?.resources[0]?.attributes).toMatchObject(attributes);
   });
 
@@ -51,14 +51,14 @@ describe('an enumerated agent attribute', () => {
       'netfs "n": fstype must be nfs, nfs4 or cifs, not "smbfs"',
     ],
   ])('is an error with a hint if it is misspelled: %s', (resource, message) => {
-    expect(read(`<service name="s">${resource}</service>`).said).toEqual([`error: ${message}`]);
+    expect(read(`<service name="s">${resource}</service>`).output).toEqual([`error: ${message}`]);
   });
 
   it('is also normalized in <resource-defaults>', () => {
-    const { services, said } = read(
+    const { services, output: expected } = read(
       '<resource-defaults><vm migrate="Pause"/></resource-defaults><vm name="g"/>',
     );
-    expect(said).toEqual([]);
+    expect(expected).toEqual([]);
     expect(services[0]?.resources[0]?.attributes).toMatchObject({ migrate: 'pause' });
   });
 });
@@ -112,8 +112,10 @@ describe('an enumerated service attribute', () => {
     ['autostart="OFF"', { autostart: false }],
     ['autostart="False"', { autostart: false }],
   ])('%s is case-insensitive', (attribute, settings) => {
-    const { services, said } = read(`<service name="s" ${attribute}><script name="x" file="/x"/></service>`);
-    expect(said).toEqual([]);
+    const { services, output: expected } = read(
+      `<service name="s" ${attribute}><script name="x" file="/x"/></service>`,
+    );
+    expect(expected).toEqual([]);
     expect(services[0]).toMatchObject(settings);
   });
 });

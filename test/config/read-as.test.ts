@@ -121,11 +121,11 @@ describe.each(KINDS)('$title', (kind) => {
 it("follows the domain's explicit setting in either kind of file", () => {
   const [kind] = KINDS;
   if (kind?.domain === undefined) throw new Error('no domain');
-  for (const [said, meant] of [
+  for (const [expected, meant] of [
     ['nofailback="1"', 'off'],
     ['nofailback="0"', 'on'],
   ] as const) {
-    const explicit = { ...kind, domain: kind.domain.replace('ordered', `${said} ordered`) };
+    const explicit = { ...kind, domain: kind.domain.replace('ordered', `${expected} ordered`) };
     for (const heartbeat of ['', ADDED, ...ADVISED])
       expect(read(explicit, heartbeat)).toMatchObject({ web: { autoFailback: meant }, warnings: [] });
   }

@@ -27,8 +27,8 @@ test.each([
   ],
   ['http://app:root@host/ is one, too', 'http://app:***@host/ is one, too'],
   ['open copy', 'open copy'],
-])('%s', (said, shown) => {
-  expect(redact(said)).toBe(shown);
+])('%s', (expected, shown) => {
+  expect(redact(expected)).toBe(shown);
 });
 
 test('a password that contains another is redacted completely, and earlier passwords stay redacted', () => {

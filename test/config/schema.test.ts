@@ -49,8 +49,8 @@ async function valid(texts: readonly string[], agents: AgentRegistry): Promise<r
   const accepted = new Set<string>();
   const judged = new Set<string>();
   for (let from = 0; from < files.length; from += BATCH) {
-    const said = await xmllint(['--noout', '--relaxng', schema, ...files.slice(from, from + BATCH)]);
-    for (const [, path = '', verdict] of said.matchAll(/^(\S+) (validates|fails to validate)$/gm)) {
+    const expected = await xmllint(['--noout', '--relaxng', schema, ...files.slice(from, from + BATCH)]);
+    for (const [, path = '', verdict] of expected.matchAll(/^(\S+) (validates|fails to validate)$/gm)) {
       judged.add(path);
       if (verdict === 'validates') accepted.add(path);
     }

@@ -7,25 +7,25 @@ const CASES = [
     title: 'an unknown failover domain',
     from: 'domain="any"',
     to: 'domain="anny"',
-    said: ['39:52: error: service "jobs": unknown failoverdomain "anny" (did you mean "any"?)'],
+    expected: ['39:52: error: service "jobs": unknown failoverdomain "anny" (did you mean "any"?)'],
   },
   {
     title: 'an unknown node in a domain',
     from: '<failoverdomainnode name="n1"',
     to: '<failoverdomainnode name="n11"',
-    said: ['28:35: error: failoverdomain "Prefer1": unknown node "n11" (did you mean "n1"?)'],
+    expected: ['28:35: error: failoverdomain "Prefer1": unknown node "n11" (did you mean "n1"?)'],
   },
   {
     title: 'a duplicate node in a domain',
     from: '<failoverdomainnode name="n1"',
     to: '<failoverdomainnode name="n2"',
-    said: ['28:79: error: failoverdomain "Prefer1": node "n2" is listed twice'],
+    expected: ['28:79: error: failoverdomain "Prefer1": node "n2" is listed twice'],
   },
   {
     title: 'an ordered domain without a priority',
     from: '<failoverdomainnode name="n1" priority="1"/>',
     to: '<failoverdomainnode name="n1"/>',
-    said: [
+    expected: [
       '28:9: warning: failoverdomain "Prefer1": node "n1" has no priority and is treated as the last choice (set priority from "1" (most preferred) to "100")',
     ],
   },
@@ -33,13 +33,15 @@ const CASES = [
     title: 'a priority out of range',
     from: '<failoverdomainnode name="n1" priority="1"/>',
     to: '<failoverdomainnode name="n1" priority="101"/>',
-    said: ['28:49: error: failoverdomain "Prefer1": priority must be an integer from 0 to 100, not "101"'],
+    expected: [
+      '28:49: error: failoverdomain "Prefer1": priority must be an integer from 0 to 100, not "101"',
+    ],
   },
   {
     title: 'two domains whose names differ only in case',
     from: 'failoverdomain name="any"',
     to: 'failoverdomain name="any"/><failoverdomain name="ANY"',
-    said: [
+    expected: [
       '30:35: error: failoverdomain "ANY": the name is already used on line 30',
       '30:7: warning: failoverdomain "any" has no nodes',
     ],
@@ -48,13 +50,13 @@ const CASES = [
     title: 'a restricted domain without nodes',
     from: '<failoverdomain name="any"><failoverdomainnode name="n2" priority="1"/>',
     to: '<failoverdomain name="any" restricted="1">',
-    said: ['30:7: error: failoverdomain "any" has no nodes, so its services cannot run anywhere'],
+    expected: ['30:7: error: failoverdomain "any" has no nodes, so its services cannot run anywhere'],
   },
   {
     title: 'an unknown recovery policy',
     from: 'recovery="relocate"',
     to: 'recovery="relocatee"',
-    said: [
+    expected: [
       '35:52: error: service "web": recovery must be restart, relocate, disable or restart-disable, not "relocatee" (did you mean "relocate"?)',
     ],
   },
@@ -62,7 +64,7 @@ const CASES = [
     title: 'neither yes nor no',
     from: 'autostart="false"',
     to: 'autostart="nope"',
-    said: [
+    expected: [
       '39:37: error: service "jobs": autostart must be yes or no, not "nope" (1, 0, true, false, on and off are also accepted)',
     ],
   },
@@ -70,7 +72,7 @@ const CASES = [
     title: 'two services with the same name',
     from: 'service name="jobs"',
     to: 'service name="web"',
-    said: [
+    expected: [
       '39:20: error: service "web": the name is already used by the service on line 35 (choose a unique name)',
     ],
   },
@@ -78,13 +80,13 @@ const CASES = [
     title: 'an unknown failback mode',
     from: 'auto_failback="live"',
     to: 'auto_failback="yess"',
-    said: ['25:22: error: <rm>: auto_failback must be on, off or live, not "yess"'],
+    expected: ['25:22: error: <rm>: auto_failback must be on, off or live, not "yess"'],
   },
   {
     title: 'a dependency on an unknown service, and on itself',
     from: 'name="jobs"',
     to: 'name="jobs" depend="web, service:jobs vm:web mail"',
-    said: [
+    expected: [
       '39:34: error: service "jobs": unknown service "web" (did you mean "service:web"?)',
       '39:34: error: service "jobs": a service cannot depend on itself',
       '39:34: error: service "jobs": unknown service "vm:web" (did you mean "service:web"?)',
@@ -95,7 +97,7 @@ const CASES = [
     title: 'services that wait for each other',
     from: 'name="jobs"',
     to: 'name="jobs" depend="service:mail"/><service name="mail" depend="service:jobs"',
-    said: [
+    expected: [
       '39:34: error: service "jobs": circular dependency: service:jobs -> service:mail -> service:jobs (none of these services could start)',
       '39:5: warning: service "jobs" contains no resources and has no effect',
     ],
@@ -104,7 +106,7 @@ const CASES = [
     title: 'an unknown dependency mode, and a mode without a dependency',
     from: 'name="jobs"',
     to: 'name="jobs" depend_mode="soft"/><service name="mail" depend_mode="softly"',
-    said: [
+    expected: [
       '39:80: error: service "mail": depend_mode must be hard or soft, not "softly" (did you mean "soft"?)',
       '39:5: warning: service "jobs" contains no resources and has no effect',
       '39:39: warning: service "jobs": depend_mode has no effect without depend',
@@ -114,7 +116,7 @@ const CASES = [
     title: 'services that must be together and apart',
     from: 'name="jobs"',
     to: 'name="jobs" keep_apart="a" keep_together="b"/><service name="mail" keep_apart="a" keep_together="b"',
-    said: [
+    expected: [
       '39:38: error: service "jobs": it must run on the same node as service:mail, but both have keep_apart="a" (remove one of the conflicting constraints)',
       '39:93: error: service "mail": it must run on the same node as service:jobs, but both have keep_apart="a" (remove one of the conflicting constraints)',
       '39:5: warning: service "jobs" contains no resources and has no effect',
@@ -124,7 +126,7 @@ const CASES = [
     title: 'an unknown health check',
     from: 'name="jobs"',
     to: 'name="jobs" needs="br0"',
-    said: [
+    expected: [
       '39:33: error: service "jobs": unknown <health> check "br0" (add <health name="br0" .../> to <rm>)',
     ],
   },
@@ -132,7 +134,7 @@ const CASES = [
     title: 'health checks with no target, two targets or an invalid target',
     from: '</rm>',
     to: '<health name="a"/>\n<health name="b" carrier="br0" ping="10.0.0.9"/>\n<health name="c" ping="router"/>\n<health name="c" script="check"/></rm>',
-    said: [
+    expected: [
       '40:17: error: health "a": one of carrier, ping or script is required (add carrier="INTERFACE", ping="IP" or script="/PATH")',
       '41:38: error: health "b": carrier and ping cannot both be set (use two <health> entries)',
       '42:24: error: health "c": ping must be an IP address, not "router" (host names are not resolved)',
@@ -144,7 +146,7 @@ const CASES = [
     title: 'spellings of yes that rgmanager treated as no',
     from: 'autostart="false" domain="any"',
     to: 'autostart="yes" exclusive="on" domain="any"',
-    said: [
+    expected: [
       '39:37: warning: service "jobs": autostart="yes" means yes in Picket, but rgmanager treated it as no (use 1 or 0 to make the intent clear)',
       '39:53: warning: service "jobs": exclusive="on" means yes in Picket, but rgmanager treated it as no (use 1 or 0 to make the intent clear)',
     ],
@@ -153,7 +155,7 @@ const CASES = [
     title: 'the same in a failover domain',
     from: 'ordered="1" nofailback="1"',
     to: 'ordered="true" restricted="on" nofailback="yes"',
-    said: ['ordered="true"', 'restricted="on"', 'nofailback="yes"'].map((given, index) => {
+    expected: ['ordered="true"', 'restricted="on"', 'nofailback="yes"'].map((given, index) => {
       return `27:${[47, 65, 81][index]}: warning: failoverdomain "Prefer1": ${given} means yes in Picket, but rgmanager treated it as no (use 1 or 0 to make the intent clear)`;
     }),
   },
@@ -161,13 +163,13 @@ const CASES = [
     title: 'no warning for any spelling of no',
     from: 'autostart="false" domain="any"',
     to: 'autostart="No" exclusive="off" domain="any"',
-    said: [],
+    expected: [],
   },
   {
     title: 'an exclusive value that is not a number',
     from: 'name="jobs"',
     to: 'name="jobs" exclusive="very"',
-    said: [
+    expected: [
       '39:37: error: service "jobs": exclusive must be yes, no or a number, not "very" (with 2, the service prefers an empty node)',
     ],
   },
@@ -175,7 +177,7 @@ const CASES = [
     title: 'a guest on every node',
     from: 'name="jobs"',
     to: 'name="jobs"/><service name="desks" instances="all"><process name="base" command="x"><vm name="desk"/></process></service><service name="more"',
-    said: [
+    expected: [
       '39:60: error: service "desks": vm:desk would run on every node concurrently, using the same disk (a guest can run on only one node; move it to its own service, with depend="service:desks" if it needs the other resources on its node)',
       '39:5: warning: service "jobs" contains no resources and has no effect',
     ],
@@ -184,13 +186,13 @@ const CASES = [
     title: 'instances that are neither one nor all',
     from: 'name="jobs"',
     to: 'name="jobs" instances="2"',
-    said: ['39:37: error: service "jobs": instances must be 1 or all, not "2"'],
+    expected: ['39:37: error: service "jobs": instances must be 1 or all, not "2"'],
   },
   {
     title: 'an instance whose name another service has',
     from: 'name="jobs"',
     to: 'name="jobs" instances="all"/><service name="jobs@n1"',
-    said: [
+    expected: [
       '39:58: error: service "jobs@n1": an instance and another service are both named service:jobs@n1 (rename the other service)',
       '39:5: warning: service "jobs" contains no resources and has no effect',
     ],
@@ -199,13 +201,13 @@ const CASES = [
     title: 'resources directly in <rm>',
     from: '</rm>',
     to: '<process name="loose" command="x"/></rm>',
-    said: ['40:3: error: <process> is not allowed directly in <rm> (put it in a <service>)'],
+    expected: ['40:3: error: <process> is not allowed directly in <rm> (put it in a <service>)'],
   },
   {
     title: 'attributes that cannot have a default',
     from: '<resources>',
     to: '<resource-defaults><process port="1" name="x" keep="perhaps" comand="x"/><kube/></resource-defaults><resources>',
-    said: [
+    expected: [
       '32:33: error: <resource-defaults>, <process>: "port" is not an attribute that can have a default (allowed: command, log, stop_timeout, keep)',
       '32:42: error: <resource-defaults>, <process>: "name" is not an attribute that can have a default (allowed: command, log, stop_timeout, keep)',
       '32:57: error: <resource-defaults>, <process>: keep must be yes or no, not "perhaps"',
@@ -217,7 +219,7 @@ const CASES = [
     title: 'obsolete rgmanager service attributes',
     from: 'name="jobs"',
     to: 'name="jobs" nfslock="1" hardrecovery="0" __independent_subtree="1"',
-    said: [
+    expected: [
       '39:26: warning: service "jobs": nfslock is ignored: NFS client locks move with an <nfsserver> resource, which keeps its state on the shared file system',
       '39:55: warning: service "jobs": __independent_subtree is ignored: set it on a resource inside the service',
     ],
@@ -226,19 +228,19 @@ const CASES = [
     title: 'an empty service',
     from: '</rm>',
     to: '<service name="e"/></rm>',
-    said: ['40:3: warning: service "e" contains no resources and has no effect'],
+    expected: ['40:3: warning: service "e" contains no resources and has no effect'],
   },
   {
     title: 'a service in a service',
     from: '</rm>',
     to: '<service name="e"><service name="f"/></service></rm>',
-    said: ['40:21: error: service "e": a service cannot contain another service'],
+    expected: ['40:21: error: service "e": a service cannot contain another service'],
   },
   {
     title: 'settings of rgmanager itself, and a misspelled one',
     from: '<rm auto_failback',
     to: '<rm log_level="7" statusmax="5" central_processing="1" status_poll_interval="9w" max_paralel="3" auto_failback',
-    said: [
+    expected: [
       '25:80: error: <rm>: status_poll_interval must be from 0s to 24h, not "9w"',
       '25:84: error: <rm>: unknown attribute "max_paralel" (did you mean "max_parallel"?)',
       '25:7: warning: <rm>: log_level is ignored: set PICKET_LOG in the environment of picketd; logs go to the journal',
@@ -250,7 +252,7 @@ const CASES = [
     title: 'services that the file leaves to Pacemaker',
     from: '<rm auto_failback',
     to: '<rm disabled="1" auto_failback',
-    said: [
+    expected: [
       '25:17: error: <rm>: disabled="1" prevented rgmanager from starting, so another resource manager runs these services (stop that resource manager on every node, then set disabled="0")',
     ],
   },
@@ -258,13 +260,13 @@ const CASES = [
     title: 'a resource manager that is not disabled',
     from: '<rm auto_failback',
     to: '<rm disabled="0" auto_failback',
-    said: [],
+    expected: [],
   },
   {
     title: 'guests with a misspelled attribute and a duplicate name',
     from: '</rm>',
     to: '<vm name="g1" domian="any"/><vm name="g2"/>\n<vm name="g2"/></rm>',
-    said: [
+    expected: [
       '40:17: error: vm "g1": unknown attribute "domian" (did you mean "domain"?)',
       '41:11: error: vm "g2": the name is already used by the vm on line 40 (choose a unique name)',
     ],
@@ -272,7 +274,7 @@ const CASES = [
 ];
 
 describe('messages about domains and services', () => {
-  it.each(CASES)('$title', ({ from, to, said }) => {
-    expect(broken(from, to)).toEqual(said.map((line) => `cluster.xml:${line}`));
+  it.each(CASES)('$title', ({ from, to, expected }) => {
+    expect(broken(from, to)).toEqual(expected.map((line) => `cluster.xml:${line}`));
   });
 });

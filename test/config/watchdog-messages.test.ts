@@ -58,8 +58,8 @@ describe('a watchdog', () => {
     ['device="watchdog"', '3: error: <watchdog>: device must be an absolute path, not "watchdog"'],
     ['timeout="1s"', '3: error: <watchdog>: timeout must be from 2s to 1h, not "1s"'],
     ['timeout="2500ms"', '3: error: <watchdog>: timeout must be a whole number of seconds, not 2.5s'],
-  ])('refuses %s', (attributes, words) => {
-    expect(messagesFor({ rest: `<watchdog ${attributes}/>` })).toEqual([words]);
+  ])('refuses %s', (attributes, message) => {
+    expect(messagesFor({ rest: `<watchdog ${attributes}/>` })).toEqual([message]);
   });
 });
 
@@ -81,8 +81,8 @@ describe('method self', () => {
       { cman: '<cman no_quorum_policy="freeze"/>' },
       '2: error: method "self" conflicts with no_quorum_policy="freeze": the watchdog would reset the frozen node',
     ],
-  ])('%s is refused', (_title, parts, words) => {
-    expect(messagesFor(parts)).toEqual([words]);
+  ])('%s is refused', (_title, parts, message) => {
+    expect(messagesFor(parts)).toEqual([message]);
   });
 
   it('is valid for two nodes with a witness', () => {

@@ -499,7 +499,7 @@ it('a value is never shown, regardless of what is missing around it', () => {
     }
 });
 
-it.each<readonly [value: string, said: string | undefined]>([
+it.each<readonly [value: string, expected: string | undefined]>([
   [
     'pier1\u200B',
     'f:2:12: warning: <b>: the value of p contains a zero-width space (U+200B) (if it was pasted by mistake, replace it with a plain space, or remove it)',
@@ -514,8 +514,8 @@ it.each<readonly [value: string, said: string | undefined]>([
   ],
   ['&#160;', undefined],
   ['B\u00FCro `date`', undefined],
-])('a character that was pasted into a value gets a warning: %j', (value, said) => {
+])('a character that was pasted into a value gets a warning: %j', (value, expected) => {
   const { problems } = parseXml(`<a>\n<b p="${value}"/></a>`, 'f');
-  expect(formatProblems(problems)).toEqual(said === undefined ? [] : [said]);
+  expect(formatProblems(problems)).toEqual(expected === undefined ? [] : [expected]);
   expect(parseXml(`<a passwd="${value}"/>`, 'f').problems).toEqual([]);
 });

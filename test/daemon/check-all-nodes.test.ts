@@ -13,7 +13,7 @@ const RM = `<failoverdomains>${DOMAIN('n1')}${DOMAIN('n2')}</failoverdomains>${S
     ${SERVICE('n2')}<service name="p" autostart="0"><process name="p" command="/opt/shop --token=S3cretToken"/></service>`;
 
 async function check(cluster: TestCluster, { node }: Daemon, ...options: readonly string[]) {
-  const ran = await runCli('picket', ['check', '--all-nodes', ...options, `${cluster.folder}/next.xml`], {
+  const ran = await runCli('picket', ['check', '--all-nodes', ...options, `${cluster.directory}/next.xml`], {
     socket: cluster.socket(node),
   });
   expect(`${ran.stdout}${ran.stderr}`).not.toContain('S3cretToken');
@@ -24,20 +24,20 @@ async function check(cluster: TestCluster, { node }: Daemon, ...options: readonl
 async function writeNext(cluster: TestCluster): Promise<void> {
   const before = await readFile(cluster.config);
   await cluster.configure({ version: 2, rm: RM });
-  await rename(cluster.config, `${cluster.folder}/next.xml`);
+  await rename(cluster.config, `${cluster.directory}/next.xml`);
   await writeFile(cluster.config, before);
 }
 
-async function fileOf({ folder }: TestCluster, text: string): Promise<string> {
-  await writeFile(`${folder}/pushed.xml`, text);
-  return `${folder}/pushed.xml`;
+async function fileOf({ directory }: TestCluster, text: string): Promise<string> {
+  await writeFile(`${directory}/pushed.xml`, text);
+  return `${directory}/pushed.xml`;
 }
 
 test('lists the findings under the name of each node, and reports a node that is offline', async () => {
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   await writeNext(cluster);
-  const path = `${cluster.folder}/next.xml`;
+  const path = `${cluster.directory}/next.xml`;
   const found = await check(cluster, n1);
   expect(found).toMatchObject({ code: 0, stdout: expect.stringContaining(`${path}: `) });
   const lines = found.stderr.split('\n').filter((line) => line !== '' && !line.includes('fencedevice'));
@@ -93,8 +93,8 @@ test('lists the findings under the name of each node, and reports a node that is
 
 test('reports a node whose version is too old to check its host', async () => {
   const cluster = await createCluster();
-  installReleased(`${cluster.folder}/released`);
-  const [n1] = await cluster.startPair({ picketd: `${cluster.folder}/released/bin/picketd` }, {});
+  installReleased(`${cluster.directory}/released`);
+  const [n1] = await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
   await writeNext(cluster);
   expect(await check(cluster, n1)).toMatchObject({
     code: 0,

@@ -6,12 +6,12 @@ import { openConfiguration } from '#src/apps/daemon/config-source.ts';
 import { createFiles } from '#src/host/files.ts';
 import { NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { makeBed } from '#test/agents/bed.ts';
+import { makeFixture } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 test('saves a replaced draft as cluster.xml.old, and does not overwrite it with a previously active version', async () => {
-  const bed = makeBed();
-  const path = bed.path('cluster.xml');
+  const fixture = makeFixture();
+  const path = fixture.path('cluster.xml');
   const first = await readFile('cluster.xml.example', 'utf8');
   await writeFile(path, first, { mode: 0o600 });
   const files = createFiles();
@@ -19,7 +19,7 @@ test('saves a replaced draft as cluster.xml.old, and does not overwrite it with 
     files,
     SILENT,
     path,
-    bed.path('config'),
+    fixture.path('config'),
     NOTHING_KNOWN,
   );
   const digest = checksum(first);
@@ -37,32 +37,32 @@ test('saves a replaced draft as cluster.xml.old, and does not overwrite it with 
   expect(await readFile(path, 'utf8')).toBe(next);
   expect(await readFile(`${path}.old`, 'utf8')).toBe('half a draft');
   expect((await files.stat(`${path}.old`))?.mode).toBe(0o600);
-  bed.clear();
+  fixture.clear();
 });
 
 test.each([
   [0o644, true],
   [0o640, false],
 ])('a file with a password and mode %o: the log suggests chmod: %s', async (mode, isLogged) => {
-  const bed = makeBed();
-  const path = bed.path('cluster.xml');
+  const fixture = makeFixture();
+  const path = fixture.path('cluster.xml');
   const example = await readFile('cluster.xml.example', 'utf8');
   await writeFile(path, example.replace('<rm', '<!-- password: x --><rm'), { mode });
   const lines: string[] = [];
   const log = { ...SILENT, warn: (_: unknown, message: string) => void lines.push(message) };
-  await openConfiguration(createFiles(), log, path, bed.path('config'), NOTHING_KNOWN);
+  await openConfiguration(createFiles(), log, path, fixture.path('config'), NOTHING_KNOWN);
   expect(lines.filter((line) => line.endsWith(`chmod 600 ${path}`))).toHaveLength(isLogged ? 1 : 0);
-  bed.clear();
+  fixture.clear();
 });
 
 test('converts a UTF-16 file to UTF-8, with the same digest as a push of that file', async () => {
-  const bed = makeBed();
-  const path = bed.path('cluster.xml');
+  const fixture = makeFixture();
+  const path = fixture.path('cluster.xml');
   const example = await readFile('cluster.xml.example', 'utf8');
   await writeFile(path, `\uFEFF${example.replace('encoding="UTF-8"', 'encoding="UTF-16"')}`, 'utf16le');
   const files = createFiles();
-  const { file } = await openConfiguration(files, SILENT, path, bed.path('config'), NOTHING_KNOWN);
+  const { file } = await openConfiguration(files, SILENT, path, fixture.path('config'), NOTHING_KNOWN);
   expect(file.configuration?.text).toBe(example);
   expect(file.configuration?.digest).toBe(checksum(await readConfig(files, path)));
-  bed.clear();
+  fixture.clear();
 });

@@ -37,7 +37,7 @@ test('reports a healthy cluster, then a failing fence device and a frozen servic
   expect(good.well).toContain('key file: valid and identical on n1 and n2');
   expect(good.well).toContainEqual(expect.stringMatching(/^clocks: n1 and n2 differ by less than /));
 
-  await setFenceMode(cluster.folder, 'refuses');
+  await setFenceMode(cluster.directory, 'refuses');
   const tested = await runCli('picket', ['fence', 'n2', '--test'], { socket: cluster.socket('n1') });
   expect(tested.code).toBe(1);
   const frozen = await runCli('picket', ['freeze', 'a'], { socket: cluster.socket('n1') });
@@ -57,12 +57,12 @@ test('reports a healthy cluster, then a failing fence device and a frozen servic
 
 test('detects a mismatched key file before the daemon restarts with it', async () => {
   const cluster = await createCluster();
-  const own = `${cluster.folder}/own-key`;
+  const own = `${cluster.directory}/own-key`;
   await writeFile(own, await readFile(cluster.key), { mode: 0o600 });
   const text = await readFile(cluster.config, 'utf8');
-  await writeFile(`${cluster.folder}/own.xml`, text.replace(cluster.key, own));
+  await writeFile(`${cluster.directory}/own.xml`, text.replace(cluster.key, own));
   const n1 = await cluster.start('n1');
-  await cluster.start('n2', { config: `${cluster.folder}/own.xml` });
+  await cluster.start('n2', { config: `${cluster.directory}/own.xml` });
   await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
   await writeFile(own, `1 ${'fedcba9876543210'.repeat(4)}\n`, { mode: 0o600 });
   const { code, errors } = await doctor(cluster, 'n1');
@@ -79,8 +79,8 @@ test('detects a mismatched key file before the daemon restarts with it', async (
 
 test('both nodes of a half-upgraded cluster report the older daemon', async () => {
   const cluster = await createCluster();
-  installReleased(`${cluster.folder}/released`);
-  await cluster.startPair({ picketd: `${cluster.folder}/released/bin/picketd` }, {});
+  installReleased(`${cluster.directory}/released`);
+  await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
   for (const node of ['n1', 'n2'])
     expect(await doctor(cluster, node)).toMatchObject({
       code: 0,

@@ -5,7 +5,7 @@ import { type Ran, runCli } from '#test/cli/run-cli.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 
-interface Bed {
+interface Fixture {
   readonly cluster: TestCluster;
   readonly n1: Daemon;
   readonly n2: Daemon;
@@ -24,28 +24,31 @@ const STATES = {
   connected: 'r0 role:Primary\n  disk:UpToDate\n  peer role:Secondary\n    peer-disk:UpToDate\n',
 };
 
-async function bed(): Promise<Bed> {
+async function fixture(): Promise<Fixture> {
   const cluster = await createCluster({ fenceTimeout: '2s' });
-  const folder = `${cluster.folder}/drbd`;
-  await mkdir(folder);
+  const directory = `${cluster.directory}/drbd`;
+  await mkdir(directory);
   // The file is replaced atomically, because a concurrent reader would otherwise find no resource.
-  const kernel: Bed['kernel'] = async (state) => {
-    await writeFile(`${folder}/state.new`, STATES[state] + STATES[state].replace('r0', 'r1'));
-    await rename(`${folder}/state.new`, `${folder}/state`);
+  const kernel: Fixture['kernel'] = async (state) => {
+    await writeFile(`${directory}/state.new`, STATES[state] + STATES[state].replace('r0', 'r1'));
+    await rename(`${directory}/state.new`, `${directory}/state`);
   };
   await kernel('connected');
-  await writeFile(`${folder}/drbdsetup`, `#!/bin/sh\n[ "$2" = --json ] && exit 20\ncat ${folder}/state\n`);
-  const thaw = `sed -i "/^$2 /s/ suspended:fencing//" ${folder}/state`;
-  await writeFile(`${folder}/drbdadm`, `#!/bin/sh\necho "$*" >> ${folder}/acts\n${thaw}\n`);
-  for (const tool of ['drbdsetup', 'drbdadm']) await chmod(`${folder}/${tool}`, 0o755);
-  const env = { PATH: `${folder}:${process.env['PATH'] ?? '/usr/bin:/bin'}` };
+  await writeFile(
+    `${directory}/drbdsetup`,
+    `#!/bin/sh\n[ "$2" = --json ] && exit 20\ncat ${directory}/state\n`,
+  );
+  const thaw = `sed -i "/^$2 /s/ suspended:fencing//" ${directory}/state`;
+  await writeFile(`${directory}/drbdadm`, `#!/bin/sh\necho "$*" >> ${directory}/acts\n${thaw}\n`);
+  for (const tool of ['drbdsetup', 'drbdadm']) await chmod(`${directory}/${tool}`, 0o755);
+  const env = { PATH: `${directory}:${process.env['PATH'] ?? '/usr/bin:/bin'}` };
   const [n1, n2] = await cluster.startPair({ env });
   return {
     cluster,
     n1,
     n2,
     kernel,
-    acts: () => readFile(`${folder}/acts`, 'utf8').catch(() => ''),
+    acts: () => readFile(`${directory}/acts`, 'utf8').catch(() => ''),
     start: () => cluster.start('n1', { env }),
     handler: (resource = 'r0', seconds = 25) =>
       runCli('picket-drbd-fence-peer', ['--timeout', String(seconds)], {
@@ -56,36 +59,36 @@ async function bed(): Promise<Bed> {
 }
 
 test('a dead peer is fenced once, and the handlers of both resources report it', async () => {
-  const { cluster, kernel, handler } = await bed();
+  const { cluster, kernel, handler } = await fixture();
   await kernel('frozen');
   await cluster.cutPower('n2');
   const ran = await Promise.all([handler('r0'), handler('r1')]);
   expect(ran.map(({ code }) => code)).toEqual([7, 7]);
   expect(ran[0]?.stderr).toContain('r0: n2 is fenced');
-  expect((await cluster.shots()).filter((shot) => shot === 'off n2')).toHaveLength(1);
+  expect((await cluster.powerCommands()).filter((command) => command === 'off n2')).toHaveLength(1);
 });
 
 test('no node is fenced if DRBD reconnects while the handler waits', async () => {
-  const { cluster, n1, kernel, handler } = await bed();
+  const { cluster, n1, kernel, handler } = await fixture();
   await kernel('frozen');
   const ran = handler();
   await n1.event('drbd.lost');
   await kernel('connected');
   expect(await ran).toMatchObject({ code: 1, stderr: expect.stringContaining('connected to n2 again') });
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('I/O stays suspended and is shown in the status until fencing succeeds, then the daemon resumes it', async () => {
-  const { cluster, n1, kernel, handler, acts } = await bed();
+  const { cluster, n1, kernel, handler, acts } = await fixture();
   await kernel('frozen');
-  await setFenceMode(cluster.folder, 'refuses');
+  await setFenceMode(cluster.directory, 'refuses');
   await cluster.cutPower('n2');
   expect(await handler('r0', 3)).toMatchObject({ code: 1, stderr: expect.stringContaining('n2 is') });
   const what = 'DRBD r0 is suspended on n1 until n2 is fenced';
   await n1.statusWhere('the wait', ({ waits }) => waits.some((wait) => wait.what.startsWith(what)));
   await n1.event('fence.failed', { node: 'n2' });
   expect(await acts()).toBe('');
-  await setFenceMode(cluster.folder, 'works');
+  await setFenceMode(cluster.directory, 'works');
   await n1.event('drbd.resumed');
   expect(await acts()).toBe('resume-io r0\n');
   await n1.statusWhere(
@@ -95,9 +98,9 @@ test('I/O stays suspended and is shown in the status until fencing succeeds, the
 });
 
 test('a new daemon responds to a handler whose daemon died', { timeout: 90_000 }, async () => {
-  const { cluster, n1, kernel, handler, start } = await bed();
+  const { cluster, n1, kernel, handler, start } = await fixture();
   await kernel('frozen');
-  await setFenceMode(cluster.folder, 'refuses');
+  await setFenceMode(cluster.directory, 'refuses');
   await cluster.cutPower('n2');
   const ran = handler('r0', 80);
   await n1.event('fence.failed', { node: 'n2' });
@@ -108,8 +111,8 @@ test('a new daemon responds to a handler whose daemon died', { timeout: 90_000 }
 });
 
 test('a daemon that starts after the handler has failed resumes the I/O', async () => {
-  const { cluster, n1, kernel, handler, start, acts } = await bed();
-  await setFenceMode(cluster.folder, 'refuses');
+  const { cluster, n1, kernel, handler, start, acts } = await fixture();
+  await setFenceMode(cluster.directory, 'refuses');
   await kernel('frozen');
   await cluster.cutPower('n2');
   n1.signal('SIGKILL');

@@ -5,13 +5,13 @@ import { writeFile } from 'node:fs/promises';
 export type FenceMode = 'works' | 'hangs' | 'refuses' | 'garbage';
 
 /**
- * Parameters arrive on stdin (`plug` is the node name). The files `power-NODE`, `mode` and `calls` are in `folder`.
+ * Parameters arrive on stdin (`plug` is the node name). The files `power-NODE`, `mode` and `calls` are in `directory`.
  * The "off" action kills the daemon and every process that has the node's name in its environment.
  */
-export async function writeFenceAgent(folder: string, cluster: string): Promise<string> {
-  const path = `${folder}/fence`;
+export async function writeFenceAgent(directory: string, cluster: string): Promise<string> {
+  const path = `${directory}/fence`;
   const script = `#!/bin/bash
-cd '${folder}' || exit 1
+cd '${directory}' || exit 1
 declare -A given
 while IFS='=' read -r key value; do given[$key]=$value; done
 node=\${given[plug]} action=\${given[action]}
@@ -41,10 +41,10 @@ esac
 exit 1
 `;
   await writeFile(path, script, { mode: 0o755 });
-  await setFenceMode(folder, 'works');
+  await setFenceMode(directory, 'works');
   return path;
 }
 
-export function setFenceMode(folder: string, mode: FenceMode): Promise<void> {
-  return writeFile(`${folder}/mode`, mode);
+export function setFenceMode(directory: string, mode: FenceMode): Promise<void> {
+  return writeFile(`${directory}/mode`, mode);
 }

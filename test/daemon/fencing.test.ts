@@ -42,9 +42,9 @@ test.each(BROKEN)('failover waits for an agent that %s', async (_what, mode, rea
   const cluster = await createCluster({ fenceTimeout: '1s' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
-  await setFenceMode(cluster.folder, mode);
+  await setFenceMode(cluster.directory, mode);
   expect(await loseN2(cluster, n1, n2)).toContain(reason);
-  await setFenceMode(cluster.folder, 'works');
+  await setFenceMode(cluster.directory, 'works');
   await takenOver(cluster, n1, a);
 });
 

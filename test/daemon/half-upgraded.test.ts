@@ -13,7 +13,7 @@ test.each([
   ['member', 'n2'],
 ])('the %s runs the release', async (_, old) => {
   const cluster = await createCluster();
-  const released = `${cluster.folder}/released`;
+  const released = `${cluster.directory}/released`;
   installReleased(released, 'eb1dfd59');
   const optionsOf = (node: string) => (node === old ? { picketd: `${released}/bin/picketd` } : {});
   const [n1, n2] = await cluster.startPair(optionsOf('n2'), optionsOf('n1'));
@@ -40,7 +40,7 @@ test.each([
   for (const node of ['n1', 'n2'])
     expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
 
-  const next = `${cluster.folder}/next.xml`;
+  const next = `${cluster.directory}/next.xml`;
   const text = await readFile(cluster.config, 'utf8');
   await writeFile(next, text.replace('config_version="1"', 'config_version="2"'));
   await picket('n2', 'config', 'push', next);
@@ -63,5 +63,8 @@ test.each([
     await cluster.start('n2', { ...optionsOf('n2'), boot: 2 });
     await n1.statusWhere('n2 has rejoined', ({ view }) => view?.members.length === 2);
   }
-  expect((await cluster.shots()).filter((shot) => shot.startsWith('off'))).toEqual(['off n2', 'off n1']);
+  expect((await cluster.powerCommands()).filter((command) => command.startsWith('off'))).toEqual([
+    'off n2',
+    'off n1',
+  ]);
 });

@@ -63,7 +63,7 @@ export interface Daemon {
 }
 
 export interface TestCluster {
-  readonly folder: string;
+  readonly directory: string;
   readonly config: string;
   readonly key: string;
   readonly port: number;
@@ -80,7 +80,7 @@ export interface TestCluster {
   /** Kills the node's daemon and services to simulate a power failure. */
   cutPower(node: string): Promise<void>;
   /** The fence agent's calls so far, as `ACTION NODE`, without status queries. */
-  shots(): Promise<readonly string[]>;
+  powerCommands(): Promise<readonly string[]>;
 }
 
 export const PICKETD = `${PICKET_HOME}/bin/picketd`;
@@ -89,21 +89,21 @@ let clusters = 0;
 
 /** When the test finishes, the cluster's processes are killed and its directory is removed. */
 export async function createCluster(settings: Settings = {}): Promise<TestCluster> {
-  const folder = await mkdtemp(join(tmpdir(), 'picketd-test-'));
-  const cluster = folder.slice(-6);
+  const directory = await mkdtemp(join(tmpdir(), 'picketd-test-'));
+  const cluster = directory.slice(-6);
   const daemons: { child: ChildProcess; node: string; log: () => string }[] = [];
   // Each test process has its own loopback network, and each cluster its own port.
   const network = `127.${1 + (process.pid % 120)}.${(process.pid >> 7) % 250}`;
   const port = 7000 + (clusters++ % 500);
-  const config = `${folder}/cluster.xml`;
-  const key = `${folder}/key`;
-  const fence = await writeFenceAgent(folder, cluster);
+  const config = `${directory}/cluster.xml`;
+  const key = `${directory}/key`;
+  const fence = await writeFenceAgent(directory, cluster);
   await writeFile(key, `1 ${'0123456789abcdef'.repeat(4)}\n`, { mode: 0o600 });
   const audit = registerAudit(async () => [
     ...daemons.flatMap(({ node, log }) => auditLog(node, log())),
     ...daemons.flatMap(({ node, child }) => (hasCrashed(child) ? [`picketd crashed on ${node}`] : [])),
     ...runningTwice(await processesOf(cluster)),
-    ...fencedBoth(await self.shots()),
+    ...fencedBoth(await self.powerCommands()),
   ]);
   onTestFinished(async ({ task }) => {
     await audit();
@@ -112,28 +112,28 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
     if (task.result?.state === 'fail')
       for (const { node, log } of daemons) console.error(`--- picketd on ${node}\n${log()}`);
     // A killed process can still complete a write.
-    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 10 });
   });
 
   const self: TestCluster = {
-    folder,
+    directory,
     config,
     key,
     port,
     address: (node) => `${network}.${Number(node.slice(1))}`,
-    state: (node) => `${folder}/${node}/state`,
-    socket: (node) => `${folder}/${node}/run/control.sock`,
+    state: (node) => `${directory}/${node}/state`,
+    socket: (node) => `${directory}/${node}/run/control.sock`,
     configure: (next) =>
       writeFile(config, settingsXml({ cluster, port, key, fence, addressOf: self.address, ...next })),
     async start(node, options = {}) {
-      await mkdir(`${folder}/${node}`, { recursive: true });
-      const bootId = `${folder}/${node}/boot-id`;
+      await mkdir(`${directory}/${node}`, { recursive: true });
+      const bootId = `${directory}/${node}/boot-id`;
       await writeFile(
         bootId,
         Buffer.from(`${cluster}${node}${options.boot ?? 1}`.padEnd(16, '.')).toString('hex'),
       );
       const args = ['--config', options.config ?? config, '--node', options.node ?? node];
-      args.push('--state', options.state ?? self.state(node), '--run', `${folder}/${node}/run`);
+      args.push('--state', options.state ?? self.state(node), '--run', `${directory}/${node}/run`);
       args.push('--boot-id-file', bootId);
       if (options.watchdog !== undefined) args.push('--watchdog', options.watchdog);
       const score = options.oomScore === undefined ? [] : ['choom', '-n', String(options.oomScore), '--'];
@@ -144,7 +144,7 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
       });
       const daemon = follow(child, node, self.socket(node));
       daemons.push({ child, node, log: () => daemon.stdout() + daemon.stderr() });
-      await writeFile(`${folder}/${node}/pid`, `${daemon.pid}\n`);
+      await writeFile(`${directory}/${node}/pid`, `${daemon.pid}\n`);
       return daemon;
     },
     async startPair(options, n1 = options) {
@@ -160,8 +160,8 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
       for (const daemon of daemons) if (daemon.node === node) daemon.child.kill('SIGKILL');
       for (const one of await processesOf(cluster)) if (one.node === node) killQuietly(one.pid);
     },
-    async shots() {
-      const calls = (await readFile(`${folder}/calls`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
+    async powerCommands() {
+      const calls = (await readFile(`${directory}/calls`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
       return calls.filter((call) => /^(?:on|off|reboot) /.test(call));
     },
     processes: async (service) =>
@@ -269,8 +269,10 @@ function hasCrashed({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === EXIT_SOFTWARE || (signalCode !== null && signalCode !== 'SIGKILL');
 }
 
-function fencedBoth(shots: readonly string[]): readonly string[] {
-  const targets = shots.filter((shot) => !shot.startsWith('on ')).map((shot) => shot.split(' ')[1]);
+function fencedBoth(powerCommands: readonly string[]): readonly string[] {
+  const targets = powerCommands
+    .filter((command) => !command.startsWith('on '))
+    .map((command) => command.split(' ')[1]);
   return new Set(targets).size > 1 ? ['both nodes were fenced'] : [];
 }
 

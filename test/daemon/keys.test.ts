@@ -18,7 +18,7 @@ async function pair(): Promise<{
   takesItsOwn: (node: string) => Promise<void>;
 }> {
   const cluster = await createCluster();
-  const keyOf = (node: string): string => `${cluster.folder}/key-${node}`;
+  const keyOf = (node: string): string => `${cluster.directory}/key-${node}`;
   const text = await readFile(cluster.key, 'utf8');
   const daemons: Daemon[] = [];
   // Both nodes use the same key path. That works because a daemon reads the file only at startup and on reload.
@@ -99,7 +99,7 @@ test('rotates a key in three rounds: add it, move it to the top, and remove the 
   await run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon']);
   await n1.event('view.active', {}, 20_000);
   await n1.statusWhere('both are members again', ({ view }) => (view?.epoch ?? 0) > (epoch ?? 0));
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('an unusable key file leaves the active keys unchanged', async () => {

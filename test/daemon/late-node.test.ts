@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createCluster } from './harness.ts';
-import { PATIENT } from './settings.ts';
+import { TOLERANT } from './settings.ts';
 
 const SOON = { timeout: 10_000 };
 
@@ -16,7 +16,7 @@ test.each([
     new RegExp(`agent="[^"]*" plug="${name}"`),
     `agent="fence_ipmi" ${login.join(' ')}`,
   ] as const;
-  const cluster = await createCluster({ heartbeat: PATIENT, spoil: [device] });
+  const cluster = await createCluster({ heartbeat: TOLERANT, spoil: [device] });
   const late = (await cluster.startPair()).find(({ node }) => node === name);
   late?.signal('SIGSTOP');
   await expect.poll(() => bmc.sessions(), SOON).toBe(2);

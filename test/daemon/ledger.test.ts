@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, truncate, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
-import { PATIENT } from './settings.ts';
+import { TOLERANT } from './settings.ts';
 
 /** Kills the daemon, lets `spoil` damage its state directory, and restarts the daemon within deadtime. */
 async function restart(
@@ -38,7 +38,7 @@ const SPOILERS: readonly (readonly [string, (ledger: string) => Promise<void>])[
 ];
 
 test.each(SPOILERS)('a ledger that is %s is moved aside, and services keep running', async (_what, spoil) => {
-  const cluster = await createCluster({ heartbeat: PATIENT });
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
   let damaged = Buffer.of();
@@ -48,7 +48,7 @@ test.each(SPOILERS)('a ledger that is %s is moved aside, and services keep runni
   });
   await bothRecover([again, n2]);
   expect(await running(cluster)).toEqual(before);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   const state = cluster.state('n1');
   expect((await again.status()).warnings).toEqual([
     `the ledger file ${state}/ledger was corrupt and has been moved to ${state}/ledger.corrupt.1`,
@@ -58,19 +58,19 @@ test.each(SPOILERS)('a ledger that is %s is moved aside, and services keep runni
 });
 
 test.each(['n1', 'n2'] as const)('services keep running if %s loses its start counter', async (victim) => {
-  const cluster = await createCluster({ heartbeat: PATIENT });
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
   const [killed, other] = victim === 'n1' ? [n1, n2] : [n2, n1];
   const again = await restart(cluster, killed, (state) => writeFile(`${state}/starts`, '\u0000\u0000'));
   await bothRecover([again, other]);
   expect(await running(cluster)).toEqual(before);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test.skipIf(process.getuid?.() !== 0)('a full disk does not block a failover', async () => {
   const cluster = await createCluster();
-  const state = `${cluster.folder}/small`;
+  const state = `${cluster.directory}/small`;
   await mkdir(state);
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m,mode=0700', 'tmpfs', state]);
   onTestFinished(() => void execFileSync('umount', ['-l', state]));

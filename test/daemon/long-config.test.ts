@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { LONGEST_CONFIG } from '#src/config/size.ts';
 import { installReleased } from '#test/released/install.ts';
 import { createCluster } from './harness.ts';
-import { PATIENT } from './settings.ts';
+import { TOLERANT } from './settings.ts';
 
 test('a node with the released version applies a cluster.xml of the maximum size', async () => {
-  const cluster = await createCluster({ heartbeat: PATIENT });
-  installReleased(`${cluster.folder}/released`);
-  const released = { picketd: `${cluster.folder}/released/bin/picketd` };
+  const cluster = await createCluster({ heartbeat: TOLERANT });
+  installReleased(`${cluster.directory}/released`);
+  const released = { picketd: `${cluster.directory}/released/bin/picketd` };
   const [n1, n2] = await Promise.all([cluster.start('n1'), cluster.start('n2', released)]);
   await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
   const before = readFileSync(cluster.config, 'utf8');

@@ -24,7 +24,7 @@ interface Prometheus {
 }
 
 /** Starts Prometheus with the example rules. It scrapes twice a second. */
-async function startPrometheus({ folder, address }: TestCluster): Promise<Prometheus> {
+async function startPrometheus({ directory, address }: TestCluster): Promise<Prometheus> {
   const config = {
     global: { scrape_interval: '500ms', evaluation_interval: '500ms' },
     rule_files: [resolve('examples/monitoring/picket.rules.yml')],
@@ -36,12 +36,12 @@ async function startPrometheus({ folder, address }: TestCluster): Promise<Promet
     ],
   };
   // JSON is YAML.
-  await writeFile(`${folder}/prometheus.yml`, JSON.stringify(config));
+  await writeFile(`${directory}/prometheus.yml`, JSON.stringify(config));
   const own = `${address('n9')}:9090`;
   const child = spawn(
     `${await obtainPrometheus()}/prometheus`,
     [
-      ...[`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/tsdb`],
+      ...[`--config.file=${directory}/prometheus.yml`, `--storage.tsdb.path=${directory}/tsdb`],
       ...[`--web.listen-address=${own}`, `--web.console.templates=${resolve('examples/monitoring')}`],
     ],
     { stdio: 'ignore' },

@@ -47,13 +47,13 @@ function writeAsLater(path: string): void {
 
 test('a cluster survives a downgrade and a ledger written by a newer version', async () => {
   const cluster = await createCluster();
-  installReleased(`${cluster.folder}/released`);
+  installReleased(`${cluster.directory}/released`);
   const [first] = await cluster.startPair();
   expect(await first.client.service({ verb: 'disable', service: 'service:b' })).toMatchObject({
     code: 'SUCCESS',
   });
 
-  const released = { picketd: `${cluster.folder}/released/bin/picketd`, boot: 2 };
+  const released = { picketd: `${cluster.directory}/released/bin/picketd`, boot: 2 };
   const [, old] = await startBoth(cluster, released, (states) => states['service:a'] === 'started');
   expect(statesOf(await old.status())).toEqual({ 'service:a': 'started', 'service:b': 'disabled' });
   expect(old.stdout()).not.toContain('corrupt');
@@ -78,16 +78,16 @@ test('a cluster survives a downgrade and a ledger written by a newer version', a
 });
 
 /** Installs a copy of Picket whose members send a heartbeat state that the current version does not recognize. */
-function installLater(folder: string): void {
-  cpSync(`${PICKET_HOME}/bin`, `${folder}/bin`, {
+function installLater(directory: string): void {
+  cpSync(`${PICKET_HOME}/bin`, `${directory}/bin`, {
     recursive: true,
     filter: (path) => !path.endsWith('/node'),
   });
-  symlinkSync(process.execPath, `${folder}/bin/node`);
-  cpSync(`${PICKET_HOME}/dist`, `${folder}/dist`, { recursive: true });
+  symlinkSync(process.execPath, `${directory}/bin/node`);
+  cpSync(`${PICKET_HOME}/dist`, `${directory}/dist`, { recursive: true });
   const states = '["joining","member","leaving","left","restarting"]';
   const later = '["joining","","leaving","left","restarting","","member"]';
-  const texts = globSync(`${folder}/dist/**/*.mjs`).map(
+  const texts = globSync(`${directory}/dist/**/*.mjs`).map(
     (path) => [path, readFileSync(path, 'utf8')] as const,
   );
   const found = texts.filter(([, text]) => text.includes(states));
@@ -100,8 +100,8 @@ test('a member whose heartbeats contain an unknown state is not declared dead', 
   const cluster = await createCluster({
     rm: `<service name="b"><process name="b" command='${slow}'/></service>`,
   });
-  installLater(`${cluster.folder}/later`);
-  const later = { picketd: `${cluster.folder}/later/bin/picketd` };
+  installLater(`${cluster.directory}/later`);
+  const later = { picketd: `${cluster.directory}/later/bin/picketd` };
   const [n1] = await cluster.startPair(later, {});
   const { epoch } = (await n1.status()).view ?? {};
   // Stopping the service takes longer than deadtime.
@@ -109,5 +109,5 @@ test('a member whose heartbeats contain an unknown state is not declared dead', 
     code: 'SUCCESS',
   });
   expect((await n1.status()).view?.epoch).toBe(epoch);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });

@@ -6,11 +6,11 @@ import { BIN } from '../cli/run-cli.ts';
 import { createCluster, type TestCluster } from './harness.ts';
 
 /** Installs a fake systemctl that records its arguments and then runs `end`. */
-async function systemctl(folder: string, end = 'exit 0'): Promise<Readonly<Record<string, string>>> {
-  await mkdir(`${folder}/bin`, { recursive: true });
-  await writeFile(`${folder}/bin/systemctl`, `#!/bin/sh\necho "$@" >> ${folder}/asked\n${end}\n`);
-  await chmod(`${folder}/bin/systemctl`, 0o755);
-  return { PATH: `${folder}/bin:${process.env['PATH']}`, PICKET_UNIT: 'picket.service' };
+async function systemctl(directory: string, end = 'exit 0'): Promise<Readonly<Record<string, string>>> {
+  await mkdir(`${directory}/bin`, { recursive: true });
+  await writeFile(`${directory}/bin/systemctl`, `#!/bin/sh\necho "$@" >> ${directory}/asked\n${end}\n`);
+  await chmod(`${directory}/bin/systemctl`, 0o755);
+  return { PATH: `${directory}/bin:${process.env['PATH']}`, PICKET_UNIT: 'picket.service' };
 }
 
 interface Ran {
@@ -30,12 +30,12 @@ function reboot(cluster: TestCluster, at: string, node: string): Promise<Ran> {
 }
 
 function asked(cluster: TestCluster): Promise<string> {
-  return readFile(`${cluster.folder}/asked`, 'utf8').catch(() => '');
+  return readFile(`${cluster.directory}/asked`, 'utf8').catch(() => '');
 }
 
 test('the node hands over its services, leaves, reboots and rejoins', async () => {
   const cluster = await createCluster();
-  const env = await systemctl(cluster.folder);
+  const env = await systemctl(cluster.directory);
   const [n1, n2] = await cluster.startPair({ env });
   const ran = reboot(cluster, 'n2', 'n1');
   expect(await n1.ended).toBe(0);
@@ -48,7 +48,7 @@ test('the node hands over its services, leaves, reboots and rejoins', async () =
   expect(code, stderr).toBe(0);
   expect(stdout).toMatch(/^n1 has rejoined and can run services again\n {2}service:a is running on n2\n/);
   expect(stderr).toContain('n1 has no services left and is leaving the cluster to reboot\n');
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   const { nodes, waits } = await n2.status();
   expect(nodes[0]?.standby).toBeUndefined();
   expect(waits).toEqual([]);
@@ -56,7 +56,7 @@ test('the node hands over its services, leaves, reboots and rejoins', async () =
 
 test('on the rebooting node itself, the command exits when the daemon does', async () => {
   const cluster = await createCluster();
-  const env = await systemctl(cluster.folder);
+  const env = await systemctl(cluster.directory);
   const [n1] = await cluster.startPair({ env });
   const { code, stdout, stderr } = await reboot(cluster, 'n1', 'n1');
   expect(code, stderr).toBe(0);
@@ -67,7 +67,7 @@ test('on the rebooting node itself, the command exits when the daemon does', asy
 
 test('if the reboot fails, the node rejoins, leaves standby, and the cause is reported', async () => {
   const cluster = await createCluster();
-  const env = await systemctl(cluster.folder, 'echo "Failed to reboot: Access denied" >&2; exit 1');
+  const env = await systemctl(cluster.directory, 'echo "Failed to reboot: Access denied" >&2; exit 1');
   const [n1, n2] = await cluster.startPair({ env });
   const { code, stderr } = await reboot(cluster, 'n2', 'n1');
   expect(code).toBe(1);
@@ -78,7 +78,7 @@ test('if the reboot fails, the node rejoins, leaves standby, and the cause is re
     return view?.members.length === 2 && nodes[0]?.standby === undefined;
   });
   expect(await asked(cluster)).toBe('reboot\n');
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   expect(await n2.client.restrict({ verb: 'online', node: 'n1', who: 'erika' })).toMatchObject({
     code: 'SUCCESS',
   });

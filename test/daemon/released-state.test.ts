@@ -9,12 +9,12 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { createCluster, type Daemon, PICKETD, type TestCluster } from './harness.ts';
 
 /** The path prefix of each node in the archive. */
-const FOLDERS = { n1: '', n2: 'node2/' } as const;
+const DIRECTORIES = { n1: '', n2: 'node2/' } as const;
 
 /** Writes a wrapper that runs picketd in its own namespaces. SIGKILL to the wrapper kills everything in them. */
-function hostOf(cluster: TestCluster, node: keyof typeof FOLDERS): string {
-  const [host, program] = [`${cluster.folder}/host-${node}`, `${cluster.folder}/picketd-${node}`];
-  const etc = `${cluster.folder}/saved/${FOLDERS[node]}etc`;
+function hostOf(cluster: TestCluster, node: keyof typeof DIRECTORIES): string {
+  const [host, program] = [`${cluster.directory}/host-${node}`, `${cluster.directory}/picketd-${node}`];
+  const etc = `${cluster.directory}/saved/${DIRECTORIES[node]}etc`;
   const mount = `mount -t tmpfs tmpfs ${host}; mkdir ${host}/work ${host}/upper; cp -a ${etc}/. ${host}/upper
 mount -t overlay -o lowerdir=/etc,upperdir=${host}/upper,workdir=${host}/work overlay /etc`;
   const inner = `set -e\n${mount}\nexec ${PICKETD} "$@"`;
@@ -28,7 +28,7 @@ mount -t overlay -o lowerdir=/etc,upperdir=${host}/upper,workdir=${host}/work ov
 }
 
 async function startBoth(cluster: TestCluster): Promise<readonly [Daemon, Daemon]> {
-  const start = (node: keyof typeof FOLDERS): Promise<Daemon> =>
+  const start = (node: keyof typeof DIRECTORIES): Promise<Daemon> =>
     cluster.start(node, {
       config: '/etc/picket/cluster.xml',
       node: node.replace('n', 'node'),
@@ -38,8 +38,8 @@ async function startBoth(cluster: TestCluster): Promise<readonly [Daemon, Daemon
   return [await start('n1'), await start('n2')];
 }
 
-const stateOf = (cluster: TestCluster, node: keyof typeof FOLDERS): string =>
-  `${cluster.folder}/saved/${FOLDERS[node]}var/lib/picket`;
+const stateOf = (cluster: TestCluster, node: keyof typeof DIRECTORIES): string =>
+  `${cluster.directory}/saved/${DIRECTORIES[node]}var/lib/picket`;
 
 /** Maps each service name to its state, including whether it is frozen. */
 function states({ services }: StatusDocument): Readonly<Record<string, string>> {
@@ -53,7 +53,7 @@ function states({ services }: StatusDocument): Readonly<Record<string, string>> 
 
 test.skipIf(process.getuid?.() !== 0)('a node reads the state of the released version', async () => {
   const cluster = await createCluster();
-  const saved = `${cluster.folder}/saved`;
+  const saved = `${cluster.directory}/saved`;
   execFileSync('mkdir', [saved]);
   execFileSync('tar', ['xzf', 'test/released/state-0.1.0.tar.gz', '-C', saved]);
   const before = readFileSync(`${stateOf(cluster, 'n1')}/events.jsonl`, 'utf8');

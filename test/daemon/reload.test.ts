@@ -46,12 +46,12 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
   expect([...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))]).toEqual(
     running,
   );
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('a push affects only the changed resources, and both nodes record it in their history', async () => {
   const cluster = await createCluster();
-  const other = `${cluster.folder}/n2.xml`;
+  const other = `${cluster.directory}/n2.xml`;
   await writeFile(other, await readFile(cluster.config));
   const n1 = await cluster.start('n1');
   const n2 = await cluster.start('n2', { config: other });
@@ -105,7 +105,7 @@ test('a push affects only the changed resources, and both nodes record it in the
   expect([...(await cluster.processes('service:b')), ...(await cluster.processes('service:c'))]).toEqual(
     running,
   );
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('passwords survive a push or reload of the masked output of config show, and a restore', async () => {

@@ -9,10 +9,10 @@ import { expectNoSecret, HARMLESS, KNOWN, LOG, xml } from '#test/report/secrets.
 import { createCluster, type TestCluster } from './harness.ts';
 
 /** Installs fake tools that all leak secrets. `cat` is unchanged because other programs need it. */
-function carelessTools(folder: string): string {
-  writeFileSync(`${folder}/leak`, LOG);
-  const script = `[ "$0" = "\${0%/cat}" ] || exec /bin/cat "$@"\n/bin/cat ${folder}/leak`;
-  return pretendedTools(`${folder}/tools`, script);
+function carelessTools(directory: string): string {
+  writeFileSync(`${directory}/leak`, LOG);
+  const script = `[ "$0" = "\${0%/cat}" ] || exec /bin/cat "$@"\n/bin/cat ${directory}/leak`;
+  return pretendedTools(`${directory}/tools`, script);
 }
 
 function unpack(archive: string, into: string): { readonly top: string; readonly names: readonly string[] } {
@@ -30,7 +30,7 @@ async function startWithSecrets(): Promise<{ readonly cluster: TestCluster; read
   const cluster = await createCluster({
     spoil: [['<fencedevice name="f-n1"', device]],
   });
-  return { cluster, path: carelessTools(cluster.folder) };
+  return { cluster, path: carelessTools(cluster.directory) };
 }
 
 test('the archive covers both nodes, contains no secrets, and shows the command for an offline node', async () => {
@@ -42,14 +42,14 @@ test('the archive covers both nodes, contains no secrets, and shows the command 
       env: { PATH: path },
       deadline: 120_000,
     });
-  const first = `${cluster.folder}/first.tar.gz`;
+  const first = `${cluster.directory}/first.tar.gz`;
   const ran = await report(first);
   expect(ran).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/first\.tar\.gz \(\d+ KiB\): n1, n2\n$/),
   });
   expect(statSync(first).mode & 0o777).toBe(0o600);
-  const { top, names } = unpack(first, `${cluster.folder}/unpacked`);
+  const { top, names } = unpack(first, `${cluster.directory}/unpacked`);
   const texts = names.filter((name) => statSync(`${top}/${name}`).isFile());
   for (const name of texts) expectNoSecret(readFileSync(`${top}/${name}`, 'utf8'));
   for (const node of ['n1', 'n2']) {
@@ -63,26 +63,26 @@ test('the archive covers both nodes, contains no secrets, and shows the command 
   expect(await report(first)).toMatchObject({ code: 1, stderr: expect.stringContaining('already exists') });
   n2.signal('SIGKILL');
   await n2.ended;
-  const second = await report(`${cluster.folder}/second.tar.gz`);
+  const second = await report(`${cluster.directory}/second.tar.gz`);
   expect(second).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/no data from n2: .*picket report --local/),
   });
-  const { top: half } = unpack(`${cluster.folder}/second.tar.gz`, `${cluster.folder}/half`);
+  const { top: half } = unpack(`${cluster.directory}/second.tar.gz`, `${cluster.directory}/half`);
   expect(readFileSync(`${half}/README.txt`, 'utf8')).toMatch(
     /n2 {2}MISSING: .*\n\n.*requires no daemon:\n {2}picket report --local/,
   );
-  expect(readdirSync(cluster.folder).filter((name) => name.startsWith('.'))).toEqual([]);
+  expect(readdirSync(cluster.directory).filter((name) => name.startsWith('.'))).toEqual([]);
 });
 
 test('a peer with the released version is reported as missing, and a released local daemon is not required', async () => {
   const { cluster, path } = await startWithSecrets();
-  installReleased(`${cluster.folder}/released`);
+  installReleased(`${cluster.directory}/released`);
   const env = { PATH: path };
-  await cluster.startPair({ env, picketd: `${cluster.folder}/released/bin/picketd` }, { env });
+  await cluster.startPair({ env, picketd: `${cluster.directory}/released/bin/picketd` }, { env });
   const report = async (node: string) => {
     const places = ['--state', cluster.state(node), '--config', cluster.config];
-    const args = ['report', ...places, '--json', '-o', `${cluster.folder}/${node}.tar.gz`];
+    const args = ['report', ...places, '--json', '-o', `${cluster.directory}/${node}.tar.gz`];
     const { stdout } = await runCli('picket', args, { socket: cluster.socket(node), env, deadline: 120_000 });
     return JSON.parse(stdout) as unknown;
   };

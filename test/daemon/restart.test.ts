@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
-import { PATIENT, SERVICES } from './settings.ts';
+import { SERVICES, TOLERANT } from './settings.ts';
 
 const run = promisify(execFile);
 
@@ -16,7 +16,7 @@ async function everything(cluster: TestCluster): Promise<readonly string[]> {
 test.each(['n1', 'n2'])(
   'picket restart-daemon on %s keeps services running and fences no node',
   async (node) => {
-    const cluster = await createCluster({ heartbeat: PATIENT });
+    const cluster = await createCluster({ heartbeat: TOLERANT });
     const [n1, n2] = await cluster.startPair();
     const running = await everything(cluster);
     expect(running).toHaveLength(2);
@@ -30,7 +30,7 @@ test.each(['n1', 'n2'])(
       (status.view?.epoch ?? 0) > before && status.view?.members.length === 2;
     for (const one of [n1, n2]) await one.statusWhere('a new view of both', isWhole);
     expect(await everything(cluster)).toEqual(running);
-    expect(await cluster.shots()).toEqual([]);
+    expect(await cluster.powerCommands()).toEqual([]);
     expect((await daemon.client.events(0)).slice(0, past.length)).toEqual(past);
     const events = await other.client.events(0);
     expect(events.filter(({ name }) => /lost|dead|fence\.s/.test(name))).toEqual([]);
@@ -40,23 +40,23 @@ test.each(['n1', 'n2'])(
 );
 
 /** Installs a fake systemctl that records its arguments and lists a job of that type, if any, for picket.service. */
-async function systemctl(folder: string, type?: string): Promise<Readonly<Record<string, string>>> {
-  await mkdir(`${folder}/bin`, { recursive: true });
+async function systemctl(directory: string, type?: string): Promise<Readonly<Record<string, string>>> {
+  await mkdir(`${directory}/bin`, { recursive: true });
   const job = type === undefined ? '' : `echo " 4711 picket.service ${type} running"\n`;
-  const text = `#!/bin/sh\necho "$@" >> ${folder}/asked\n${job}`;
-  await writeFile(`${folder}/bin/systemctl`, text);
-  await chmod(`${folder}/bin/systemctl`, 0o755);
-  return { PATH: `${folder}/bin:${process.env['PATH']}`, PICKET_UNIT: 'picket.service' };
+  const text = `#!/bin/sh\necho "$@" >> ${directory}/asked\n${job}`;
+  await writeFile(`${directory}/bin/systemctl`, text);
+  await chmod(`${directory}/bin/systemctl`, 0o755);
+  return { PATH: `${directory}/bin:${process.env['PATH']}`, PICKET_UNIT: 'picket.service' };
 }
 
 test('systemctl restart: the daemon exits immediately on SIGTERM, and the peer waits beyond deadtime', async () => {
   const cluster = await createCluster();
-  const env = await systemctl(cluster.folder, 'restart');
+  const env = await systemctl(cluster.directory, 'restart');
   const [n1, n2] = await cluster.startPair({ env });
   const running = await everything(cluster);
   n2.signal('SIGTERM');
   expect(await n2.ended).toBe(0);
-  expect(await readFile(`${cluster.folder}/asked`, 'utf8')).toBe(
+  expect(await readFile(`${cluster.directory}/asked`, 'utf8')).toBe(
     '--no-pager --no-legend --plain --full list-jobs picket.service\n',
   );
   const waiting = await n1.statusWhere('n2 sends no heartbeat for twice deadtime', ({ nodes }) => {
@@ -72,13 +72,13 @@ test('systemctl restart: the daemon exits immediately on SIGTERM, and the peer w
     return view?.members.length === 2 && waits.length === 0;
   });
   expect(await everything(cluster)).toEqual(running);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   expect((await n1.client.events(0)).map(({ name }) => name)).not.toContain('node.lost');
 });
 
 test('systemctl stop: the same signal makes the node leave', async () => {
   const cluster = await createCluster();
-  const env = await systemctl(cluster.folder, 'stop');
+  const env = await systemctl(cluster.directory, 'stop');
   const [n1, n2] = await cluster.startPair({ env });
   n2.signal('SIGTERM');
   expect(await n2.ended).toBe(0);
@@ -86,38 +86,38 @@ test('systemctl stop: the same signal makes the node leave', async () => {
   await until('n2 runs nothing', async () => {
     return (await everything(cluster)).every((one) => one.startsWith('n1 ')) ? true : undefined;
   });
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('services keep running when systemd aborts a slow daemon start', async () => {
   const cluster = await createCluster();
-  const { folder } = cluster;
+  const { directory } = cluster;
   const slow = `#!/bin/sh
 case $1 in
-  start) touch ${folder}/up ;;
-  stop) rm -f ${folder}/up ;;
-  status) while [ -e ${folder}/hangs ]; do touch ${folder}/probed; sleep 0.1; done; [ -e ${folder}/up ] || exit 3 ;;
+  start) touch ${directory}/up ;;
+  stop) rm -f ${directory}/up ;;
+  status) while [ -e ${directory}/hangs ]; do touch ${directory}/probed; sleep 0.1; done; [ -e ${directory}/up ] || exit 3 ;;
 esac
 `;
-  await writeFile(`${folder}/slow`, slow, { mode: 0o755 });
-  const rm = `${SERVICES}<service name="s" domain="second"><script name="s" file="${folder}/slow"/></service>`;
-  await cluster.configure({ heartbeat: PATIENT, rm });
-  const env = await systemctl(folder);
+  await writeFile(`${directory}/slow`, slow, { mode: 0o755 });
+  const rm = `${SERVICES}<service name="s" domain="second"><script name="s" file="${directory}/slow"/></service>`;
+  await cluster.configure({ heartbeat: TOLERANT, rm });
+  const env = await systemctl(directory);
   const [n1, n2] = await cluster.startPair({ env });
   const running = await everything(cluster);
   n2.signal('SIGKILL');
   await n2.ended;
-  await writeFile(`${folder}/hangs`, '');
+  await writeFile(`${directory}/hangs`, '');
   const late = await cluster.start('n2', { env });
   await until('the first probe', () =>
-    access(`${folder}/probed`).then(
+    access(`${directory}/probed`).then(
       () => true,
       () => undefined,
     ),
   );
   late.signal('SIGTERM');
   expect(await late.ended).toBe(1);
-  await unlink(`${folder}/hangs`);
+  await unlink(`${directory}/hangs`);
   const again = await cluster.start('n2', { env });
   for (const daemon of [n1, again]) {
     await daemon.statusWhere('both are members and everything is started', ({ view, services }) => {
@@ -125,5 +125,5 @@ esac
     });
   }
   expect(await everything(cluster)).toEqual(running);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });

@@ -25,7 +25,7 @@ interface Place {
 }
 
 /** Lets a killed daemon restart within deadtime, even if its startup takes several seconds. */
-export const PATIENT = 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"';
+export const TOLERANT = 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"';
 /** The deadtime is well above the delays that a healthy daemon experiences on a busy machine. */
 const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="2s" initdead="8s"';
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';
-import { DOMAINS, PATIENT, SERVICES } from './settings.ts';
+import { DOMAINS, SERVICES, TOLERANT } from './settings.ts';
 
 test('SIGTERM moves the services and exits with 0, and the last node stops them', async () => {
   const cluster = await createCluster();
@@ -28,7 +28,7 @@ test('SIGTERM moves the services and exits with 0, and the last node stops them'
   expect(await n2.ended).toBe(0);
   expect(await cluster.processes('service:a')).toEqual([]);
   expect(await cluster.processes('service:b')).toEqual([]);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   for (const daemon of [n1, n2]) expect(daemon.log().filter(({ level }) => level !== 'info')).toEqual([]);
 });
 
@@ -41,7 +41,7 @@ test('SIGTERM stops the survivor after confirm-down, even with disabled and fail
     'a and b run',
     ({ services }) => services.filter(({ state }) => state === 'started').length === 2,
   );
-  await setFenceMode(cluster.folder, 'refuses');
+  await setFenceMode(cluster.directory, 'refuses');
   await cluster.cutPower('n2');
   await n1.event('fence.failed', { node: 'n2' });
   expect(await n1.client.confirmDown({ node: 'n2', who: 'root' })).toMatchObject({ code: 'SUCCESS' });
@@ -68,7 +68,7 @@ test('SIGTERM waits while a service cannot be stopped, and completes once an ope
   });
   await mkdir(dirname(agent), { recursive: true });
   onTestFinished(() => rm(dirname(agent), { recursive: true }));
-  await writeFile(agent, stickyAgent(cluster.folder));
+  await writeFile(agent, stickyAgent(cluster.directory));
   await chmod(agent, 0o755);
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGTERM');
@@ -81,24 +81,24 @@ test('SIGTERM waits while a service cannot be stopped, and completes once an ope
   expect(view?.members).toEqual(['n1', 'n2']);
 
   // Simulate a manual stop. `disable` then probes whether any part of the service is still running.
-  await writeFile(`${cluster.folder}/loose`, '');
-  await rm(`${cluster.folder}/started`);
+  await writeFile(`${cluster.directory}/loose`, '');
+  await rm(`${cluster.directory}/started`);
   expect(await n2.client.service({ verb: 'disable', service: 'service:s' })).toMatchObject({
     code: 'SUCCESS',
   });
   expect(await n2.ended).toBe(0);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n1 /)]);
 });
 
 /** An OCF agent whose stop action fails unless the file `loose` exists. */
-function stickyAgent(folder: string): string {
+function stickyAgent(directory: string): string {
   return `#!/bin/sh
 case $1 in
   meta-data) echo '<?xml version="1.0"?><resource-agent name="Sticky"><parameters/><actions><action name="start" timeout="5s"/><action name="stop" timeout="5s"/><action name="monitor" timeout="5s" interval="10s"/></actions></resource-agent>' ;;
-  start) touch '${folder}/started' ;;
-  stop) [ -e '${folder}/loose' ] || { echo 'it is glued' >&2; exit 1; }; rm -f '${folder}/started' ;;
-  monitor) [ -e '${folder}/started' ] || exit 7 ;;
+  start) touch '${directory}/started' ;;
+  stop) [ -e '${directory}/loose' ] || { echo 'it is glued' >&2; exit 1; }; rm -f '${directory}/started' ;;
+  monitor) [ -e '${directory}/started' ] || exit 7 ;;
 esac
 `;
 }
@@ -106,7 +106,7 @@ esac
 test.each(['n1', 'n2'] as const)(
   'services keep running if %s is killed and restarts within deadtime',
   async (victim) => {
-    const cluster = await createCluster({ heartbeat: PATIENT });
+    const cluster = await createCluster({ heartbeat: TOLERANT });
     const [n1, n2] = await cluster.startPair();
     const running = [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
     const [killed, other] = victim === 'n1' ? [n1, n2] : [n2, n1];
@@ -123,12 +123,12 @@ test.each(['n1', 'n2'] as const)(
     expect([...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))]).toEqual(
       running,
     );
-    expect(await cluster.shots()).toEqual([]);
+    expect(await cluster.powerCommands()).toEqual([]);
   },
 );
 
 test('a daemon that dies while a change is being replicated has until deadtime to restart', async () => {
-  const cluster = await createCluster({ heartbeat: PATIENT });
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   const running = [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
   n2.signal('SIGSTOP');
@@ -150,5 +150,5 @@ test('a daemon that dies while a change is being replicated has until deadtime t
   expect([...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))]).toEqual(
     running,
   );
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });

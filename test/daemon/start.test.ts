@@ -15,7 +15,7 @@ async function refusal(cluster: TestCluster, options?: StartOptions): Promise<re
   const lines = daemon.stderr().trimEnd().split('\n');
   for (const line of lines) expect(line).toMatch(/^picketd: /);
   expect(daemon.stderr() + daemon.stdout()).not.toMatch(/\n {4}at |node:internal|Error:/);
-  return lines.map((line) => line.replace('picketd: ', '').replaceAll(cluster.folder, ''));
+  return lines.map((line) => line.replace('picketd: ', '').replaceAll(cluster.directory, ''));
 }
 
 const SPOILED: readonly (readonly [what: string, settings: Settings, lines: readonly string[]])[] = [
@@ -74,7 +74,7 @@ describe('picketd refuses to start and reports the cause for', () => {
 
   test('a missing cluster.xml', async () => {
     const cluster = await createCluster();
-    expect(await refusal(cluster, { config: `${cluster.folder}/none.xml` })).toEqual([
+    expect(await refusal(cluster, { config: `${cluster.directory}/none.xml` })).toEqual([
       '/none.xml does not exist. Create it (see cluster.xml.example), or use --config FILE',
     ]);
   });
@@ -115,7 +115,7 @@ describe('picketd prints one line and exits with code 1, so that it is restarted
   async function failure(cluster: TestCluster, options?: StartOptions): Promise<string> {
     const daemon = await cluster.start('n1', options);
     expect(await daemon.ended).toBe(1);
-    return daemon.stderr().replaceAll(cluster.folder, '');
+    return daemon.stderr().replaceAll(cluster.directory, '');
   }
 
   test('no interface has its address', async () => {

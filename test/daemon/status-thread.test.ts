@@ -9,7 +9,7 @@ import { createClock } from '#src/host/clock.ts';
 import type { Clock, Log } from '#src/host/ports.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy } from '#test/api/sample-status.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/lab/until.ts';
 
@@ -19,8 +19,8 @@ test('retries creating the socket until it succeeds, without leaking threads', a
   const real = createClock();
   // The pause between attempts is shortened, but not the time that the thread has to close its socket.
   const clock: Clock = { ...real, after: (delay, call) => real.after(delay > 1_000 ? delay : 20, call) };
-  const folder = join(await tempFolder(), 'run');
-  const socketPath = join(folder, 'status.sock');
+  const directory = join(await tempDirectory(), 'run');
+  const socketPath = join(directory, 'status.sock');
   const after: number[] = [];
   const log: Log = { ...SILENT, warn: () => after.push(threads()), child: () => log };
   const thread = serveStatus(memoryCluster(healthy()), { socketPath }, clock, log);
@@ -28,10 +28,10 @@ test('retries creating the socket until it succeeds, without leaking threads', a
   // Each attempt starts a thread from the sources, which takes seconds on a busy machine.
   await until('five attempts', () => after.length >= 5 || undefined, 120_000);
   expect(Math.max(...after.slice(2))).toBeLessThanOrEqual(Math.max(...after.slice(0, 2)));
-  await mkdir(folder);
+  await mkdir(directory);
   const client = createControlClient(socketPath);
   expect(await until('the status', () => client.status().catch(() => undefined), 60_000)).toEqual(healthy());
   await thread.close();
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
   await expect(client.status()).rejects.toThrow('picketd is not running');
 });

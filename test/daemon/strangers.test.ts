@@ -159,7 +159,7 @@ test.skipIf(process.getuid?.() !== 0)(
       over = true;
       await replaying;
     }
-    expect(await cluster.shots()).toEqual(['off n2']);
+    expect(await cluster.powerCommands()).toEqual(['off n2']);
     expect((await n1.status()).nodes[1]).toMatchObject({ standing: 'fenced', peer: 'dead' });
   },
 );
@@ -172,14 +172,17 @@ test('a daemon with a different key never joins, and both nodes report why', asy
   await n1.statusWhere('everything on n1', ({ services }) => services.every(({ owner }) => owner === 'n1'));
   const before = await running(cluster);
 
-  const otherKey = `${cluster.folder}/other-key`;
+  const otherKey = `${cluster.directory}/other-key`;
   await writeFile(otherKey, `1 ${'f'.repeat(64)}\n`, { mode: 0o600 });
-  const otherConfig = `${cluster.folder}/other.xml`;
+  const otherConfig = `${cluster.directory}/other.xml`;
   const xml = await readFile(cluster.config, 'utf8');
   // Its initdead expires during the test, and it must still take no action.
   await writeFile(otherConfig, xml.replace(cluster.key, otherKey).replace('initdead="8s"', 'initdead="2s"'));
   // It needs an empty state directory, because a stored version would take precedence over its file.
-  const stranger = await cluster.start('n2', { config: otherConfig, state: `${cluster.folder}/other-state` });
+  const stranger = await cluster.start('n2', {
+    config: otherConfig,
+    state: `${cluster.directory}/other-state`,
+  });
   const reason =
     "its datagrams are not authenticated with this node's key; compare the key files and the cluster name on both nodes";
   const fits = (peer: string) => (status: Awaited<ReturnType<Daemon['status']>>) =>
@@ -196,5 +199,5 @@ test('a daemon with a different key never joins, and both nodes report why', asy
   expect(waits[0]?.ends).not.toContain('confirm-down');
   expect(await running(cluster)).toEqual(before);
   expect((await n1.status()).view?.members).toEqual(['n1']);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });

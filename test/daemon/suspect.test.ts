@@ -14,7 +14,7 @@ test('a killed daemon is suspect immediately, but is not declared dead before de
   expect((await n1.status()).nodes[1]?.peer).toBe('late');
   const again = await cluster.start('n2');
   await again.statusWhere('both are members', ({ view }) => view?.members.length === 2);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('with fast_death, the node is fenced without waiting for deadtime', async () => {
@@ -24,7 +24,7 @@ test('with fast_death, the node is fenced without waiting for deadtime', async (
   const dead = await n1.event('peer.dead', { node: 'n2' });
   expect(dead.data?.['silentFor']).toBeLessThan(20_000);
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
-  expect(await cluster.shots()).toEqual(['off n2']);
+  expect(await cluster.powerCommands()).toEqual(['off n2']);
 });
 
 test('picket status --timing measures the link between two real daemons', async () => {

@@ -24,8 +24,8 @@ interface Receiver {
   messages(): readonly string[];
 }
 
-async function receiver(folder: string): Promise<Receiver> {
-  const socket = `${folder}/notify`;
+async function receiver(directory: string): Promise<Receiver> {
+  const socket = `${directory}/notify`;
   const child = spawn('python3', ['-c', RECEIVER, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let text = '';
@@ -52,7 +52,7 @@ test.skipIf(!isRoot)(
   'systemd receives the ready, status, watchdog, reload and stop notifications from the PID of the daemon',
   async () => {
     const cluster = await createCluster();
-    const systemd = await receiver(cluster.folder);
+    const systemd = await receiver(cluster.directory);
     const n1 = await cluster.start('n1', { env: { NOTIFY_SOCKET: systemd.socket, WATCHDOG_USEC: '300000' } });
     const receives = (what: string): Promise<string> =>
       until(
@@ -87,7 +87,7 @@ test.skipIf(!isRoot)(
 
 test('services do not inherit NOTIFY_SOCKET', async () => {
   const cluster = await createCluster();
-  const systemd = await receiver(cluster.folder);
+  const systemd = await receiver(cluster.directory);
   await cluster.startPair({ env: { NOTIFY_SOCKET: systemd.socket } });
   const [a = ''] = await cluster.processes('service:a');
   expect(await readFile(`/proc/${a.replace('n1 ', '')}/environ`, 'latin1')).not.toContain('NOTIFY_SOCKET');
@@ -100,7 +100,7 @@ test
   async (name) => {
     const cluster = await createCluster();
     const unit = await readFile(`packaging/${name}`, 'utf8');
-    const copy = `${cluster.folder}/${name}`;
+    const copy = `${cluster.directory}/${name}`;
     await writeFile(copy, unit.replaceAll(/=\/usr\/bin\/picket.*/g, '=/bin/true'));
     const output = execFileSync('systemd-analyze', ['verify', '--man=no', copy], { stdio: 'pipe' });
     expect(output.toString()).toBe('');

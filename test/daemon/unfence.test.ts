@@ -11,9 +11,9 @@ const run = promisify(execFile);
 
 /** Installs a storage fence agent that succeeds or fails, and records each call and the password it received. */
 async function san(cluster: TestCluster, mode: 'works' | 'refuses'): Promise<Settings> {
-  const { folder } = cluster;
+  const { directory } = cluster;
   const script = `#!/bin/bash
-cd '${folder}' || exit 1
+cd '${directory}' || exit 1
 declare -A given
 while IFS='=' read -r key value; do given[$key]=$value; done
 case \${given[action]} in metadata)
@@ -25,9 +25,9 @@ echo "\${given[action]} \${given[nodename]} \${given[plug]} \${given[passwd]} ar
 [ "$(cat san-mode)" = works ] || { echo 'no such reservation' >&2; exit 1; }
 exit 0
 `;
-  await writeFile(`${folder}/san`, script, { mode: 0o755 });
+  await writeFile(`${directory}/san`, script, { mode: 0o755 });
   await setMode(cluster, mode);
-  const device = `<fencedevice name="san" agent="${folder}/san" passwd="hush" timeout="5s"/>\n  </fencedevices>`;
+  const device = `<fencedevice name="san" agent="${directory}/san" passwd="hush" timeout="5s"/>\n  </fencedevices>`;
   const unfence = '</fence><unfence><device name="san" plug="lun1"/></unfence></clusternode>';
   return {
     spoil: [
@@ -37,12 +37,12 @@ exit 0
   };
 }
 
-function setMode({ folder }: TestCluster, mode: 'works' | 'refuses'): Promise<void> {
-  return writeFile(`${folder}/san-mode`, mode);
+function setMode({ directory }: TestCluster, mode: 'works' | 'refuses'): Promise<void> {
+  return writeFile(`${directory}/san-mode`, mode);
 }
 
-async function calls({ folder }: TestCluster): Promise<readonly string[]> {
-  const text = await readFile(`${folder}/san-calls`, 'utf8').catch(() => '');
+async function calls({ directory }: TestCluster): Promise<readonly string[]> {
+  const text = await readFile(`${directory}/san-calls`, 'utf8').catch(() => '');
   return text.split('\n').slice(0, -1);
 }
 

@@ -19,7 +19,7 @@ interface Guarded extends TestCluster {
 /** `cman` holds attributes of <cman>. Only n1 gets the file, so the watchdog of n2 cannot be armed. */
 async function guarded(cman = ''): Promise<Guarded> {
   const cluster = await createCluster();
-  const device = `${cluster.folder}/watchdog`;
+  const device = `${cluster.directory}/watchdog`;
   const element = `<cman ${cman}/><watchdog device="${device}-of-n2" timeout="40s"/>`;
   await cluster.configure({ spoil: [['<clusternodes>', `${element}<clusternodes>`]] });
   await writeFile(device, '');
@@ -65,7 +65,7 @@ test('the watchdog stays armed during a daemon restart, and the new daemon feeds
   await n1.logged('picketd is ready', n1.log().length);
   await cluster.feedings(3);
   expect(await cluster.fed()).toMatch(/^\0+$/);
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('a node that leaves cleanly disarms the watchdog', async () => {
@@ -92,12 +92,12 @@ test('the watchdog is no longer fed if a service fails to stop after quorum is l
   );
   const stubborn = '<service name="a"><script name="a" file="FOLDER/stubborn"/></service>';
   const text = await readFile(cluster.config, 'utf8');
-  const rm = text.replace(/<rm [\s\S]*<\/rm>/, `<rm>${stubborn.replace('FOLDER', cluster.folder)}</rm>`);
+  const rm = text.replace(/<rm [\s\S]*<\/rm>/, `<rm>${stubborn.replace('FOLDER', cluster.directory)}</rm>`);
   await writeFile(cluster.config, rm);
-  const script = `#!/bin/sh\ncase $1 in stop) echo >> ${cluster.folder}/stops; exit 1;; status) [ -e ${cluster.folder}/up ] || exit 3;; start) touch ${cluster.folder}/up;; esac\n`;
-  await writeFile(`${cluster.folder}/stubborn`, script, { mode: 0o755 });
+  const script = `#!/bin/sh\ncase $1 in stop) echo >> ${cluster.directory}/stops; exit 1;; status) [ -e ${cluster.directory}/up ] || exit 3;; start) touch ${cluster.directory}/up;; esac\n`;
+  await writeFile(`${cluster.directory}/stubborn`, script, { mode: 0o755 });
   const stops = async (): Promise<number> =>
-    (await readFile(`${cluster.folder}/stops`, 'latin1').catch(() => '')).length;
+    (await readFile(`${cluster.directory}/stops`, 'latin1').catch(() => '')).length;
   const n1 = await cluster.start('n1', { watchdog: cluster.device });
   const n2 = await cluster.start('n2');
   await n1.statusWhere('the service runs', ({ services }) => services[0]?.state === 'started');

@@ -9,7 +9,7 @@ test('explains a failed fence, and suggests the failback after the failover', as
   const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const socket = cluster.socket('n1');
-  await setFenceMode(cluster.folder, 'refuses');
+  await setFenceMode(cluster.directory, 'refuses');
   n2.signal('SIGKILL');
   await n1.event('fence.failed', { node: 'n2' });
   const down = await runCli('picket', ['why', 'b'], { socket });
@@ -20,7 +20,7 @@ test('explains a failed fence, and suggests the failback after the failover', as
   expect(down.stdout).toMatch(/fencing failed: .*Login failed/);
   expect(down.stdout).toContain(': picket confirm-down n2\n');
 
-  await setFenceMode(cluster.folder, 'works');
+  await setFenceMode(cluster.directory, 'works');
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
   await cluster.start('n2');
   await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);

@@ -13,7 +13,7 @@ function placeOf(cluster: TestCluster): string {
 }
 
 async function startWitness(cluster: TestCluster, name: string): Promise<() => void> {
-  const options = ['--cluster', name, '--key', cluster.key, '--state', `${cluster.folder}/witness`];
+  const options = ['--cluster', name, '--key', cluster.key, '--state', `${cluster.directory}/witness`];
   const place = ['--listen', placeOf(cluster), '--port', String(cluster.port)];
   const child = spawn(WITNESS, [...options, ...place], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
@@ -29,7 +29,7 @@ test('the surviving node waits for the vote of the witness before it takes over'
   const cluster = await createCluster();
   const witness = `<witness address="${placeOf(cluster)}" port="${cluster.port}"/>\n  <clusternodes>`;
   await cluster.configure({ spoil: [['<clusternodes>', witness]] });
-  const name = cluster.folder.slice(-6);
+  const name = cluster.directory.slice(-6);
   const kill = await startWitness(cluster, name);
   const [n1] = await cluster.startPair();
   expect(await n1.status()).toMatchObject({
@@ -41,9 +41,9 @@ test('the surviving node waits for the vote of the witness before it takes over'
   await cluster.cutPower('n2');
   const { waits } = await n1.statusWhere('it has no quorum', ({ view }) => view?.quorate === false);
   expect(waits.map(({ what }) => what).join()).toContain('waiting for the vote of the witness');
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   await startWitness(cluster, name);
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
-  expect(await cluster.shots()).toContain('off n2');
+  expect(await cluster.powerCommands()).toContain('off n2');
   expect((await n1.status()).view).toMatchObject({ quorate: true, members: ['n1'] });
 });

@@ -18,11 +18,11 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.end());
 
-const folder = (node: string): string => join(cluster.directory, node);
+const directory = (node: string): string => join(cluster.directory, node);
 
 /** Starts a process on the node, in its own process group and with its output in the node's directory. */
 function launch(node: string, script: string): ChildProcess {
-  const out = openSync(join(folder(node), 'service.log'), 'a');
+  const out = openSync(join(directory(node), 'service.log'), 'a');
   const child = spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['ignore', out, out] });
   closeSync(out);
   return child;
@@ -38,24 +38,24 @@ test('off kills all processes of the node, even those that ignore SIGTERM or sta
   launch('node1', `trap '' TERM; setsid sh -c "sleep 997; true" >/dev/null 2>&1 & sleep 998; true`);
   launch('node1', 'exec sleep 999');
   const other = launch('node2', 'exec sleep 996');
-  await until('five processes', () => (processesOf(folder('node1')).length >= 5 ? true : undefined));
+  await until('five processes', () => (processesOf(directory('node1')).length >= 5 ? true : undefined));
   expect((await fence({ action: 'status' })).code).toBe(0);
   expect((await fence({ action: 'off' })).code).toBe(0);
-  expect(processesOf(folder('node1'))).toEqual([]);
-  expect(processesOf(folder('node2'))).toEqual([other.pid]);
+  expect(processesOf(directory('node1'))).toEqual([]);
+  expect(processesOf(directory('node2'))).toEqual([other.pid]);
 });
 
 test('status reports off only when the power is off and no process is running', async () => {
-  writeFileSync(join(folder('node1'), 'power'), 'on\n');
+  writeFileSync(join(directory('node1'), 'power'), 'on\n');
   expect((await fence({ action: 'status' })).code).toBe(0);
   expect((await fence({ action: 'off' })).code).toBe(0);
   const off = await fence({ action: 'status' });
   expect([off.code, off.stdout]).toEqual([2, 'Status: OFF\n']);
   launch('node1', 'exec sleep 995');
-  await until('the process', () => (processesOf(folder('node1')).length > 0 ? true : undefined));
+  await until('the process', () => (processesOf(directory('node1')).length > 0 ? true : undefined));
   expect((await fence({ action: 'status' })).code).toBe(0);
   expect((await fence({ action: 'reboot' })).code).toBe(0);
-  expect(processesOf(folder('node1'))).toEqual([]);
+  expect(processesOf(directory('node1'))).toEqual([]);
   expect((await fence({ action: 'status' })).code).toBe(0);
 });
 

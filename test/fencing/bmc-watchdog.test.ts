@@ -38,14 +38,14 @@ test.each<[string, number, Partial<PeerSilence>, ReturnType<typeof judgeTimer>]>
 
 test('a peer is only considered unfed if it has detected the loss and not fed since, at any BMC clock rate', () => {
   let proofs = 0;
-  const story = fc.record({
+  const scenario = fc.record({
     unfedFor: fc.integer({ min: 0, max: 4_000 }),
     knowsFor: fc.integer({ min: -500, max: 3_000 }),
     tick: fc.constantFrom(100, 1_000),
     phase: fc.integer({ min: 0, max: 99 }),
     percent: fc.integer({ min: 90, max: 110 }),
   });
-  const holds = fc.property(story, ({ unfedFor, knowsFor, tick, phase, percent }) => {
+  const holds = fc.property(scenario, ({ unfedFor, knowsFor, tick, phase, percent }) => {
     const shown = tick * Math.floor(((unfedFor * percent) / 100 + (phase * tick) / 100) / tick);
     const timer = { initialMs: 10_000, remainingMs: 10_000 - shown };
     if (judgeTimer(timer, { silentFor: knowsFor + 900, knowsFor }, TIMING).kind !== 'unfed') return;

@@ -48,8 +48,8 @@ function setUp(aliveUntil = 0, onUntil = 0) {
     return work;
   };
   const attempt = async (plan: MethodPlan) => {
-    const shots = await powerOff(ports, plan, never);
-    return shots.kind === 'shot' ? verify(ports, plan, shots.readOff, never) : shots;
+    const result = await powerOff(ports, plan, never);
+    return result.kind === 'shot' ? verify(ports, plan, result.readOff, never) : result;
   };
   return {
     readAt,
@@ -112,9 +112,9 @@ describe('power_wait', () => {
   });
 
   test('passes between the readings of a node that is found off', async () => {
-    const bed = setUp();
-    await bed.checkPower(planOf(waiting, POWER));
-    expect(bed.readAt).toEqual([0, 30_000]);
+    const fixture = setUp();
+    await fixture.checkPower(planOf(waiting, POWER));
+    expect(fixture.readAt).toEqual([0, 30_000]);
   });
 
   test('is left to an external agent', async () => {

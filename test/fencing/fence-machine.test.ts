@@ -8,9 +8,9 @@ import {
   HELPED,
   IPMI,
   PDU,
+  POWERED_OFF,
   PROVEN,
   planFor,
-  SHOT,
   type Stage,
   stage,
 } from '#test/fencing/support/stage.ts';
@@ -33,7 +33,7 @@ async function failMethod(at: Stage, name: string): Promise<void> {
 
 async function confirm(at: Stage): Promise<void> {
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('powerOff', SHOT);
+  await at.answer('powerOff', POWERED_OFF);
   await at.answer('verify', PROVEN);
 }
 
@@ -42,7 +42,7 @@ test('a verified power-off confirms the fence', async () => {
   expect(at.step()).toBe('shooting');
   await confirm(at);
   expect(at.step()).toBe('confirmed');
-  expect(at.told).toEqual(['wait 0', 'confirmed']);
+  expect(at.reports).toEqual(['wait 0', 'confirmed']);
 });
 
 test('no command is sent before the delay is over', async () => {
@@ -58,10 +58,14 @@ test('no command is sent before the delay is over', async () => {
 test('a shortcut ends the delay and the concurrent precheck, but permission is still requested', async () => {
   const at = stage({ delay: 3_000, precheck: 'meanwhile', permit: async () => undefined });
   stages.push(at);
-  const looking = at.last();
+  const powerCheck = at.last();
   await at.cutShort('it cannot be fencing');
-  expect(at.told).toEqual(['wait 3000', 'skipped: it cannot be fencing']);
-  expect([looking?.name, looking?.signal.aborted, at.last()?.name]).toEqual(['checkPower', true, 'permit']);
+  expect(at.reports).toEqual(['wait 3000', 'skipped: it cannot be fencing']);
+  expect([powerCheck?.name, powerCheck?.signal.aborted, at.last()?.name]).toEqual([
+    'checkPower',
+    true,
+    'permit',
+  ]);
 });
 
 test('a shortcut that finds nothing does not change the delay', async () => {
@@ -77,17 +81,17 @@ test('a shortcut that finds nothing does not change the delay', async () => {
 test('an unverified attempt confirms nothing, and the next method follows immediately', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('powerOff', SHOT);
+  await at.answer('powerOff', POWERED_OFF);
   expect(at.step()).toBe('verifying');
   await at.answer('verify', { ...FAILED, reason: 'still reads on' });
-  expect(at.told).toEqual(['wait 0', 'failed still reads on round 1 wait null']);
+  expect(at.reports).toEqual(['wait 0', 'failed still reads on round 1 wait null']);
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
 });
 
 test('an unusable method is skipped with its reason', async () => {
   const at = begin();
   await at.answer('plan', { kind: 'unusable', method: 'ipmi', device: 'a', reason: 'does not fence' });
-  expect(at.told.at(-1)).toBe('failed does not fence round 1 wait null');
+  expect(at.reports.at(-1)).toBe('failed does not fence round 1 wait null');
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
 });
 
@@ -96,9 +100,9 @@ test.each(['plan', 'powerOff', 'verify'] as const)(
   async (name) => {
     const at = begin();
     if (name !== 'plan') await at.answer('plan', planFor('ipmi'));
-    if (name === 'verify') await at.answer('powerOff', SHOT);
+    if (name === 'verify') await at.answer('powerOff', POWERED_OFF);
     await at.breakDown();
-    expect(at.told.at(-1)).toBe('failed internal error: disk on fire round 1 wait null');
+    expect(at.reports.at(-1)).toBe('failed internal error: disk on fire round 1 wait null');
     expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
   },
 );
@@ -111,7 +115,7 @@ test('after all methods fail, it retries from the first indefinitely, with pause
     await failMethod(at, 'ipmi');
     await failMethod(at, 'pdu');
     expect(at.step()).toBe('backing-off');
-    const wait = Number(/wait (\d+)$/.exec(at.told.at(-1) ?? '')?.[1]);
+    const wait = Number(/wait (\d+)$/.exec(at.reports.at(-1) ?? '')?.[1]);
     pauses.push(wait);
     at.clock.advance(wait - 1);
     expect(at.step()).toBe('backing-off');
@@ -138,7 +142,7 @@ test('new methods end a pause, start from the first method, and reset the backof
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
   await failMethod(at, 'pdu');
   await failMethod(at, 'ipmi');
-  expect(at.told.at(-1)).toContain('wait 1000');
+  expect(at.reports.at(-1)).toContain('wait 1000');
 });
 
 test('new methods do not interrupt an attempt, and are used after it fails', async () => {
@@ -147,7 +151,7 @@ test('new methods do not interrupt an attempt, and are used after it fails', asy
   at.actor.send({ type: 'replace-methods', methods: [PDU] });
   expect(at.last()?.signal.aborted).toBe(false);
   await at.answer('powerOff', FAILED);
-  expect(at.told.at(-1)).toBe('failed no answer round 1 wait null');
+  expect(at.reports.at(-1)).toBe('failed no answer round 1 wait null');
   expect(at.last()).toMatchObject({ name: 'plan', method: 'pdu' });
   await failMethod(at, 'pdu');
   expect(at.step()).toBe('backing-off');
@@ -209,12 +213,12 @@ test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
   async (when) => {
     const at = begin({ methods: [IPMI], precheck: when === 'waiting' ? 'first' : 'none' });
     if (when === 'shooting' || when === 'verifying') await at.answer('plan', planFor('ipmi'));
-    if (when === 'verifying') await at.answer('powerOff', SHOT);
+    if (when === 'verifying') await at.answer('powerOff', POWERED_OFF);
     if (when === 'backing off') await failMethod(at, 'ipmi');
     const running = at.last()?.signal;
     at.actor.send({ type: 'cancel' });
     expect(at.step()).toBe('cancelled');
-    expect(at.told.at(-1)).toBe('cancelled');
+    expect(at.reports.at(-1)).toBe('cancelled');
     if (when !== 'backing off') expect(running?.aborted).toBe(true);
     at.clock.advance(100_000);
     expect(at.last()?.signal).toBe(running);
@@ -224,11 +228,11 @@ test.each(['waiting', 'planning', 'shooting', 'verifying', 'backing off'])(
 test('a proof that arrives after the cancellation is ignored', async () => {
   const at = begin();
   await at.answer('plan', planFor('ipmi'));
-  await at.answer('powerOff', SHOT);
+  await at.answer('powerOff', POWERED_OFF);
   at.actor.send({ type: 'cancel' });
   await at.answer('verify', PROVEN);
   expect(at.step()).toBe('cancelled');
-  expect(at.told).not.toContain('confirmed');
+  expect(at.reports).not.toContain('confirmed');
 });
 
 test('the power is restored only when the owner requests it', async () => {
@@ -267,7 +271,7 @@ test.each(['confirmed', 'powering-on'])('canceling when %s ends the job and undo
   if (when === 'powering-on') at.actor.send({ type: 'power-on' });
   at.actor.send({ type: 'cancel' });
   expect(at.step()).toBe('done');
-  expect(at.told).not.toContain('cancelled');
+  expect(at.reports).not.toContain('cancelled');
 });
 
 test('a missing fence method is reported repeatedly', () => {
@@ -280,7 +284,7 @@ test('other members are asked after all local methods fail, and their confirmati
   await failMethod(at, 'ipmi');
   await failMethod(at, 'pdu');
   expect(at.step()).toBe('helped');
-  expect(at.told.at(-1)).toBe('failed no answer round 1 wait null');
+  expect(at.reports.at(-1)).toBe('failed no answer round 1 wait null');
   await at.answer('help', HELPED);
   expect(at.step()).toBe('confirmed');
   at.actor.send({ type: 'power-on' });
@@ -292,7 +296,7 @@ test('if no member can help, the next local round begins after a pause', async (
   for (const pause of [1_000, 2_000]) {
     await failMethod(at, 'ipmi');
     await at.answer('help', { ...FAILED, reason: 'from node3: no answer' });
-    expect(at.told.at(-1)).toBe(`unhelped from node3: no answer wait ${pause}`);
+    expect(at.reports.at(-1)).toBe(`unhelped from node3: no answer wait ${pause}`);
     expect(at.step()).toBe('backing-off');
     at.clock.advance(pause);
     expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
@@ -337,7 +341,7 @@ test('a target that returns before the first attempt is admitted, and is fenced 
   target.heard = true;
   const at = begin({ comeback: target.comeback, methods: [IPMI] });
   expect(at.step()).toBe('letting-in');
-  expect(at.told).toEqual(['wait 0', 'let in: no command was sent to its fence devices']);
+  expect(at.reports).toEqual(['wait 0', 'let in: no command was sent to its fence devices']);
   target.heard = false;
   await at.answer('letIn', undefined);
   expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
@@ -368,10 +372,10 @@ test('a target that returns after an attempt is admitted once the attempt is ove
   target.heard = true;
   await at.answer('powerOff', FAILED);
   expect(at.step()).toBe('settling');
-  expect(at.told.at(-1)).toBe('failed no answer round 1 wait null');
+  expect(at.reports.at(-1)).toBe('failed no answer round 1 wait null');
   await at.answer('settle', 'status of ipmi2 reads on');
   expect(at.step()).toBe('letting-in');
-  expect(at.told.at(-1)).toBe('let in: status of ipmi2 reads on');
+  expect(at.reports.at(-1)).toBe('let in: status of ipmi2 reads on');
 });
 
 test.each([

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
-import { type AgentFolder, agentFolder, POWER_ACTIONS } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory, POWER_ACTIONS } from '#test/fencing/support/agents.ts';
 import { device, method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 let agent: string;
 beforeEach(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
   agent = await agents.outlets('outlets');
 });
 afterEach(() => agents.remove());

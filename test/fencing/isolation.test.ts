@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { CommandOutcome, Commands } from '#src/host/ports.ts';
-import { type AgentFolder, agentFolder } from './support/agents.ts';
+import { type AgentDirectory, agentDirectory } from './support/agents.ts';
 import { device, method, realPorts, request, watchFence } from './support/world.ts';
 
 vi.setConfig({ testTimeout: 30_000 });
@@ -13,10 +13,10 @@ const HERE = '127.0.0.1';
 const UNREACHABLE = '240.0.0.1';
 const never = new AbortController().signal;
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 let agent: string;
 beforeEach(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
   agent = await agents.outlets('outlets');
 });
 afterEach(() => agents.remove());

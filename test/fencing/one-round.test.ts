@@ -2,16 +2,16 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
 import { fenceOnce, longestRound, powerOnOnce } from '#src/fencing/one-round.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, method, realPorts, request } from '#test/fencing/support/world.ts';
 
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 let agent: string;
 beforeEach(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
   agent = await agents.outlets('outlets');
 });
 afterEach(() => agents.remove());

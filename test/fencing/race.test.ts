@@ -97,7 +97,7 @@ test.each<[string, Partial<Pace>, number, number]>([
 });
 
 /** When the node sends its command, measured from the time at which the first node detects the loss. */
-function shotAt(pace: Pace, place: Place, cutOff: boolean, noticed: number, comes: number): number {
+function fencedAt(pace: Pace, place: Place, cutOff: boolean, noticed: number, comes: number): number {
   const at = Math.max(noticed, comes);
   return at + untilTurn(pace, place, cutOff, at - noticed);
 }
@@ -133,11 +133,11 @@ test('for any positions and timing, one command takes effect before the other is
             for (const skew of apart(pace, one))
               for (const mine of late)
                 for (const its of late) {
-                  const first = shotAt(pace, one, oneCut, 0, mine);
-                  const second = shotAt(pace, other, otherCut, skew, its);
+                  const first = fencedAt(pace, one, oneCut, 0, mine);
+                  const second = fencedAt(pace, other, otherCut, skew, its);
                   pairs += 1;
-                  const words = `${JSON.stringify(pace)} ${one} ${oneCut} ${mine} / ${other} ${otherCut} ${its}, ${skew} apart`;
-                  expect(Math.abs(first - second), words).toBeGreaterThanOrEqual(pace.offMs);
+                  const message = `${JSON.stringify(pace)} ${one} ${oneCut} ${mine} / ${other} ${otherCut} ${its}, ${skew} apart`;
+                  expect(Math.abs(first - second), message).toBeGreaterThanOrEqual(pace.offMs);
                 }
   expect(pairs).toBeGreaterThan(10_000);
 });
@@ -145,8 +145,8 @@ test('for any positions and timing, one command takes effect before the other is
 test('an isolated node still fences, but only after the peer has had its chance', () => {
   for (const cut of PLACES)
     for (const free of PLACES) {
-      const its = shotAt(PACE, free, false, 0, 0);
-      const mine = shotAt(PACE, cut, true, 0, 0);
+      const its = fencedAt(PACE, free, false, 0, 0);
+      const mine = fencedAt(PACE, cut, true, 0, 0);
       expect(mine).toBeGreaterThan(its + PACE.offMs);
       expect(mine).toBeLessThan(60_000);
     }

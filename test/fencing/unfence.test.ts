@@ -2,15 +2,15 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { unfenceOnce } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 beforeEach(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
 });
 afterEach(() => agents.remove());
 

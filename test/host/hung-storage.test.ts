@@ -71,8 +71,8 @@ it('a named pipe is rejected immediately, without being opened', async () => {
 
 it('the daemon does not access a file on hung storage directly', async () => {
   const files = probedFiles(createFiles(), createCommands(), 300);
-  const looks = Array.from({ length: 8 }, () => files.stat(join(directory, 'app')).catch(errorCode));
-  expect(await Promise.all([...looks, files.read(join(directory, 'app')).catch(errorCode)])).toEqual(
+  const probes = Array.from({ length: 8 }, () => files.stat(join(directory, 'app')).catch(errorCode));
+  expect(await Promise.all([...probes, files.read(join(directory, 'app')).catch(errorCode)])).toEqual(
     Array.from({ length: 9 }, () => 'ETIMEDOUT'),
   );
   await expectNotBlocked();

@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { addressOf, createEventReader, createLockManager } from '#src/host/lock-manager.ts';
 import type { Commands, LockspaceEvent } from '#src/host/ports.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 
 describe('a kernel event', () => {
   const read = (text: string): readonly LockspaceEvent[] => {
@@ -51,17 +51,17 @@ describe('the program that holds the lockspaces', () => {
 
   /** The holder's state when mounts may begin. The holder takes the step `then` on the third check. */
   async function reached(then: 'listens' | 'has ended'): Promise<string> {
-    const directory = await tempFolder();
+    const directory = await tempDirectory();
     const log = `${directory}/lockspace-events`;
     // Output from the previous holder.
     appendFileSync(log, HEAD);
-    let [state, looks] = ['starts', 0];
+    let [state, probes] = ['starts', 0];
     const commands = {
       launch: async () => ({ pid: 1, startTicks: 1 }),
       follow: () => () => {},
       alive() {
-        looks += 1;
-        if (looks === 3) state = then;
+        probes += 1;
+        if (probes === 3) state = then;
         if (state === 'listens') appendFileSync(log, HEAD);
         return state !== 'has ended';
       },

@@ -62,12 +62,12 @@ test.runIf(process.getuid?.() === 0).each([0, 1])(
         ip link set a$n arp off up
       done
       exec "$0" --input-type=module -e '${PROGRAM}' "$1"`;
-    const said = execFileSync(
+    const output = execFileSync(
       'unshare',
       ['--net', '--mount', '--pid', '--fork', 'sh', '-ec', script, process.execPath, JSON.stringify(FAULTS)],
       { encoding: 'utf8', timeout: 60_000 },
     );
-    expect(said.trim().split('\n')).toEqual([
+    expect(output.trim().split('\n')).toEqual([
       ...FAULTS.map(([fault]) => fault),
       'errors of the other link: 0',
     ]);

@@ -1,11 +1,11 @@
 /** The cancelable wait that all operations use. */
 import { expect, test } from 'vitest';
 import { type Clock, pause } from '#src/host/ports.ts';
-import { handClock } from './hand-clock.ts';
+import { manualClock } from './manual-clock.ts';
 
 /** A clock that counts the timers that are armed. */
-function counting(): ReturnType<typeof handClock> & { readonly armed: () => number } {
-  const clock = handClock();
+function counting(): ReturnType<typeof manualClock> & { readonly armed: () => number } {
+  const clock = manualClock();
   let armed = 0;
   const after: Clock['after'] = (delay, fn) => {
     armed++;

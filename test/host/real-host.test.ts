@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 const PROGRAM = `
   import { createHost } from '#src/host/real-host.ts';
   const host = createHost({ logLevel: 'info' });
-  const said = await host.commands.run({ file: '/bin/echo', args: ['hi'], env: {}, timeout: 30_000 });
-  host.log.info({ said, random: host.random.below(1), bytes: host.random.bytes(3).length }, 'first');
+  const output = await host.commands.run({ file: '/bin/echo', args: ['hi'], env: {}, timeout: 30_000 });
+  host.log.info({ output, random: host.random.below(1), bytes: host.random.bytes(3).length }, 'first');
   host.notify.ready();
   for (let line = 0; line < 200; line += 1) host.log.info({ filler: 'x'.repeat(5_000) }, 'more');
   process.stderr.write('came to its end');
@@ -37,7 +37,7 @@ describe('the real host', () => {
     expect(lines.length).toBe(201);
     expect(JSON.parse(lines[0] ?? '')).toMatchObject({
       msg: 'first',
-      said: { kind: 'exited', code: 0, stdout: 'hi\n' },
+      output: { kind: 'exited', code: 0, stdout: 'hi\n' },
       random: 0,
       bytes: 3,
     });

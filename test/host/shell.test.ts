@@ -32,10 +32,10 @@ test.each([
     /^root@n2: Permission denied/,
   ],
   ['a program that is not there', ['/no/such/ssh'], /cannot start \/no\/such\/ssh/],
-])('%s is reported with its own message', async (_what, [file = '', ...args], words) => {
+])('%s is reported with its own message', async (_what, [file = '', ...args], message) => {
   const shell = shellOf(file, ...args);
-  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(words);
-  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(words);
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(message);
+  await expect(shell.run('true', TIMEOUT_MS)).rejects.toThrow(message);
 });
 
 test('a script that hangs is aborted together with the shell', async () => {

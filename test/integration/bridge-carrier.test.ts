@@ -4,10 +4,10 @@ import { BRIDGE } from '#test/lab/bridge.ts';
 import { picketd } from '#test/lab/picket.ts';
 import { freshHosts, startedOn } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test('a bridge whose uplink has no carrier is unhealthy', { timeout: 120_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const health = { name: 'bridge', xml: '<health name="bridge" carrier="brv"/>' };
   await hosts.configure(1, { health });

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test('a dead node is powered off before its services start on the other node', {
   timeout: 120_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { n1 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n2', 'never');
   const killed = await hosts.lab.kill('n2');
@@ -45,7 +45,7 @@ test('a dead node is powered off before its services start on the other node', {
 });
 
 test('a fenced node rejoins without taking services back', { timeout: 120_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { n1 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n2', 1);
   const killed = await hosts.lab.kill('n2');

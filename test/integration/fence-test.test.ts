@@ -6,7 +6,7 @@ import { BMC_VIEWER } from '#test/lab/bmc.ts';
 import { dmiDirectory } from '#test/lab/picket.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 const WRONG = 'n0t-the-passw0rd';
 
 /** The GUID of the BMC at this index; see test/lab/bmc.ts. */
@@ -30,7 +30,7 @@ async function tried(hosts: Hosts, at: string, node: string): Promise<FenceTestR
 test('distinguishes a working fence path from a broken one, without changing the power state', {
   timeout: 240_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   await machines(hosts, 0, 1);
   await bootBoth(hosts);

@@ -9,13 +9,13 @@ import {
   IPMILAN,
   nothingTakenOver,
   powerOrders,
-  statusSays,
+  statusPatterns,
   takenOver,
   wentOff,
-} from './fence-story.ts';
+} from './fence-fixture.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 /** A thorough run tests each fault with both agents, and a normal run with one of them. */
 const either = <T>(ipmilan: T, ipmi: T, first: 'ipmilan' | 'ipmi'): readonly T[] =>
   thorough ? [ipmilan, ipmi] : [first === 'ipmi' ? ipmi : ipmilan];
@@ -34,15 +34,15 @@ test.each([
   {
     timeout: 150_000,
   },
-  async ({ impatient, words, reach }) => {
-    const { hosts } = story;
+  async ({ impatient, messages: message, reach }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, { fence: impatient, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setReach('n2', reach);
     const killed = await lab.kill('n2');
-    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(words.silent);
-    await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.silent));
+    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(message.silent);
+    await hosts.statusShows('n1', statusPatterns.failing('n2', 'n1', 'power/power-n2', message.silent));
     await nothingTakenOver(hosts, n1, killed);
     expect(await powerOrders(lab, 'n2', killed)).toEqual([]);
 
@@ -57,18 +57,21 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
   {
     timeout: 150_000,
   },
-  async ({ agent, words }) => {
-    const { hosts } = story;
+  async ({ agent, messages: message }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
     const wrong = 'n0t-the-passw0rd';
     await hosts.configure(1, { fence: { agent }, fenceDaemon, passwords: { n2: wrong } });
     const { n1 } = await bootBoth(hosts);
     // The periodic device check reports the problem before a fence is needed.
-    const early = await hosts.says('n1', /power-n2/);
-    expect(early).toMatch(words.refused);
+    const early = await hosts.statusShows('n1', /power-n2/);
+    expect(early).toMatch(message.refused);
     const killed = await lab.kill('n2');
-    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(words.refused);
-    const shown = await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.refused));
+    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(message.refused);
+    const shown = await hosts.statusShows(
+      'n1',
+      statusPatterns.failing('n2', 'n1', 'power/power-n2', message.refused),
+    );
     await nothingTakenOver(hosts, n1, killed);
     expect(await powerOrders(lab, 'n2', killed)).toEqual([]);
     expect((await hosts.logs()) + JSON.stringify(n1.seen) + shown + early).not.toContain(wrong);
@@ -87,7 +90,7 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
     timeout: 150_000,
   },
   async ({ agent, seconds }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, { fence: { agent }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
@@ -98,7 +101,7 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
       { from: 'n2', to: 'n1' },
     ]);
     await lab.setReach('n1', 'silent');
-    await hosts.says('n1', statusSays.shooting('n2', 'n1'));
+    await hosts.statusShows('n1', statusPatterns.shooting('n2', 'n1'));
     const off = await wentOff(lab, 'n2', cut);
     const fenced = await takenOver(hosts, n1, cut, 60_000);
     expect(fenced.at).toBeGreaterThanOrEqual(off);
@@ -109,8 +112,8 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
 
 test.each(
   either(
-    { ...IPMILAN, patient: { power_timeout: '30', ipmitool_timeout: '15' } },
-    { ...IPMI, patient: {} },
+    { ...IPMILAN, tolerant: { power_timeout: '30', ipmitool_timeout: '15' } },
+    { ...IPMI, tolerant: {} },
     'ipmilan',
   ),
 )(
@@ -118,10 +121,10 @@ test.each(
   {
     timeout: 150_000,
   },
-  async ({ agent, patient }) => {
-    const { hosts } = story;
+  async ({ agent, tolerant }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
-    await hosts.configure(1, { fence: { agent, ...patient }, fenceDaemon });
+    await hosts.configure(1, { fence: { agent, ...tolerant }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setSlow('n2', { order: 10 });
     const killed = await lab.kill('n2');
@@ -136,15 +139,15 @@ test.each(either(IPMILAN, IPMI, 'ipmi'))(
   {
     timeout: 150_000,
   },
-  async ({ impatient, words }) => {
-    const { hosts } = story;
+  async ({ impatient, messages: message }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, { fence: impatient, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setStuck('n2', true);
     const cut = await lab.cutLinks('n2', { bmc: true });
-    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(words.powerStays);
-    await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.powerStays));
+    for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(message.powerStays);
+    await hosts.statusShows('n1', statusPatterns.failing('n2', 'n1', 'power/power-n2', message.powerStays));
     // The BMC accepted the commands, but n2 is still running web.
     expect((await powerOrders(lab, 'n2', cut)).length).toBeGreaterThanOrEqual(2);
     expect(await lab.alive('n2')).toBe(true);

@@ -10,7 +10,7 @@ import { labMissing } from '#test/lab/lab.ts';
 import { SOCKET } from '#test/lab/picket.ts';
 import { thorough } from '#test/thorough.ts';
 import { type Cut, createDuel, type Duel, type Owners } from './duel.ts';
-import { IPMI, IPMILAN, powerOrders } from './fence-story.ts';
+import { IPMI, IPMILAN, powerOrders } from './fence-fixture.ts';
 import { overlaps } from './witnessed.ts';
 
 const missing = await labMissing();

@@ -1,10 +1,10 @@
 /** A BMC reports "off" while its host is running. The service must not start on the other node until the power is gone. */
 import { expect, test } from 'vitest';
 import { thorough } from '#test/thorough.ts';
-import { failures, IPMI, IPMILAN, nothingTakenOver, takenOver } from './fence-story.ts';
+import { failures, IPMI, IPMILAN, nothingTakenOver, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 const FENCE_DAEMON = '<fence_daemon fence_delay="0"/>';
 const LONG = { timeout: 180_000 };
 
@@ -30,7 +30,7 @@ test.each(thorough ? [IPMI, IPMILAN] : [IPMI])(
   '$agent: "off" is rejected while the host answers ping',
   LONG,
   async ({ agent }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.configure(1, { fence: { agent, timeout: '8' }, fenceDaemon: FENCE_DAEMON });
     const { n1 } = await bootBoth(hosts);
     const since = Date.now();
@@ -38,7 +38,7 @@ test.each(thorough ? [IPMI, IPMILAN] : [IPMI])(
     await onN2(hosts, STALL_DAEMON);
 
     expect(await outcome(n1, /reports off, but the node is alive: it responds to ping/)).toBe('fence.failed');
-    await hosts.says('n1', /picket confirm-down n2 --although-power-is-on/);
+    await hosts.statusShows('n1', /picket confirm-down n2 --although-power-is-on/);
     await nothingTakenOver(hosts, n1, since);
 
     await hosts.lab.setFalseOff('n2', 'never');
@@ -50,7 +50,7 @@ test(
   '"off" after an outage of the BMC is not accepted immediately, even if ping is filtered',
   LONG,
   async () => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, { fence: { agent: IPMI.agent }, fenceDaemon: FENCE_DAEMON });
     const { n1 } = await bootBoth(hosts);
@@ -58,7 +58,7 @@ test(
     await lab.setReach('n2', 'silent');
     await lab.setFalseOff('n2', 'always');
     await onN2(hosts, `${IGNORE_PING} && ${STALL_DAEMON}`);
-    expect(await outcome(n1, IPMI.words.silent)).toBe('fence.failed');
+    expect(await outcome(n1, IPMI.messages.silent)).toBe('fence.failed');
 
     await lab.setReach('n2', 'well');
     expect(await outcome(n1, /may have restarted/)).toBe('fence.failed');
@@ -69,7 +69,7 @@ test(
 );
 
 test('power_wait covers a BMC that reports "off" before the power is gone', LONG, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   await hosts.configure(1, { fence: { agent: IPMI.agent, power_wait: '6' }, fenceDaemon: FENCE_DAEMON });
   const { n1 } = await bootBoth(hosts);

@@ -11,13 +11,13 @@ import {
   IPMILAN,
   nothingTakenOver,
   powerOrders,
-  statusSays,
+  statusPatterns,
   takenOver,
   wentOff,
-} from './fence-story.ts';
+} from './fence-fixture.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 /** The node is dead or cannot fence, so there is no fence race. */
 const fenceDaemon = '<fence_daemon fence_delay="0" fence_loop_limit="0"/>';
 
@@ -48,8 +48,8 @@ test.each([IPMILAN])(
   {
     timeout: 150_000,
   },
-  async ({ impatient, words }) => {
-    const { hosts } = story;
+  async ({ impatient, messages: message }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
     const all = [await addStrip(lab, 0), await addStrip(lab, 1)];
     const methods = (node: string) => [ipmi(hosts, node, impatient), strips(node, all)];
@@ -61,7 +61,7 @@ test.each([IPMILAN])(
     expect(fenced.message).toContain('status read off twice on strip-0 and strip-1');
     const [first, ...others] = failures(n1, 'n2');
     expect(first?.message).toMatch(/^fencing n2 with ipmi\/ipmi-n2 failed: /);
-    expect(first?.message).toMatch(words.silent);
+    expect(first?.message).toMatch(message.silent);
     expect(others).toEqual([]);
 
     await hosts.together('n1');
@@ -77,7 +77,7 @@ test.each([IPMILAN])(
 test('one of two outlets stays on: the node keeps running, and no service starts until both are off', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const all = [await addStrip(lab, 0), await addStrip(lab, 1)];
   await hosts.configure(1, { methods: (node) => [strips(node, all)], fenceDaemon });
@@ -87,8 +87,8 @@ test('one of two outlets stays on: the node keeps running, and no service starts
   const cut = await lab.cutLinks('n2', { bmc: true });
   await failed(n1, 'n2');
   // The first supply is off, but the second one keeps n2 and web running.
-  const words = /after the power-off command, status still reads on/;
-  await hosts.says('n1', statusSays.failing('n2', 'n1', 'strips/strip-1', words));
+  const message = /after the power-off command, status still reads on/;
+  await hosts.statusShows('n1', statusPatterns.failing('n2', 'n1', 'strips/strip-1', message));
   expect(await lab.alive('n2')).toBe(true);
   await nothingTakenOver(hosts, n1, cut);
 
@@ -103,10 +103,10 @@ test.each([IPMI])(
     timeout: 150_000,
   },
   async ({ agent }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     const { lab } = hosts;
     const mark = 'h4ngs';
-    const fence = { agent: `${lab.folder}/bin/fence_hang`, mark, timeout: '3' };
+    const fence = { agent: `${lab.directory}/bin/fence_hang`, mark, timeout: '3' };
     const hang: GeneratedMethod = { name: 'own', lines: [{ device: 'hang', line: {}, fence }] };
     const running = async (): Promise<number> => {
       const { stdout } = await lab.exec('n1', ['pgrep', '-c', '-f', mark]);

@@ -6,20 +6,20 @@ import {
   IPMI,
   nothingTakenOver,
   powerOrders,
-  statusSays,
+  statusPatterns,
   takenOver,
-} from './fence-story.ts';
+} from './fence-fixture.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test.each([IPMI])(
   'an operator confirms a node down that $agent cannot reach',
   {
     timeout: 150_000,
   },
-  async ({ impatient, words }) => {
-    const { hosts } = story;
+  async ({ impatient, messages: message }) => {
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, {
       fence: impatient,
@@ -35,7 +35,7 @@ test.each([IPMI])(
     const killed = await lab.powerOff('n2');
     await failed(n1, 'n2');
     await nothingTakenOver(hosts, n1, killed);
-    await hosts.says('n1', statusSays.failing('n2', 'n1', 'power/power-n2', words.silent));
+    await hosts.statusShows('n1', statusPatterns.failing('n2', 'n1', 'power/power-n2', message.silent));
 
     // The prompt asks for the node's name and receives a wrong one.
     const unsure = await lab.exec(
@@ -54,7 +54,7 @@ test.each([IPMI])(
     const before = failures(n1, 'n2').length;
     const fenced = await takenOver(hosts, n1, killed);
     expect(fenced).toMatchObject({ name: 'node.fenced', node: 'n2' });
-    expect(await hosts.says('n1', /n2 +fenced/)).toMatch(/confirmed down by \S+/);
+    expect(await hosts.statusShows('n1', /n2 +fenced/)).toMatch(/confirmed down by \S+/);
     expect((await hosts.status('n1')).fences[0]).toMatchObject({ state: 'fenced', method: 'operator' });
 
     // The device recovers but is no longer used. The node is powered on manually.

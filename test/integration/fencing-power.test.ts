@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { bmcFence } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { fenceOf, IPMI, IPMILAN, powerOrders, takenOver } from './fence-story.ts';
+import { fenceOf, IPMI, IPMILAN, powerOrders, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test.each([IPMILAN, IPMI])(
   'reboot with $agent: the node is powered off, confirmed off and powered on, and it rejoins',
@@ -13,7 +13,7 @@ test.each([IPMILAN, IPMI])(
     timeout: 120_000,
   },
   async ({ agent }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.configure(1, { fence: { agent } });
     const { n1 } = await bootBoth(hosts);
     const killed = await hosts.lab.kill('n2');
@@ -49,7 +49,7 @@ test.each([IPMI])(
     timeout: 120_000,
   },
   async ({ agent }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     const { lab } = hosts;
     const line = (node: string) => ({
       device: `power-${node}`,
@@ -62,7 +62,9 @@ test.each([IPMI])(
     await takenOver(hosts, n1, killed);
     await fenceOf(n1, 'n2');
     expect(await lab.power('n2')).toBe('off');
-    expect(await hosts.says('n1', /n2 +fenced/)).toMatch(/fenced by n1 with ipmi: status read off twice/);
+    expect(await hosts.statusShows('n1', /n2 +fenced/)).toMatch(
+      /fenced by n1 with ipmi: status read off twice/,
+    );
     expect(await powerOrders(lab, 'n2', killed)).toEqual(['set power 0']);
 
     // An operator presses the power button.

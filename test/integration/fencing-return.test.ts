@@ -1,10 +1,10 @@
 /** The target of a fence sends heartbeats again before the fence has finished. */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { failed, failures, IPMILAN, powerOrders, statusSays, takenOver } from './fence-story.ts';
+import { failed, failures, IPMILAN, powerOrders, statusPatterns, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 /** Signals only the daemon, so its services keep running. */
 async function signal(hosts: Hosts, node: string, name: 'STOP' | 'CONT'): Promise<void> {
@@ -32,13 +32,13 @@ async function asBefore(hosts: Hosts): Promise<void> {
 test('the same boot resumes heartbeats during the fence delay: no node is fenced and no service moves', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await hosts.configure(1, { fenceDaemon: '<fence_daemon fence_delay="15" fence_loop_limit="0"/>' });
   const { n1 } = await bootBoth(hosts);
   await signal(hosts, 'n2', 'STOP');
   await n1.wait('the wait', (event) => event.name === 'fence.waiting' && event.node === 'n2');
   const first = /yielding to the peer because node 2 has the higher fencing priority/;
-  const shown = await hosts.says('n1', statusSays.waiting('n2', 'n1', first));
+  const shown = await hosts.statusShows('n1', statusPatterns.waiting('n2', 'n1', first));
   expect(shown).toMatch(/Next: +deadline at .* \(in .*\)/);
   const due = (await hosts.status('n1')).waits.find(({ what }) => what.startsWith('n2 is lost'))?.until ?? 0;
   expect(due).toBeGreaterThan(0);
@@ -54,7 +54,7 @@ test('the same boot resumes heartbeats during the fence delay: no node is fenced
 test('the network recovers before either node can fence: both continue unaffected', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   await hosts.configure(1, {
     fence: IPMILAN.impatient,
@@ -68,7 +68,10 @@ test('the network recovers before either node can fence: both continue unaffecte
     { from: 'n2', to: 'n1' },
   ]);
   await failed(n2, 'n1');
-  await hosts.says('n2', statusSays.failing('n1', 'n2', 'power/power-n1', IPMILAN.words.silent));
+  await hosts.statusShows(
+    'n2',
+    statusPatterns.failing('n1', 'n2', 'power/power-n1', IPMILAN.messages.silent),
+  );
   await lab.setFaults([]);
   await asBefore(hosts);
 });
@@ -79,7 +82,7 @@ test.each([IPMILAN])(
     timeout: 150_000,
   },
   async ({ agent }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     const { lab } = hosts;
     await hosts.configure(1, {
       fence: { agent },
@@ -98,7 +101,7 @@ test.each([IPMILAN])(
     const status = await hosts.status('n1');
     expect(status.view?.members).toEqual(['n1']);
     expect(status.services.find(({ id }) => id === 'service:web')?.state).not.toBe('starting');
-    await hosts.says('n1', statusSays.shooting('n2', 'n1'));
+    await hosts.statusShows('n1', statusPatterns.shooting('n2', 'n1'));
 
     await lab.setSlow('n2', {});
     const fenced = await takenOver(hosts, n1, killed, 60_000);
@@ -116,7 +119,7 @@ test.each([IPMILAN])(
 test('the node reboots while no device responds: the new boot replaces the fence', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const fenceDaemon = '<fence_daemon fence_delay="0" fence_loop_limit="0"/>';
   await hosts.configure(1, { fence: IPMILAN.impatient, fenceDaemon });

@@ -7,37 +7,37 @@ import { type Answer, virshAt } from '#src/libvirt/virsh.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
-import { type GuestBed, makeGuestBed } from './guest-bed.ts';
+import { type GuestFixture, makeGuestFixture } from './guest-agent-fixture.ts';
 
 const NODE = 'n1';
 const missing = await libvirtMissing();
-let bed: GuestBed;
+let fixture: GuestFixture;
 let guests = 0;
 
 beforeAll(async () => {
-  if (missing === undefined) bed = await makeGuestBed();
+  if (missing === undefined) fixture = await makeGuestFixture();
 });
-afterAll(() => bed?.destroy());
+afterAll(() => fixture?.destroy());
 
-type Fields = Parameters<GuestBed['operation']>[2];
+type Fields = Parameters<GuestFixture['operation']>[2];
 
 /** A new guest, and the agent's operations on it. */
-async function addGuest(options: Parameters<GuestBed['hosts']['addGuest']>[1] = {}) {
+async function addGuest(options: Parameters<GuestFixture['hosts']['addGuest']>[1] = {}) {
   guests += 1;
-  const guest = await bed.hosts.addGuest(`g${guests}`, options);
+  const guest = await fixture.hosts.addGuest(`g${guests}`, options);
   const operation = (fields: Fields = {}) =>
-    bed.operation(NODE, guest.name, {
+    fixture.operation(NODE, guest.name, {
       ...fields,
       attributes: { xmlfile: guest.xmlFile, ...fields.attributes },
     });
-  const agent = bed.agent(NODE);
+  const agent = fixture.agent(NODE);
   return {
     guest,
     operation,
     start: async (fields?: Fields) => agent.start(await operation(fields)),
     stop: async (fields?: Fields) => agent.stop(await operation(fields)),
     monitor: async (depth = 0, fields?: Fields) => agent.monitor(await operation(fields), depth),
-    state: () => bed.state(NODE, guest.name),
+    state: () => fixture.state(NODE, guest.name),
   };
 }
 
@@ -96,7 +96,7 @@ describe('start and stop', () => {
     expect(await start({ attributes: { xmlfile: other.guest.xmlFile } })).toMatchObject({
       reason: `${other.guest.xmlFile} defines "${other.guest.name}", not "${guest.name}"`,
     });
-    expect(await start({ attributes: { xmlfile: '', path: `/nowhere:${bed.lab.shared}` } })).toEqual({
+    expect(await start({ attributes: { xmlfile: '', path: `/nowhere:${fixture.lab.shared}` } })).toEqual({
       ok: true,
     });
   });
@@ -104,9 +104,9 @@ describe('start and stop', () => {
   it.skipIf(missing)("a start disables libvirt's autostart", async () => {
     const { guest, start } = await addGuest();
     await guest.define(NODE);
-    await bed.hosts.virsh(NODE, 'autostart', guest.name);
+    await fixture.hosts.virsh(NODE, 'autostart', guest.name);
     await start();
-    expect((await bed.hosts.virsh(NODE, 'dominfo', guest.name)).stdout).toMatch(/Autostart:\s+disable/);
+    expect((await fixture.hosts.virsh(NODE, 'dominfo', guest.name)).stdout).toMatch(/Autostart:\s+disable/);
   });
 
   it.skipIf(missing)(
@@ -115,14 +115,14 @@ describe('start and stop', () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
       await guest.ticks();
-      await bed.hosts.virsh(NODE, 'suspend', guest.name);
+      await fixture.hosts.virsh(NODE, 'suspend', guest.name);
       expect(await monitor(10)).toEqual({
         status: 'degraded',
         reason: `the guest is paused (user); resume it with virsh resume ${guest.name}`,
       });
       expect(await start()).toEqual({ ok: true });
       await guest.ticks();
-      await bed.hosts.virsh(NODE, 'suspend', guest.name);
+      await fixture.hosts.virsh(NODE, 'suspend', guest.name);
       expect(await stop()).toEqual({ ok: true });
       expect([await state(), await countOf(guest, 'UP')]).toEqual(['shut off (destroyed)', 2]);
     },
@@ -132,7 +132,7 @@ describe('start and stop', () => {
     const { guest, start } = await addGuest();
     await start();
     await guest.ticks();
-    await bed.hosts.virsh(NODE, 'managedsave', guest.name);
+    await fixture.hosts.virsh(NODE, 'managedsave', guest.name);
     expect(await start()).toEqual({ ok: true });
     await guest.ticks();
     expect(await countOf(guest, 'UP')).toBe(2);
@@ -140,7 +140,7 @@ describe('start and stop', () => {
 
   it.skipIf(missing)('with `snapshot`, the guest is saved and resumed only once', async () => {
     const { guest, start, stop, state } = await addGuest();
-    const attributes = { snapshot: `${bed.lab.shared}/` };
+    const attributes = { snapshot: `${fixture.lab.shared}/` };
     await start({ attributes });
     await guest.ticks();
     expect(await stop({ attributes })).toEqual({ ok: true });
@@ -148,7 +148,7 @@ describe('start and stop', () => {
     expect(await start({ attributes })).toEqual({ ok: true });
     await guest.ticks();
     expect(await countOf(guest, 'UP')).toBe(1);
-    await bed.hosts.virsh(NODE, 'destroy', guest.name);
+    await fixture.hosts.virsh(NODE, 'destroy', guest.name);
     await start({ attributes });
     await guest.ticks();
     expect(await countOf(guest, 'UP')).toBe(2);
@@ -158,7 +158,7 @@ describe('start and stop', () => {
     'a start waits until `status_program` succeeds, and a monitor at depth 10 also runs it',
     async () => {
       const { guest, start, monitor } = await addGuest();
-      const flag = `${bed.lab.shared}/${guest.name}.well`;
+      const flag = `${fixture.lab.shared}/${guest.name}.well`;
       const attributes = {
         status_program: `test -e ${flag} || { echo "no answer of $OCF_RESKEY_name"; exit 3; }`,
       };
@@ -183,7 +183,7 @@ describe("libvirt's native protocol", () => {
     const { ports, ...rest } = await operation();
     const run = vi.fn(ports.commands.run);
     const plain = { ...rest, ports: { ...ports, commands: { ...ports.commands, run } } };
-    const agent = bed.agent(NODE);
+    const agent = fixture.agent(NODE);
     expect(await agent.start(plain)).toEqual({ ok: true });
     expect(await agent.monitor(plain, 10)).toEqual({ status: 'running', reason: '' });
     expect(await agent.stop(plain)).toEqual({ ok: true });
@@ -217,7 +217,7 @@ describe("libvirt's native protocol", () => {
     await all();
     await same('start', guest.name);
     await same('resume', guest.name);
-    await bed.hosts.virsh(NODE, 'suspend', guest.name);
+    await fixture.hosts.virsh(NODE, 'suspend', guest.name);
     await all();
     await stop();
     await all();
@@ -240,13 +240,13 @@ describe('changes outside Picket', () => {
     const { guest, operation, start, stop, monitor } = await addGuest();
     await start();
     let heard = 0;
-    const leave = bed.agent(NODE).watch?.(await operation(), () => {
+    const leave = fixture.agent(NODE).watch?.(await operation(), () => {
       heard += 1;
     });
     // The watch triggers one check when it connects.
     await until('the watch to connect', () => (heard > 0 ? true : undefined));
     heard = 0;
-    await bed.hosts.signalGuest(NODE, guest.name, 'KILL');
+    await fixture.hosts.signalGuest(NODE, guest.name, 'KILL');
     await until('the crash event', () => (heard > 0 ? true : undefined), 10_000);
     expect(await monitor()).toEqual({
       status: 'not-running',
@@ -263,7 +263,7 @@ describe('changes outside Picket', () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
       await guest.ticks();
-      await bed.hosts.signalGuest(NODE, guest.name, 'STOP');
+      await fixture.hosts.signalGuest(NODE, guest.name, 'STOP');
       expect(await monitor(0)).toMatchObject({ status: 'running' });
       expect(await monitor(10, { timeout: 4_000 })).toMatchObject({
         status: 'failed',
@@ -285,11 +285,11 @@ describe('changes outside Picket', () => {
       await start();
       await guest.ticks();
       let heard = 0;
-      const leave = bed.agent(NODE).watch?.(await operation(), () => {
+      const leave = fixture.agent(NODE).watch?.(await operation(), () => {
         heard += 1;
       });
       await until('the watch to connect', () => (heard > 0 ? true : undefined));
-      await bed.hosts.signalLibvirtd(NODE, 'KILL');
+      await fixture.hosts.signalLibvirtd(NODE, 'KILL');
       expect(await monitor(10)).toMatchObject({
         status: 'degraded',
         reason: expect.stringMatching(
@@ -302,7 +302,7 @@ describe('changes outside Picket', () => {
       expect(await other.monitor(0, { probe: true })).toMatchObject({ status: 'not-running' });
       expect(await other.stop()).toEqual({ ok: true });
       heard = 0;
-      await bed.hosts.startLibvirtd(NODE);
+      await fixture.hosts.startLibvirtd(NODE);
       await until('the watch to reconnect', () => (heard > 0 ? true : undefined));
       expect(await monitor(10)).toEqual({ status: 'running', reason: '' });
       await guest.ticks();
@@ -315,7 +315,7 @@ describe('changes outside Picket', () => {
     const { guest, start, stop, monitor } = await addGuest();
     const other = await addGuest();
     await start();
-    await bed.hosts.signalLibvirtd(NODE, 'STOP');
+    await fixture.hosts.signalLibvirtd(NODE, 'STOP');
     try {
       expect(await monitor(10, { timeout: 1_000 })).toMatchObject({
         status: 'degraded',
@@ -328,7 +328,7 @@ describe('changes outside Picket', () => {
       expect(await other.stop({ timeout: 1_000 })).toMatchObject({ ok: false, timedOut: true });
       expect(await stop({ timeout: 1_000 })).toMatchObject({ ok: false, timedOut: true });
     } finally {
-      await bed.hosts.signalLibvirtd(NODE, 'CONT');
+      await fixture.hosts.signalLibvirtd(NODE, 'CONT');
     }
     await guest.ticks();
     expect(await monitor()).toEqual({ status: 'running', reason: '' });
@@ -338,18 +338,18 @@ describe('changes outside Picket', () => {
     const { guest, start, stop, monitor } = await addGuest();
     const qemu = ['qemu-system-x86_64', '-name', `guest=${guest.name}`, '-machine', 'none', '-nodefaults'];
     const pidFile = '/run/stray.pid';
-    await bed.lab.exec(NODE, [...qemu, '-display', 'none', '-daemonize', '-pidfile', pidFile]);
-    const words = expect.stringMatching(
+    await fixture.lab.exec(NODE, [...qemu, '-display', 'none', '-daemonize', '-pidfile', pidFile]);
+    const message = expect.stringMatching(
       /^libvirt reports that the guest is not running, but a QEMU process with its name exists/,
     );
     expect(await monitor(0, { probe: true, timeout: 1_000 })).toEqual({
       status: 'unknown',
-      reason: words,
+      reason: message,
       alive: true,
     });
-    expect(await stop({ timeout: 1_000 })).toMatchObject({ ok: false, reason: words });
-    expect(await start({ timeout: 1_000 })).toMatchObject({ ok: false, reason: words });
-    await bed.lab.exec(NODE, ['pkill', '-9', '-F', pidFile]);
+    expect(await stop({ timeout: 1_000 })).toMatchObject({ ok: false, reason: message });
+    expect(await start({ timeout: 1_000 })).toMatchObject({ ok: false, reason: message });
+    await fixture.lab.exec(NODE, ['pkill', '-9', '-F', pidFile]);
     expect(await stop()).toEqual({ ok: true });
   });
 });

@@ -34,7 +34,7 @@ test.skipIf(missing)('a guest whose bridge loses carrier moves without a restart
   await hosts.lab.exec('n1', ['ip', 'link', 'set', 'pkwall', 'down']);
   await hosts.startedOn('vm:web0', 'n2');
   expect(await web.ticks()).toBeGreaterThan(before);
-  const words = (await web.console()).map(({ word }) => word);
-  expect(words.filter((word) => word !== 'TICK')).toEqual(['UP']);
+  const message = (await web.console()).map(({ word }) => word);
+  expect(message.filter((word) => word !== 'TICK')).toEqual(['UP']);
   expect(await hosts.virsh('n1', 'domstate', 'web0')).toBe('shut off');
 });

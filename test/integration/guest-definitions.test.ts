@@ -37,7 +37,7 @@ beforeAll(async () => {
   const { lab } = hosts;
   for (const node of lab.nodes)
     await appendFile(
-      `${lab.folder}/nodes/${node}/libvirt/etc/qemu.conf`,
+      `${lab.directory}/nodes/${node}/libvirt/etc/qemu.conf`,
       'swtpm_user = "root"\nswtpm_group = "root"\n',
     );
   web = await hosts.libvirt.addGuest('web0', { memory: 16 });
@@ -142,7 +142,7 @@ test.skipIf(missing)('the TPM and the UEFI variables move with the guest', async
   await picketOk(hosts, 'n1', 'enable', 'vm:win', 'n2');
   expect(await shell('n2', logs)).not.toContain('Starting vTPM manufacturing');
   expect(
-    await readFile(`${hosts.lab.folder}/nodes/n2/libvirt/lib/qemu/nvram/win_VARS.fd`, 'latin1'),
+    await readFile(`${hosts.lab.directory}/nodes/n2/libvirt/lib/qemu/nvram/win_VARS.fd`, 'latin1'),
   ).toContain('marker');
   await picketOk(hosts, 'n1', 'disable', 'vm:win');
 });

@@ -1,15 +1,15 @@
 /** An operator starts a guest on the wrong host, where libvirt's hook is missing. */
 import { expect, test } from 'vitest';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
-const story = freshGuestHosts({ g1: { home: 'n1' } });
+const fixture = freshGuestHosts({ g1: { home: 'n1' } });
 
 test('the second copy is paused, and the advice in status resolves the conflict', async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const state = async (node: string) => (await hosts.libvirt.virsh(node, 'domstate', 'g1')).stdout.trim();
   await hosts.guest('g1').define('n2');
   expect((await hosts.libvirt.virsh('n2', 'start', 'g1')).code).toBe(0);
-  await hosts.says('n1', /Picket paused the copy on n2/, 60_000);
+  await hosts.statusShows('n1', /Picket paused the copy on n2/, 60_000);
   expect([await state('n1'), await state('n2')]).toEqual(['running', 'paused']);
 
   await hosts.libvirt.virsh('n2', 'destroy', 'g1');
@@ -20,8 +20,8 @@ test('the second copy is paused, and the advice in status resolves the conflict'
 });
 
 test('a guest is not started while a host whose libvirt hangs has its QEMU process', async () => {
-  const { hosts } = story;
-  const picket = async (...words: string[]) => expect((await hosts.picket('n1', ...words)).code).toBe(0);
+  const { hosts } = fixture;
+  const picket = async (...args: string[]) => expect((await hosts.picket('n1', ...args)).code).toBe(0);
   await picket('disable', 'vm:g1');
   // The freeze keeps the periodic probe from finding the guest first.
   await picket('freeze', 'vm:g1');

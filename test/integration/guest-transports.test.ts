@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { OperationResult } from '#src/agents/agent.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { openTransports, TLS_URI, type Transports } from '#test/lab/transports.ts';
-import { type GuestBed, makeGuestBed } from './guest-bed.ts';
+import { type GuestFixture, makeGuestFixture } from './guest-agent-fixture.ts';
 
 const missing = await libvirtMissing();
-let bed: GuestBed;
+let fixture: GuestFixture;
 let ways: Transports;
 let guest: Guest;
 /** Where the guest runs. */
@@ -14,18 +14,18 @@ let here = 'n1';
 
 beforeAll(async () => {
   if (missing !== undefined) return;
-  bed = await makeGuestBed();
-  ways = await openTransports(bed.lab, bed.hosts);
-  guest = await bed.hosts.addGuest('traveller');
-  const operation = await bed.operation(here, guest.name, { attributes: { xmlfile: guest.xmlFile } });
-  expect(await bed.agent(here).start(operation)).toEqual({ ok: true });
+  fixture = await makeGuestFixture();
+  ways = await openTransports(fixture.lab, fixture.hosts);
+  guest = await fixture.hosts.addGuest('traveller');
+  const operation = await fixture.operation(here, guest.name, { attributes: { xmlfile: guest.xmlFile } });
+  expect(await fixture.agent(here).start(operation)).toEqual({ ok: true });
 });
-afterAll(() => bed?.destroy());
+afterAll(() => fixture?.destroy());
 
 async function migrate(attributes: Readonly<Record<string, string>>): Promise<OperationResult> {
   const there = here === 'n1' ? 'n2' : 'n1';
-  const operation = await bed.operation(here, guest.name, { attributes });
-  const result = await bed.agent(here).migration.migrate(operation, bed.target(there), () => {});
+  const operation = await fixture.operation(here, guest.name, { attributes });
+  const result = await fixture.agent(here).migration.migrate(operation, fixture.target(there), () => {});
   if (result.ok) here = there;
   return result;
 }
@@ -36,7 +36,7 @@ it.skipIf(missing).each([
 ] as const)('an SSH failure with trust "%s" is explained, and the guest stays', async (trust, reason) => {
   await ways.trust(trust);
   expect(await migrate({})).toEqual({ ok: false, timedOut: false, reason: expect.stringMatching(reason) });
-  expect(await bed.state(here, guest.name)).toMatch(/^running/);
+  expect(await fixture.state(here, guest.name)).toMatch(/^running/);
 });
 
 it.skipIf(missing).each([
@@ -49,7 +49,7 @@ it.skipIf(missing).each([
   await ways.trust('all');
   const before = here;
   expect(await migrate(attributes)).toEqual({ ok: true });
-  expect(await bed.state(before, guest.name)).toBe('shut off (migrated)');
-  expect(await bed.state(here, guest.name)).toBe('running (unpaused)');
+  expect(await fixture.state(before, guest.name)).toBe('shut off (migrated)');
+  expect(await fixture.state(here, guest.name)).toBe('running (unpaused)');
   await guest.ticks();
 });

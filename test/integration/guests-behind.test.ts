@@ -84,7 +84,7 @@ test.skipIf(missing)('guests are unaffected when libvirtd dies and restarts', as
   await hosts.guest('g5').ticks();
   const [boots, pid] = [await hosts.boots('g5'), await pidOf('n1', 'g5')];
   await hosts.libvirt.signalLibvirtd('n1', 'KILL');
-  await hosts.says('n1', UNRESPONSIVE);
+  await hosts.statusShows('n1', UNRESPONSIVE);
   await hosts.guest('g5').ticks();
   await hosts.libvirt.startLibvirtd('n1');
   await until('the warning to clear', async () =>
@@ -104,7 +104,7 @@ test.skipIf(missing)(
     await hosts.guest('g5').ticks();
     const [boots, pid] = [await hosts.boots('g5'), await pidOf('n1', 'g5')];
     await hosts.libvirt.signalLibvirtd('n1', 'STOP');
-    await hosts.says('n1', UNRESPONSIVE, 60_000);
+    await hosts.statusShows('n1', UNRESPONSIVE, 60_000);
     await hosts.guest('g5').ticks();
     await hosts.libvirt.signalLibvirtd('n1', 'CONT');
     await until('the warning to clear', async () =>

@@ -5,9 +5,9 @@
 import { expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
-const story = freshGuestHosts({
+const fixture = freshGuestHosts({
   // The transfer must outlast the fence. QEMU has crashed when it was canceled after the memory had been sent.
   g1: { home: 'n1', drbd: true, fill: 32, attributes: { migrate_bandwidth: '1' } },
 });
@@ -28,7 +28,7 @@ async function onItsWay({ guest, control, libvirt }: GuestHosts): Promise<void> 
 }
 
 test('the replication link is cut: both suspend I/O, the target is fenced, and the guest keeps running', async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await onItsWay(hosts);
   hosts.drbd.cut();
   await hosts.drbd.when(
@@ -47,7 +47,7 @@ test('the replication link is cut: both suspend I/O, the target is fenced, and t
 });
 
 test('the source dies: after the fence, the guest boots from its disk on the target', async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await onItsWay(hosts);
   await hosts.lab.setBootDelay('n1', 'never');
   await hosts.lab.kill('n1');

@@ -66,7 +66,7 @@ test.skipIf(missing)(
   'the commands in status overwrite the discarded copy, which is then used again',
   async () => {
     const { lab, drbd } = hosts;
-    await hosts.says('n1', /DRBD g1 has a split brain/);
+    await hosts.statusShows('n1', /DRBD g1 has a split brain/);
     const { advice = [] } = await hosts.status('n1');
     drbd.setResyncTime(2_000);
     for (const { on = '', command } of advice.find(({ warning }) => warning.includes('split brain'))?.steps ??

@@ -1,11 +1,11 @@
 /** A host with guests dies. It is fenced first, and its guests then boot on the peer, never running on both. */
 import { expect, test } from 'vitest';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
-const story = freshGuestHosts({ g1: { home: 'n1' }, g2: { home: 'n2' } });
+const fixture = freshGuestHosts({ g1: { home: 'n1' }, g2: { home: 'n2' } });
 
 test('a dead host is powered off before its guests start on the peer', { timeout: 120_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const reached = await hosts.guest('g1').ticks();
   await lab.setBootDelay('n1', 'never');

@@ -70,7 +70,7 @@ test.skipIf(missing)(
     await hosts.guest('g2').ticks();
     const moving = migrate('g2', 'n2');
     await inProgress('g2');
-    await hosts.says('n2', /vm:g2 is migrating from n1 to n2: \d+ %/);
+    await hosts.statusShows('n2', /vm:g2 is migrating from n1 to n2: \d+ %/);
     expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
     const { code, message } = await moving;
     expect(code).not.toBe('SUCCESS');

@@ -6,13 +6,13 @@
 import { expect, test } from 'vitest';
 import { thorough } from '#test/thorough.ts';
 import { back, MOVING, migrate, moment, other, settledOn, undisturbed } from './guest-deaths.ts';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
-const story = freshGuestHosts(MOVING);
+const fixture = freshGuestHosts(MOVING);
 const MOMENTS = thorough ? 10 : 4;
 
 test(`the source dies at ${MOMENTS} moments of a migration`, { timeout: 600_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const whole = await undisturbed(hosts);
   let source = 'n1';
   for (let part = 0; part < MOMENTS; part++) {

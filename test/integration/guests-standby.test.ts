@@ -1,13 +1,13 @@
 /** Guests migrate live off a host that is put in standby or shuts down, and fail back live. */
 import { expect, test } from 'vitest';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
 const NAMES = ['g1', 'g2', 'g3', 'g4'] as const;
 const attributes = { auto_failback: 'live', failback_delay: '1s' };
-const story = freshGuestHosts(Object.fromEntries(NAMES.map((name) => [name, { home: 'n1', attributes }])));
+const fixture = freshGuestHosts(Object.fromEntries(NAMES.map((name) => [name, { home: 'n1', attributes }])));
 
 test('standby moves all guests live, and online brings them back', { timeout: 240_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const control = await hosts.control('n2');
   const standby = await control.restrict({ verb: 'standby', node: 'n1', wait: true });
   expect(standby).toMatchObject({ code: 'SUCCESS' });
@@ -30,14 +30,14 @@ test('standby moves all guests live, and online brings them back', { timeout: 24
 test('a host that shuts down migrates its guests live, and is not fenced', {
   timeout: 240_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await hosts.lab.exec('n1', ['pkill', '-TERM', '-o', '-f', 'picketd']);
   for (const name of NAMES) {
     await hosts.started(name, 'n2', 120_000);
     expect(await hosts.boots(name)).toBe(1);
     await expect.poll(() => hosts.watch.places(name), { timeout: 30_000 }).toEqual(['n1', 'n2']);
   }
-  await hosts.says('n2', /n1 +left/);
+  await hosts.statusShows('n2', /n1 +left/);
   expect(hosts.events('n2').seen.filter(({ name }) => name.startsWith('fence.'))).toEqual([]);
   await hosts.neverTwice();
 });

@@ -1,14 +1,14 @@
 /** The target host dies at three moments of a live migration. It is fenced, and the guest stays on the source. */
 import { expect, test } from 'vitest';
 import { back, MOVING, migrate, moment, settledOn, undisturbed } from './guest-deaths.ts';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
-const story = freshGuestHosts(MOVING);
+const fixture = freshGuestHosts(MOVING);
 
 test('the target dies at three moments of a migration: the guest stays and is not affected', {
   timeout: 300_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   let whole = await undisturbed(hosts);
   // Migration times vary, so the guest may already have arrived. It then dies with the target.
   let arrived = 0;

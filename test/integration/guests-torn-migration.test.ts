@@ -5,7 +5,7 @@ import { cutMigrationAt, MIGRATION_PHASES } from '#test/lab/migration-cut.ts';
 import { until } from '#test/lab/until.ts';
 import { thorough } from '#test/thorough.ts';
 import { migrate, other } from './guest-deaths.ts';
-import { freshGuestHosts } from './guest-story.ts';
+import { freshGuestHosts } from './guest-fixture.ts';
 
 async function state(hosts: GuestHosts, node: string): Promise<string> {
   const { code, stdout } = await hosts.libvirt.virsh(node, 'domstate', '--reason', 'g1');
@@ -30,12 +30,12 @@ async function onlyCopy(hosts: GuestHosts): Promise<string> {
 }
 
 describe('a live migration', () => {
-  const story = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
+  const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
 
   test.for(thorough ? MIGRATION_PHASES : (['finish-reply', 'confirm'] as const))(
     'that is cut at %s leaves one copy, which was not restarted',
     async (phase) => {
-      const { hosts } = story;
+      const { hosts } = fixture;
       await hosts.guest('g1').ticks();
       const cut = await cutMigrationAt(hosts.lab, phase);
       await migrate(await hosts.control('n1'), 'n2');
@@ -53,7 +53,7 @@ describe('a live migration', () => {
   );
 
   test('never resumes the copy on the target if the source ran on and then died', async () => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     await cutMigrationAt(hosts.lab, 'finish-reply');
     void migrate(await hosts.control('n2'), 'n2');
@@ -67,7 +67,7 @@ describe('a live migration', () => {
   });
 
   test('leaves a guest paused that an operator has paused', async () => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     await hosts.libvirt.virsh('n1', 'suspend', 'g1');
     expect(await migrate(await hosts.control('n1'), 'n2')).toBe('SUCCESS');
@@ -82,10 +82,10 @@ describe('a live migration', () => {
 });
 
 describe('with postcopy="yes", a migration that converges without post-copy', () => {
-  const story = freshGuestHosts({ g1: { home: 'n1', fill: 8, attributes: { postcopy: 'yes' } } });
+  const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 8, attributes: { postcopy: 'yes' } } });
 
   test('leaves one copy when the reply to Finish is lost', async () => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     const cut = await cutMigrationAt(hosts.lab, 'finish-reply');
     await migrate(await hosts.control('n1'), 'n2');
@@ -102,12 +102,12 @@ describe('a post-copy migration', () => {
     migrate_timeout: '8s',
     shutdown_timeout: '5s',
   };
-  const story = freshGuestHosts({ g1: { home: 'n1', fill: 32, attributes } });
+  const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 32, attributes } });
 
   test.for(thorough ? (['memory', 'finish-reply'] as const) : (['finish-reply'] as const))(
     'that is cut at %s never resumes the source',
     async (phase) => {
-      const { hosts } = story;
+      const { hosts } = fixture;
       await hosts.guest('g1').ticks();
       void migrate(await hosts.control('n1'), 'n2');
       await reaches(hosts, 'n2', /^running \(post-copy\)/);

@@ -38,7 +38,7 @@ export interface Hosts {
   /** Runs `picket` on the node. */
   picket(node: string, ...args: readonly string[]): Promise<RunResult>;
   /** Resolves with the output of `picket status` on the node as soon as it matches. */
-  says(node: string, pattern: RegExp, within?: number): Promise<string>;
+  statusShows(node: string, pattern: RegExp, within?: number): Promise<string>;
   /** The nodes that ran the service, one entry per change. `['n2', 'n1']` means first n2, then n1, and never both. */
   witnessed(service: string): Promise<readonly string[]>;
   /** Resolves when the service's witness has run on that node. */
@@ -143,20 +143,20 @@ async function createHosts(): Promise<Hosts> {
       lab.exec(node, [process.execPath, PICKET, '--socket', SOCKET, ...args], {
         timeout: 60_000,
       }),
-    async says(node, pattern, within) {
+    async statusShows(node, pattern, within) {
       let last = '';
-      const look = async (): Promise<string | undefined> => {
+      const check = async (): Promise<string | undefined> => {
         last = (await hosts.picket(node, 'status')).stdout;
         return pattern.test(last) ? last : undefined;
       };
-      return await until(`status of ${node} with ${pattern}`, look, within, () => last);
+      return await until(`status of ${node} with ${pattern}`, check, within, () => last);
     },
     async witnessed(service) {
       const nodes = (await entries(service)).map(({ node }) => node);
       return nodes.filter((node, index) => node !== nodes[index - 1]);
     },
     async firstOn(node, service, since) {
-      return (await entries(service)).find((look) => look.node === node && look.at >= since)?.at;
+      return (await entries(service)).find((check) => check.node === node && check.at >= since)?.at;
     },
     async witnessedOn(node, service) {
       await until(`the witness on ${node}`, async () =>

@@ -4,12 +4,12 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import { until } from '#test/lab/until.ts';
 import { bootBoth, freshHosts, startedOn } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test('the host stays a member, its services stay managed, and its daemon can restart', {
   timeout: 180_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const { n1 } = await bootBoth(hosts);
   await hosts.together('n1');
@@ -28,12 +28,15 @@ test('the host stays a member, its services stay managed, and its daemon can res
 
   for (const state of ['down', 'no-route', 'no-address'] as const) {
     await lab.setInterface('n2', 'lan0', state);
-    await hosts.says('n1', /link lan0: (down between n1 and n2|n[12] receives no heartbeats from n[12])/);
+    await hosts.statusShows(
+      'n1',
+      /link lan0: (down between n1 and n2|n[12] receives no heartbeats from n[12])/,
+    );
     await recovered();
     // A daemon that starts now can bind only one link.
     if (state === 'no-address') {
       expect((await hosts.picket('n2', 'restart-daemon')).code).toBe(0);
-      await hosts.says(
+      await hosts.statusShows(
         'n2',
         /link lan0: n2 is not using it yet: .*no interface on this host has that address/,
       );

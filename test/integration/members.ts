@@ -46,7 +46,7 @@ export interface Members {
   /** Resolves when all nodes are members of one view and every service runs at home. */
   settled(): Promise<void>;
   /** The nodes whose BMC received a power-off command at or after `since` (ms since 1970). */
-  shotSince(since: number): Promise<readonly string[]>;
+  fencedSince(since: number): Promise<readonly string[]>;
   /** Signals only the daemon, so its services keep running. */
   signal(node: string, name: 'KILL' | 'TERM' | 'STOP' | 'CONT'): Promise<void>;
   /** Sets whether the supervisor restarts the daemon after it exits. Every boot resets this to true. */
@@ -174,7 +174,7 @@ function assemble(lab: Lab): Members {
     async settled() {
       await carry('all nodes with their services', nodes, (service, node) => node === home(service));
     },
-    async shotSince(since) {
+    async fencedSince(since) {
       const orders = await Promise.all(nodes.map((node) => lab.orders(node)));
       return nodes.filter((_, index) =>
         orders[index]?.some(({ at, order }) => at >= since && order === 'set power 0'),

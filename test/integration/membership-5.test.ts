@@ -5,20 +5,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { loss, partition } from '#test/lab/faults.ts';
-import { tellStory } from './member-story.ts';
+import { freshMembers } from './member-fixture.ts';
 import { DEADTIME_MS } from './members.ts';
 
-const story = tellStory(5);
+const fixture = freshMembers(5);
 
 test('two of five are cut off, including the coordinator: both are fenced, and three continue', async () => {
-  const { members } = story;
-  const { coordinator, member, followers } = await story.roles();
+  const { members } = fixture;
+  const { coordinator, member, followers } = await fixture.roles();
   const minority = [coordinator, member];
   const majority = followers.filter((node) => node !== member);
   const before = await members.running();
   const cut = await members.lab.setFaults(partition(minority, majority));
   await members.carriedBy(majority);
-  expect((await members.shotSince(cut)).toSorted()).toEqual(minority.toSorted());
+  expect((await members.fencedSince(cut)).toSorted()).toEqual(minority.toSorted());
   const now = await members.running();
   for (const [service, where] of before) {
     if (majority.includes(where.split(' ')[0] ?? '')) expect(now.get(service)).toBe(where);
@@ -28,36 +28,36 @@ test('two of five are cut off, including the coordinator: both are fenced, and t
 });
 
 test('all nodes are isolated for twice the deadtime: none is fenced, even after they reconnect', async () => {
-  const { members } = story;
+  const { members } = fixture;
   const began = Date.now();
   const before = await members.running();
   await members.lab.setFaults(partition(...members.nodes.map((node) => [node])));
   await sleep(2 * DEADTIME_MS);
-  expect(await members.shotSince(began)).toEqual([]);
-  await story.nothingNewSince(before);
+  expect(await members.fencedSince(began)).toEqual([]);
+  await fixture.nothingNewSince(before);
   await members.lab.setFaults([]);
   await members.settled();
-  expect(await members.shotSince(began)).toEqual([]);
+  expect(await members.fencedSince(began)).toEqual([]);
 });
 
 test('two members that lose only each other remain members', async () => {
-  const { followers } = await story.roles();
+  const { followers } = await fixture.roles();
   const [from = '', to = ''] = followers;
-  await story.undisturbed(() => story.faultsForAWhile([{ from, to }]));
+  await fixture.undisturbed(() => fixture.faultsForAWhile([{ from, to }]));
 });
 
 test('two nodes lose power together, including the coordinator: their services start on the other three', async () => {
-  const { members } = story;
-  const { coordinator, member, followers } = await story.roles();
+  const { members } = fixture;
+  const { coordinator, member, followers } = await fixture.roles();
   const others = followers.filter((node) => node !== member);
-  await story.withoutReboot([coordinator, member], async () => {
+  await fixture.withoutReboot([coordinator, member], async () => {
     await Promise.all([coordinator, member].map((node) => members.lab.kill(node)));
     await members.carriedBy(others);
   });
 });
 
 test('30 % packet loss moves no service and changes no view', async () => {
-  const { members } = story;
-  const { sameView } = await story.undisturbed(() => story.faultsForAWhile(loss(30, members.nodes)));
+  const { members } = fixture;
+  const { sameView } = await fixture.undisturbed(() => fixture.faultsForAWhile(loss(30, members.nodes)));
   expect(sameView).toBe(true);
 });

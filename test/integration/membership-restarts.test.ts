@@ -2,34 +2,34 @@
 
 import { expect, test } from 'vitest';
 import { withContext } from '#test/deadline.ts';
-import { tellStory } from './member-story.ts';
+import { freshMembers } from './member-fixture.ts';
 import { bootMembers } from './members.ts';
 import { overlaps } from './witnessed.ts';
 
 /** Only the order of events matters, so the deadtime leaves a busy machine enough time to start a daemon. */
-const story = tellStory(3, 15_000);
+const fixture = freshMembers(3, 15_000);
 
 test('a daemon that is killed and restarts within deadtime causes no disruption', async () => {
-  const { members } = story;
+  const { members } = fixture;
   for (const node of members.nodes) {
-    await story.undisturbed(async () => {
-      expect(await story.endOf(node, () => members.signal(node, 'KILL'))).toBe('137');
+    await fixture.undisturbed(async () => {
+      expect(await fixture.endOf(node, () => members.signal(node, 'KILL'))).toBe('137');
     });
   }
 });
 
 test('all daemons are killed simultaneously and restart: no service is affected', async () => {
-  const { members } = story;
-  await story.undisturbed(async () => {
+  const { members } = fixture;
+  await fixture.undisturbed(async () => {
     await Promise.all(members.nodes.map((node) => members.signal(node, 'KILL')));
   });
 });
 
 test('a rolling restart moves services away and back, and no node is fenced', async () => {
-  const { members } = story;
+  const { members } = fixture;
   const began = Date.now();
-  await story.rollingRestart();
-  expect(await members.shotSince(began)).toEqual([]);
+  await fixture.rollingRestart();
+  expect(await members.fencedSince(began)).toEqual([]);
 });
 
 test("one of two nodes dies while its peer's daemon restarts: the peer takes over", {

@@ -10,10 +10,10 @@ const LINK = /^link lan0: /;
 
 /** Declares the tests. */
 export function failuresWithBothUp(onlooker?: Onlooker): void {
-  const story = oneNight({ disk: '8m', deadtime: '6s', onlooker });
+  const fixture = oneNight({ disk: '8m', deadtime: '6s', onlooker });
 
   test('one of two cables is pulled', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.lab.cutLinks('n2', { only: 'lan0' });
     const reports = await night.both(/^link lan0: down between .* \(n2: no carrier\); lan1 is fine/);
     await night.lab.heal('n2');
@@ -22,7 +22,7 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
   });
 
   test('one link works in one direction only', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.lab.setFaults([{ from: 'n2', to: 'n1', networks: ['lan0'] }]);
     const reports = await night.both(/^link lan0: n1 receives no heartbeats from n2; lan1 is fine/);
     await night.lab.setFaults([]);
@@ -31,7 +31,7 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
   });
 
   test('services fail to start, or keep failing', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { shared } = night.lab;
     const process = (name: string, command: string): string =>
       `<service name="${name}"><process name="${name}" command="${command}"/></service>`;
@@ -77,7 +77,7 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
   });
 
   test('a service cannot be stopped', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { shared } = night.lab;
     const busy = `${shared}/busy`;
     const script = `#!/bin/sh
@@ -111,7 +111,7 @@ esac
   });
 
   test('a service depends on one that an operator has disabled', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const shop = `<service name="shop" depend="service:base"><process name="shop" command="exec sleep infinity"/></service>`;
     await night.push({ version: 7, services: shop });
     await night.well();
@@ -128,7 +128,7 @@ esac
   });
 
   test('a service was frozen and forgotten', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const before = Date.now();
     await night.shell('n1', 'picket freeze base');
     const [, there] = await night.both(/^service:base is frozen by \S+; /);
@@ -138,7 +138,7 @@ esac
   });
 
   test('a clock is an hour ahead', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n2', 'echo 3600000 >/run/clock');
     const [here] = await night.both(/^the clock of n[12] is 60 min (ahead of|behind) n[12]/);
     for (const step of here.steps) await night.type(step, 'n1');
@@ -146,7 +146,7 @@ esac
   });
 
   test('a daemon stalled for less than deadtime', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n2', 'pid=$(cat /run/picketd.pid); kill -STOP $pid; sleep 2; kill -CONT $pid');
     const [here] = await night.both(/^n2 stalled and has recovered: .* unresponsive for \d\.\d s/);
     expect(await night.type(here.steps[0], 'n1')).toMatch(/deadtime/);
@@ -155,7 +155,7 @@ esac
   });
 
   test('one node has a different cluster.xml with the same version', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { configVersion: version } = await night.status('n2');
     await night.write('n2', 'cluster.xml', night.xml({ version, services: '<service name="other"/>' }));
     await night.shell('n2', 'picket restart-daemon');
@@ -167,7 +167,7 @@ esac
   });
 
   test('a disk is full', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const log = `${night.lab.disk('n2')}/shop.log`;
     // The loop also consumes the reserve that Picket releases.
     const fill = night.shell('n2', `until [ -e /run/told ]; do cat /dev/zero >>${log}; sleep 0.2; done`);
@@ -186,7 +186,7 @@ esac
   });
 
   test('a node was left in standby after some work', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n1', 'picket standby n2');
     const [, there] = await night.both(/^n2 was put in standby by \S+/);
     await night.type(there.steps[0], 'n2');
@@ -194,7 +194,7 @@ esac
   });
 
   test('an operator locked the cluster and forgot it', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n1', 'picket lock');
     const [, there] = await night.both(/^the cluster is locked by \S+/);
     await night.type(there.steps[0], 'n2');

@@ -7,10 +7,10 @@ import { expect, test } from 'vitest';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
 import { until } from '#test/lab/until.ts';
-import { type Onlooker, oneNight, type Told } from './night.ts';
+import { type Notification, type Onlooker, oneNight } from './night.ts';
 
 /** The suggested command that contains this text. */
-const step = ({ steps, text }: Told, part: string) => {
+const step = ({ steps, text }: Notification, part: string) => {
   const found = steps.find(({ command }) => command.join(' ').includes(part));
   if (found === undefined) throw new Error(`no ${part} is proposed by: ${text}`);
   return found;
@@ -18,14 +18,14 @@ const step = ({ steps, text }: Told, part: string) => {
 
 /** Declares the tests. */
 export function failuresThatCostANode(onlooker?: Onlooker): void {
-  const story = oneNight({ onlooker });
+  const fixture = oneNight({ onlooker });
 
   test('a BMC rejects the password when its node dies', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.push({ version: 2, passwords: { n2: 'n0t-the-passw0rd' } });
     await night.both(/^fence device power-n2 of n2 does not work from n1: .* rejected the password/);
     await night.lab.kill('n2');
-    const lost = await night.tells('n1', /^n2 is lost, and fencing failed: .* rejected the password/);
+    const lost = await night.reports('n1', /^n2 is lost, and fencing failed: .* rejected the password/);
     await night.write('n1', 'cluster.xml', night.xml({ version: 3 }));
     await night.type(step(lost, 'config push'), 'n1');
     await night.well();
@@ -33,11 +33,11 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('a BMC is unreachable, and its host has no power', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { lab } = night;
     await lab.setReach('n2', 'silent');
     await lab.powerOff('n2');
-    const dark = await night.tells(
+    const dark = await night.reports(
       'n1',
       /^n2 is lost, and fencing failed: .*no answer from .* the power to the BMC/,
     );
@@ -54,11 +54,11 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('a BMC is unreachable, and its host hangs', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { lab } = night;
     await lab.setReach('n2', 'silent');
     await night.shell('n2', 'kill -STOP $(cat /run/picketd.pid)');
-    await night.tells(
+    await night.reports(
       'n1',
       /^n2 is lost, and fencing failed: .*; n2 has power \(it replies to ping at .*power off n2 manually/,
     );
@@ -67,7 +67,7 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
     expect(code).not.toBe(0);
     expect(stderr).toContain('n2 replies to ping at 10.77.');
     await lab.powerOff('n2');
-    const dark = await night.tells('n1', /^n2 is lost, and fencing failed: .*picket confirm-down n2/);
+    const dark = await night.reports('n1', /^n2 is lost, and fencing failed: .*picket confirm-down n2/);
     await night.type(step(dark, 'confirm-down'), 'n1');
     await lab.setReach('n2', 'well');
     await lab.boot('n2');
@@ -77,15 +77,15 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('a host boots while its cables are out', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { lab } = night;
     await lab.setBootDelay('n2', 'never');
     await lab.powerOff('n2');
-    await night.tells('n1', /^n2 fenced: /);
+    await night.reports('n1', /^n2 fenced: /);
     await lab.cutLinks('n2');
     await lab.setBootDelay('n2', 0);
     await lab.boot('n2');
-    await night.tells(
+    await night.reports(
       'n2',
       /^waiting for n1 .*all links on n2 are down \(lan0: no carrier, lan1: no carrier\)/,
     );
@@ -94,18 +94,22 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('both links work in one direction only', async () => {
-    const { night } = story;
+    const { night } = fixture;
     // Like a firewall, this lets ARP through, so a booting host still resolves its peer's address.
     await night.lab.setFaults([{ from: 'n1', to: 'n2', longerThan: 60 }]);
     // Whichever node is fenced, n1 keeps receiving heartbeats from n2 and has more information.
-    const found = await night.tells('n1', /n1 receives its heartbeats, but it receives none from n1/, 60_000);
-    await night.tells(
+    const found = await night.reports(
+      'n1',
+      /n1 receives its heartbeats, but it receives none from n1/,
+      60_000,
+    );
+    await night.reports(
       'n2',
       /^waiting for n1 to join: n1 has power \(its fence device power-n1 reports power on\), /,
       60_000,
     );
     // Every interface is up, so only the node that still receives heartbeats can identify the fault.
-    expect(step(await night.tells('n2', /its network is down or one-way/), 'picket status').on).toBe('n1');
+    expect(step(await night.reports('n2', /its network is down or one-way/), 'picket status').on).toBe('n1');
     const { stdout } = await night.shell('n1', 'picket events');
     expect(stdout).not.toMatch(/dead: no heartbeat for \d{1,3} ms/);
     await night.lab.setFaults([]);
@@ -114,13 +118,13 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('one node was reinstalled with a different key file', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.write('n2', 'authkey', generateKey(createRandom()));
     await night.lab.kill('n2');
     const other = /is alive, but has a different key file than/;
     const [here, there] = await Promise.all([
-      night.tells('n1', other, 60_000),
-      night.tells('n2', other, 60_000),
+      night.reports('n1', other, 60_000),
+      night.reports('n2', other, 60_000),
     ]);
     for (const one of [here, there]) {
       expect(one.steps.map(({ command }) => command[0])).toEqual(['scp', 'systemctl']);
@@ -133,28 +137,31 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('one node was reinstalled with a different cluster name', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { configVersion: version } = await night.status('n1');
     await night.shell('n2', 'systemctl stop picket');
     await rm(`${night.lab.disk('n2')}/ledger`);
     await night.write('n2', 'cluster.xml', night.xml({ version }).replace('name="night"', 'name="nihgt"'));
     await night.shell('n2', 'systemctl start picket');
     const other = /is alive, but the cluster name in its cluster\.xml differs/;
-    const [, there] = await Promise.all([night.tells('n1', other, 60_000), night.tells('n2', other, 60_000)]);
+    const [, there] = await Promise.all([
+      night.reports('n1', other, 60_000),
+      night.reports('n2', other, 60_000),
+    ]);
     for (const one of there.steps) await night.type(one, 'n2');
     await night.well();
   });
 
   test('only one node returns after a power outage', async () => {
-    const { night } = story;
+    const { night } = fixture;
     const { lab } = night;
     await Promise.all([lab.powerOff('n1'), lab.powerOff('n2'), lab.setReach('n1', 'refusing')]);
     await lab.boot('n2');
-    const alone = await night.tells('n2', /^waiting for n1 .*picket confirm-down n1/, 60_000);
+    const alone = await night.reports('n2', /^waiting for n1 .*picket confirm-down n1/, 60_000);
     const { services } = await night.status('n2');
     expect(services.map(({ state }) => state)).toEqual(['unknown', 'unknown']);
     // A node without a view cannot apply a new cluster.xml.
-    step(await night.tells('n2', /^fence device power-n1 /), 'restart-daemon');
+    step(await night.reports('n2', /^fence device power-n1 /), 'restart-daemon');
     await night.type(step(alone, 'confirm-down'), 'n2');
     await until('all runs on n2', async () => {
       const { services } = await night.status('n2');
@@ -166,17 +173,17 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
   });
 
   test('picketd was stopped on one node and forgotten', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n2', 'systemctl stop picket');
-    const left = await night.tells('n1', /^n2 left: .*picket/);
+    const left = await night.reports('n1', /^n2 left: .*picket/);
     await night.type(step(left, 'systemctl start'), 'n1');
     await night.well();
   });
 
   test('picketd refuses a key file that other users can read', async () => {
-    const { night } = story;
+    const { night } = fixture;
     await night.shell('n2', 'chmod 644 /run/etc/authkey; systemctl restart picket');
-    const away = await night.tells('n1', /^n2 (left|fenced): .*picket/);
+    const away = await night.reports('n1', /^n2 (left|fenced): .*picket/);
     const { code, stdout, stderr } = await night.shell('n2', 'picket status');
     expect(code).not.toBe(0);
     expect(stdout + stderr).toContain('journalctl -u picket');

@@ -29,7 +29,7 @@ import { until } from '#test/lab/until.ts';
 const ETC = '/run/etc';
 
 /** One problem that status reports, and the commands that it suggests. */
-export interface Told {
+export interface Notification {
   readonly text: string;
   /** The part of the text that describes the fault. */
   readonly cause: string;
@@ -39,7 +39,7 @@ export interface Told {
 }
 
 /** Checks another view of a node, such as its web page. Resolves with what that view lacks compared to status. */
-export type Onlooker = (lab: Lab, node: string, problemsOf: Told) => Promise<readonly string[]>;
+export type Onlooker = (lab: Lab, node: string, problemsOf: Notification) => Promise<readonly string[]>;
 
 interface File {
   readonly version: number;
@@ -58,9 +58,9 @@ interface Night {
   push(file: File): Promise<RunResult>;
   status(node: string): Promise<StatusDocument>;
   /** Resolves as soon as the node reports a matching problem with a start time and a suggested command. */
-  tells(node: string, pattern: RegExp, within?: number): Promise<Told>;
+  reports(node: string, pattern: RegExp, within?: number): Promise<Notification>;
   /** The same on both nodes. */
-  both(pattern: RegExp): Promise<readonly [Told, Told]>;
+  both(pattern: RegExp): Promise<readonly [Notification, Notification]>;
   /** Resolves when the node no longer reports a matching problem. */
   silent(node: string, pattern: RegExp): Promise<void>;
   /** Runs the command on the node that it names, or else on this one. Rejects if it fails. */
@@ -88,11 +88,11 @@ const programs = (lab: Lab): Readonly<Record<string, string>> => ({
   "start picket") rm -f /run/held ;;
   *) exit 1 ;;
 esac`,
-  journalctl: `tail -n 20 "${lab.folder}/nodes/$(hostname)/rc.log"`,
+  journalctl: `tail -n 20 "${lab.directory}/nodes/$(hostname)/rc.log"`,
   timedatectl: '[ "$*" = "set-ntp true" ] && rm -f /run/clock',
-  df: `[ "$*" = "-h /var/lib/picket" ] && exec /bin/df -h "${lab.folder}/nodes/$(hostname)/disk"`,
+  df: `[ "$*" = "-h /var/lib/picket" ] && exec /bin/df -h "${lab.directory}/nodes/$(hostname)/disk"`,
   scp: `from=\${1%%:*} file=\${1#*:${ETC}/}
-[ $# = 2 ] && cp "${lab.folder}/nodes/$from/disk/etc/$file" "$2"`,
+[ $# = 2 ] && cp "${lab.directory}/nodes/$from/disk/etc/$file" "$2"`,
 });
 
 const service = (name: string, domain: string): string =>
@@ -156,8 +156,8 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
       return shell('n1', `picket config push ${ETC}/cluster.xml`);
     },
     status,
-    async tells(node, pattern, within = 30_000) {
-      let last: readonly Told[] = [];
+    async reports(node, pattern, within = 30_000) {
+      let last: readonly Notification[] = [];
       let missed: readonly string[] = [];
       return until(
         `${node} reports ${pattern}`,
@@ -175,7 +175,7 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
       );
     },
     async both(pattern) {
-      return Promise.all([night.tells('n1', pattern), night.tells('n2', pattern)]);
+      return Promise.all([night.reports('n1', pattern), night.reports('n2', pattern)]);
     },
     async silent(node, pattern) {
       await until(
@@ -225,7 +225,7 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
 }
 
 /** Everything in a status document that can describe a problem. */
-function problemsOf(document: StatusDocument | undefined): readonly Told[] {
+function problemsOf(document: StatusDocument | undefined): readonly Notification[] {
   if (document === undefined) return [];
   const { waits, warnings, advice = [], services, nodes } = document;
   return [
@@ -254,7 +254,7 @@ function problemsOf(document: StatusDocument | undefined): readonly Told[] {
   ];
 }
 
-function shown({ text, steps }: Told): string {
+function shown({ text, steps }: Notification): string {
   return [
     text,
     ...steps.map((step) => `    # ${commandLine(step)}${step.on === undefined ? '' : ` (on ${step.on})`}`),

@@ -9,7 +9,7 @@ import { PICKET_HOME } from '#test/lab/install.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { ROOT, SOCKET } from '#test/lab/picket.ts';
 import { installReleased } from '#test/released/install.ts';
-import { tellStory } from './member-story.ts';
+import { freshMembers } from './member-fixture.ts';
 import { DEADTIME_MS } from './members.ts';
 
 const RELEASED = join(ROOT, 'node_modules/.cache/picket-released');
@@ -24,15 +24,15 @@ async function put(lab: Lab, node: string, installation: string): Promise<void> 
   await rename(`${homeOf(lab, node)}.new`, homeOf(lab, node));
 }
 
-const story = tellStory(2, DEADTIME_MS, async (lab, node) => {
+const fixture = freshMembers(2, DEADTIME_MS, async (lab, node) => {
   await put(lab, node, RELEASED);
   return homeOf(lab, node);
 });
 
 /** Upgrades one host while its services run, as described in docs/install.md. */
 async function update(node: string): Promise<void> {
-  const { members } = story;
-  await story.undisturbed(async () => {
+  const { members } = fixture;
+  await fixture.undisturbed(async () => {
     await put(members.lab, node, PICKET_HOME);
     const restart = [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, 'restart-daemon'];
     const { code, stderr } = await members.lab.exec(node, restart, { timeout: 60_000 });
@@ -43,7 +43,7 @@ async function update(node: string): Promise<void> {
 
 /** Each host dies once, and its peer takes over its services. */
 async function failOverBothWays(): Promise<void> {
-  const { members } = story;
+  const { members } = fixture;
   for (const node of members.nodes) {
     const [other = ''] = members.nodes.filter((one) => one !== node);
     const { length } = await members.lab.powerLog(node);

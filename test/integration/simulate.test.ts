@@ -70,13 +70,13 @@ const ROWS: readonly Row[] = [
 /** Simulated events that must also occur on the real hosts. */
 const COMPARED = /^(node\.(fenced|joined)|service\.started|fence\.failed|link\.down)$/;
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
   'the real outcome matches the simulation: $events',
   { timeout: 180_000 },
   async ({ events, happen }) => {
-    const { hosts } = story;
+    const { hosts } = fixture;
     await hosts.configure(1, { fence: { agent: 'fence_ipmi' } });
     const followed = await bootBoth(hosts);
     await hosts.together('n1');
@@ -118,10 +118,12 @@ interface Outcome {
   readonly nodes: Readonly<Record<string, string>>;
 }
 
-function expected({ services, nodes, story: told }: Simulated): Outcome {
+function expected({ services, nodes, story: timeline }: Simulated): Outcome {
   return {
     services: Object.fromEntries(services.map(({ id, after }) => [id, after])),
-    fenced: told.flatMap(({ name, node }) => (name === 'node.fenced' && node !== undefined ? [node] : [])),
+    fenced: timeline.flatMap(({ name, node }) =>
+      name === 'node.fenced' && node !== undefined ? [node] : [],
+    ),
     nodes: Object.fromEntries(nodes.map(({ name, standing }) => [name, standing])),
   };
 }

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 test('the cause is reported, a daemon can restart, and no node is fenced', { timeout: 180_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { lab } = hosts;
   const { n1 } = await bootBoth(hosts);
   await lab.setFaults([
@@ -13,7 +13,7 @@ test('the cause is reported, a daemon can restart, and no node is fenced', { tim
     { from: 'n2', to: 'n1', longerThan: 1_400 },
   ]);
   const named = /link lan0: packets longer than 1400 bytes are lost between n1 and n2 \(check the MTU\)/;
-  await hosts.says('n1', named);
+  await hosts.statusShows('n1', named);
   expect((await hosts.picket('n2', 'restart-daemon')).code).toBe(0);
   // The command returns before the daemon exits, so both nodes may still be in the old view.
   await n1.wait('a new view of both', ({ message }) => /^view [2-9]: n1, n2;/.test(message));

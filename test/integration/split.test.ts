@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { bootBoth, freshHosts, type Hosts, startedOn } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 
 /** Waits until one node is down, and returns the nodes that are still running. */
 async function survivors(hosts: Hosts): Promise<readonly string[]> {
@@ -24,7 +24,7 @@ async function survivors(hosts: Hosts): Promise<readonly string[]> {
 test('both can fence: the node with the higher fencing priority survives and keeps its services', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { n2 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n1', 'never');
   await hosts.lab.setBootDelay('n2', 'never');
@@ -48,7 +48,7 @@ test('both can fence: the node with the higher fencing priority survives and kee
 test('a fully isolated node is fenced by its peer, which takes over its services', {
   timeout: 150_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   const { n1 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n2', 'never');
   await hosts.lab.cutLinks('n2', { bmc: true });

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { bootBoth, freshHosts } from './hosts.ts';
 
-const story = freshHosts();
+const fixture = freshHosts();
 const WRONG = 'n0t-the-passw0rd';
 
 test('no failover until the password is corrected and reloaded', { timeout: 180_000 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await hosts.configure(1, { passwords: { n2: WRONG } });
   const { n1 } = await bootBoth(hosts);
   await hosts.lab.setBootDelay('n2', 'never');
@@ -50,17 +50,17 @@ test('no failover until the password is corrected and reloaded', { timeout: 180_
 test('a node that is alone after a power outage applies the correction when its daemon restarts', {
   timeout: 180_000,
 }, async () => {
-  const { hosts } = story;
+  const { hosts } = fixture;
   await hosts.configure(1, { passwords: { n2: WRONG } });
   await bootBoth(hosts);
   await Promise.all([hosts.lab.kill('n1'), hosts.lab.kill('n2')]);
   await hosts.boot('n1');
-  await hosts.says('n1', /waiting for n2/);
+  await hosts.statusShows('n1', /waiting for n2/);
   await hosts.configure(2);
 
   // A new version cannot be applied without a view, so status suggests a restart.
   expect((await hosts.picket('n1', 'reload')).code).not.toBe(0);
-  await hosts.says('n1', /passwords now, run: picket restart-daemon/);
+  await hosts.statusShows('n1', /passwords now, run: picket restart-daemon/);
   expect((await hosts.picket('n1', 'restart-daemon')).code).toBe(0);
   await hosts.witnessedOn('n2', 'web');
 });

@@ -37,12 +37,12 @@ export async function createBareHosts(
   const script = await readFile(`${ROOT}/packaging/libvirt/picket`, 'utf8');
   for (const node of lab.nodes) {
     await lab.install(node, `${before}${supervised(picketd(lab, node))}`);
-    const folder = `${lab.folder}/nodes/${node}/libvirt/etc/hooks/qemu.d`;
-    await mkdir(folder, { recursive: true });
+    const directory = `${lab.directory}/nodes/${node}/libvirt/etc/hooks/qemu.d`;
+    await mkdir(directory, { recursive: true });
     const placed = script
       .replace('/var/lib/picket', lab.disk(node))
       .replace('/usr/bin/picket', `${ROOT}/bin/picket`);
-    if (hook) await writeFile(`${folder}/picket`, placed, { mode: 0o755 });
+    if (hook) await writeFile(`${directory}/picket`, placed, { mode: 0o755 });
   }
   const status = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
   const hosts: BareHosts = {

@@ -59,19 +59,32 @@ ${auths.join('\n')}
 }
 
 /** Writes the files for ipmi_sim and returns its command line. */
-async function prepareIpmiSim(place: BmcPlace, password: string, folder: string): Promise<readonly string[]> {
+async function prepareIpmiSim(
+  place: BmcPlace,
+  password: string,
+  directory: string,
+): Promise<readonly string[]> {
   // The simulator keeps users in its state directory, where an old password would survive a new configuration.
-  await rm(`${folder}/state`, { recursive: true, force: true });
-  await mkdir(`${folder}/state`);
-  await writeFile(`${folder}/lan.conf`, configuration(place, password));
-  await writeFile(`${folder}/bmc.emu`, EMULATOR);
-  return ['ipmi_sim', '-n', '-c', `${folder}/lan.conf`, '-f', `${folder}/bmc.emu`, '-s', `${folder}/state`];
+  await rm(`${directory}/state`, { recursive: true, force: true });
+  await mkdir(`${directory}/state`);
+  await writeFile(`${directory}/lan.conf`, configuration(place, password));
+  await writeFile(`${directory}/bmc.emu`, EMULATOR);
+  return [
+    'ipmi_sim',
+    '-n',
+    '-c',
+    `${directory}/lan.conf`,
+    '-f',
+    `${directory}/bmc.emu`,
+    '-s',
+    `${directory}/state`,
+  ];
 }
 
 async function prepareSmallBmc(
   place: BmcPlace,
   password: string,
-  folder: string,
+  directory: string,
 ): Promise<readonly string[]> {
   const { lab, node, index, small } = place;
   const settings: SmallBmcSettings = {
@@ -88,33 +101,33 @@ async function prepareSmallBmc(
     ...small,
   };
   if (small?.hostSocket !== undefined) await rm(small.hostSocket, { force: true });
-  await writeFile(`${folder}/settings.json`, JSON.stringify(settings));
-  return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${folder}/settings.json`];
+  await writeFile(`${directory}/settings.json`, JSON.stringify(settings));
+  return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${directory}/settings.json`];
 }
 
 /** Starts or restarts the BMC with this password, and resolves when it responds. Rejects with its output after 10 s. */
 export async function startBmc(place: BmcPlace, password: string): Promise<void> {
-  const folder = `${place.lab}/bmc/${place.node}`;
+  const directory = `${place.lab}/bmc/${place.node}`;
   await stopBmc(place);
-  await mkdir(folder, { recursive: true });
+  await mkdir(directory, { recursive: true });
   const program = await (place.small === undefined ? prepareIpmiSim : prepareSmallBmc)(
     place,
     password,
-    folder,
+    directory,
   );
-  const out = openSync(`${folder}/out`, 'a');
+  const out = openSync(`${directory}/out`, 'a');
   const child = spawn('ip', ['netns', 'exec', `${place.prefix}sw`, ...program], {
     detached: true,
     stdio: ['ignore', out, out],
   });
   child.unref();
-  await writeFile(`${folder}/pid`, `${child.pid}\n`);
+  await writeFile(`${directory}/pid`, `${child.pid}\n`);
   await until(
     `BMC of ${place.node}`,
     async () =>
       (await ipmitool(place, password, ['chassis', 'power', 'status'])).code === 0 ? true : undefined,
     10_000,
-    () => readFile(`${folder}/out`, 'utf8'),
+    () => readFile(`${directory}/out`, 'utf8'),
   );
 }
 
@@ -131,10 +144,10 @@ export async function bmcRuns(place: BmcPlace): Promise<boolean> {
 }
 
 async function pidOf({ lab, node }: BmcPlace): Promise<number | undefined> {
-  const folder = `${lab}/bmc/${node}`;
-  const pid = Number(await readFile(`${folder}/pid`, 'utf8').catch(() => '0'));
+  const directory = `${lab}/bmc/${node}`;
+  const pid = Number(await readFile(`${directory}/pid`, 'utf8').catch(() => '0'));
   const line = pid > 0 ? await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '') : '';
-  return line.includes(folder) ? pid : undefined;
+  return line.includes(directory) ? pid : undefined;
 }
 
 /** Runs ipmitool against this BMC from the switch, with the password in the environment. */

@@ -10,13 +10,15 @@ const MINUTES = 60_000;
 
 /** Call this before the hosts boot. The first call takes minutes. */
 export async function putCleanDebian(lab: Lab): Promise<void> {
-  const folder = await cached('clean-debian', PACKAGES, async (work) => {
+  const directory = await cached('clean-debian', PACKAGES, async (work) => {
     const options = ['--mode=root', '--variant=minbase', `--include=${PACKAGES.join(',')}`];
     const sources = await packageSources();
     await must(['mmdebstrap', ...options, 'bookworm', `${work}/root.tar`, ...sources], {
       timeout: 30 * MINUTES,
     });
   });
-  await mkdir(`${lab.folder}/base`);
-  await must(['tar', '-C', `${lab.folder}/base`, '-xf', `${folder}/root.tar`], { timeout: 5 * MINUTES });
+  await mkdir(`${lab.directory}/base`);
+  await must(['tar', '-C', `${lab.directory}/base`, '-xf', `${directory}/root.tar`], {
+    timeout: 5 * MINUTES,
+  });
 }

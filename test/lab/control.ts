@@ -81,7 +81,7 @@ export function followEvents(socketPath: string, state?: string): Events {
     seen,
     wait(what, fits, deadline = 30_000) {
       return new Promise((resolve, reject) => {
-        const look = (): void => {
+        const check = (): void => {
           const event = seen.find(fits);
           if (event === undefined) return;
           finish();
@@ -99,10 +99,10 @@ export function followEvents(socketPath: string, state?: string): Events {
         }, deadline);
         const finish = (): void => {
           clearTimeout(timer);
-          watchers.delete(look);
+          watchers.delete(check);
         };
-        watchers.add(look);
-        look();
+        watchers.add(check);
+        check();
       });
     },
     close() {

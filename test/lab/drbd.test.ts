@@ -39,7 +39,7 @@ afterAll(async () => {
   await drbd?.close();
   expect(drbd?.splits ?? []).toEqual([]);
   // The loop devices must be writable for their next user.
-  const used = lab?.nodes.flatMap((node) => [`${lab.folder}/nodes/${node}/libvirt/luns/${name}`]) ?? [];
+  const used = lab?.nodes.flatMap((node) => [`${lab.directory}/nodes/${node}/libvirt/luns/${name}`]) ?? [];
   for (const device of used) expect(await must(['blockdev', '--getro', device])).toBe('0\n');
   await lab?.destroy();
 });
@@ -68,10 +68,10 @@ async function expectOutput(
   expected: string | RegExp = '',
 ): Promise<void> {
   const result = await lab.exec(node, [...command.split(' '), name]);
-  expect({ command, code: result.code, said: result.stdout + result.stderr }).toEqual({
+  expect({ command, code: result.code, output: result.stdout + result.stderr }).toEqual({
     command,
     code,
-    said: typeof expected === 'string' ? expected : expect.stringMatching(expected),
+    output: typeof expected === 'string' ? expected : expect.stringMatching(expected),
   });
 }
 

@@ -65,7 +65,7 @@ export interface LabDrbd {
 
 interface Follower {
   readonly node: string;
-  tell(line: string): void;
+  send(line: string): void;
   /** Reports the changes since the last call. */
   update(): void;
 }
@@ -99,10 +99,10 @@ export async function installDrbd(
   let connected = true;
   let resyncTime = 300;
 
-  const tools = `${lab.folder}/drbd-tools`;
+  const tools = `${lab.directory}/drbd-tools`;
   await mkdir(tools);
   for (const name of ['drbdadm', 'drbdsetup']) {
-    await copyFile(`${lab.folder}/bin/drbd/drbdadm`, `${tools}/${name}`);
+    await copyFile(`${lab.directory}/bin/drbd/drbdadm`, `${tools}/${name}`);
     await chmod(`${tools}/${name}`, 0o755);
   }
 
@@ -156,13 +156,13 @@ export async function installDrbd(
   async function callHandler(node: string, { name }: Resource, handler: string): Promise<number> {
     const call: (typeof calls)[number] = { node, resource: name, handler, code: undefined };
     calls.push(call);
-    const tell = (line: string): void => {
-      for (const follower of followers) if (follower.node === node) follower.tell(line);
+    const query = (line: string): void => {
+      for (const follower of followers) if (follower.node === node) follower.send(line);
     };
     const minor = [...resources.keys()].indexOf(name);
     const device = /^(un)?fence-peer$/.test(handler) ? '' : ` volume:0 minor:${minor}`;
     const helper = `helper name:${name} peer-node-id:0 conn-name:peer${device} helper:${handler}`;
-    tell(`call ${helper}`);
+    query(`call ${helper}`);
     const peer = peerOf(node);
     const environment = {
       HOME: '/',
@@ -185,7 +185,7 @@ export async function installDrbd(
             .exec(node, ['env', '-i', ...settings, ...program], { timeout: HANDLER_LIMIT_MS })
             .catch(() => ({ code: -1 }));
     call.code = code;
-    tell(`response ${helper} status:${Math.max(code, 0) << 8}`);
+    query(`response ${helper} status:${Math.max(code, 0) << 8}`);
     return code;
   }
 
@@ -202,15 +202,15 @@ export async function installDrbd(
   function follow(node: string, wanted: string, socket: Socket): void {
     const objects = (): ReturnType<typeof eventObjects> =>
       eventObjects(shown(node).filter(({ name, side }) => side.up && ['all', name].includes(wanted)));
-    const tell = (line: string): void => void socket.write(`o${line}\n`);
+    const query = (line: string): void => void socket.write(`o${line}\n`);
     const line = (what: string, key: string, fields: Iterable<readonly [string, string]>): void =>
-      tell([what, key, ...[...fields].map(([field, value]) => `${field}:${value}`)].join(' '));
+      query([what, key, ...[...fields].map(([field, value]) => `${field}:${value}`)].join(' '));
     let known = objects();
     for (const [key, fields] of known) line('exists', key, fields);
-    tell('exists -');
+    query('exists -');
     const follower: Follower = {
       node,
-      tell,
+      send: query,
       update() {
         const now = objects();
         for (const [key, fields] of now) {
@@ -253,7 +253,9 @@ export async function installDrbd(
           );
         });
       });
-      await new Promise<void>((resolve) => server.listen(`${lab.folder}/nodes/${node}/drbd.sock`, resolve));
+      await new Promise<void>((resolve) =>
+        server.listen(`${lab.directory}/nodes/${node}/drbd.sock`, resolve),
+      );
       return server;
     }),
   );
@@ -264,11 +266,12 @@ export async function installDrbd(
   };
 
   return {
-    boot: (node) => `${lab.folder}/bin/drbd/boot.sh ${lab.folder} ${node}`,
+    boot: (node) => `${lab.directory}/bin/drbd/boot.sh ${lab.directory} ${node}`,
     async addResource(name) {
       const found = await Promise.all(
         lab.nodes.map(
-          async (node) => [node, await readlink(`${lab.folder}/nodes/${node}/libvirt/luns/${name}`)] as const,
+          async (node) =>
+            [node, await readlink(`${lab.directory}/nodes/${node}/libvirt/luns/${name}`)] as const,
         ),
       );
       const on = new Map(found);
@@ -298,11 +301,11 @@ export async function installDrbd(
     },
     side: (node, name) => of(name).side(node),
     when(node, name, what, fits, within) {
-      const look = (): Side | undefined => {
+      const check = (): Side | undefined => {
         const side = of(name).side(node);
         return fits(side) ? side : undefined;
       };
-      return until(`${name} on ${node} ${what}`, look, within, () =>
+      return until(`${name} on ${node} ${what}`, check, within, () =>
         JSON.stringify(lab.nodes.map((one) => of(name).side(one))),
       );
     },

@@ -51,7 +51,7 @@ export interface GuestHosts {
   /** Runs `picket` on the node. */
   picket(node: string, ...args: readonly string[]): Promise<RunResult>;
   /** Resolves with the output of `picket status` on the node as soon as it matches. */
-  says(node: string, pattern: RegExp, within?: number): Promise<string>;
+  statusShows(node: string, pattern: RegExp, within?: number): Promise<string>;
   /** Resolves when the guest is reported as started on that node, or on any node. */
   started(name: string, on?: string, within?: number): Promise<void>;
   /** Resolves when both nodes are members of a confirmed view. */
@@ -190,14 +190,14 @@ function assemble(
     status,
     async crashDaemon(node) {
       const again = `kill -KILL $(cat /run/picketd.pid); setsid sh -c "$0" >>"$1" 2>&1 </dev/null &`;
-      const command = ['sh', '-c', again, daemonScript(lab, node), `${lab.folder}/nodes/${node}/rc.log`];
+      const command = ['sh', '-c', again, daemonScript(lab, node), `${lab.directory}/nodes/${node}/rc.log`];
       const { code, stderr } = await lab.exec(node, command);
       if (code !== 0 || stderr !== '') throw new Error(`${node}: ${stderr}`);
       await follow(node);
     },
     control: async (node) => createControlClient(await lab.inside(node, SOCKET)),
     picket,
-    async says(node, pattern, within) {
+    async statusShows(node, pattern, within) {
       let last = '';
       const check = async (): Promise<string | undefined> => {
         last = (await picket(node, 'status')).stdout;

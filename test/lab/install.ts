@@ -9,16 +9,16 @@ export const PICKET_HOME: string = process.env['PICKET_TEST_HOME'] ?? ROOT;
 
 /** Runs before the tests with real clusters (vitest.config.ts), because installed daemons start in half the time. */
 export async function setup(): Promise<void> {
-  const folder = join(ROOT, 'node_modules/.cache/picket-installed');
-  await installPicket(folder);
-  process.env['PICKET_TEST_HOME'] = folder;
+  const directory = join(ROOT, 'node_modules/.cache/picket-installed');
+  await installPicket(directory);
+  process.env['PICKET_TEST_HOME'] = directory;
 }
 
 /** Builds the installation from the current checkout (docs/install.md). The hosts see it as /usr/lib/picket. */
-export async function installPicket(folder: string): Promise<void> {
-  await mkdir(folder, { recursive: true });
-  await must([process.execPath, `${ROOT}/tools/bundle.ts`, `${folder}/dist`], { timeout: 120_000 });
-  await cp(`${ROOT}/bin`, `${folder}/bin`, { recursive: true });
-  await cp(`${ROOT}/packaging`, `${folder}/packaging`, { recursive: true });
-  await cp(process.execPath, `${folder}/bin/node`);
+export async function installPicket(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  await must([process.execPath, `${ROOT}/tools/bundle.ts`, `${directory}/dist`], { timeout: 120_000 });
+  await cp(`${ROOT}/bin`, `${directory}/bin`, { recursive: true });
+  await cp(`${ROOT}/packaging`, `${directory}/packaging`, { recursive: true });
+  await cp(process.execPath, `${directory}/bin/node`);
 }

@@ -250,15 +250,15 @@ s.sendall(b"x" * 100_000); s.close()`;
 test.skipIf(missing)('a lab whose owner dies takes itself down', async () => {
   const script = `import { createLab } from '#test/lab/lab.ts';
     const lab = await createLab(); await lab.install('n1', 'sleep 1000'); await lab.boot('n1');
-    console.log(lab.folder); process.kill(process.pid, 'SIGKILL');`;
+    console.log(lab.directory); process.kill(process.pid, 'SIGKILL');`;
   const { stdout } = await run([process.execPath, '--input-type=module-typescript', '-e', script]);
-  const folder = stdout.trim();
-  expect(folder).toContain('picket-lab-');
+  const directory = stdout.trim();
+  expect(directory).toContain('picket-lab-');
   await until('the end of the lab', () =>
-    access(folder).then(
+    access(directory).then(
       () => undefined,
       () => true,
     ),
   );
-  expect((await run(['ip', 'netns', 'list'])).stdout).not.toContain(`pk${folder.slice(-6)}`);
+  expect((await run(['ip', 'netns', 'list'])).stdout).not.toContain(`pk${directory.slice(-6)}`);
 });

@@ -45,7 +45,7 @@ export interface PowerEvent {
 }
 
 export interface Lab {
-  readonly folder: string;
+  readonly directory: string;
   /** Shared storage: a directory that all nodes and the test can access. */
   readonly shared: string;
   readonly nodes: readonly string[];
@@ -135,22 +135,22 @@ export async function createLab({
   password = 's3cret',
   smallBmc,
 }: LabOptions = {}): Promise<Lab> {
-  const folder = await mkdtemp(join(tmpdir(), 'picket-lab-'));
-  await chmod(folder, 0o755);
-  const prefix = `pk${basename(folder).slice(-6)}`;
-  await cp(import.meta.dirname, `${folder}/bin`, {
+  const directory = await mkdtemp(join(tmpdir(), 'picket-lab-'));
+  await chmod(directory, 0o755);
+  const prefix = `pk${basename(directory).slice(-6)}`;
+  await cp(import.meta.dirname, `${directory}/bin`, {
     recursive: true,
     filter: (path) => !path.endsWith('.ts'),
   });
-  await writeFile(`${folder}/prefix`, prefix);
-  await mkdir(`${folder}/shared`);
+  await writeFile(`${directory}/prefix`, prefix);
+  await mkdir(`${directory}/shared`);
   for (const [index, node] of nodes.entries()) {
-    await mkdir(`${folder}/nodes/${node}/disk`, { recursive: true });
-    await writeFile(`${folder}/nodes/${node}/interfaces`, `${bootLines(index).join('\n')}\n`);
-    await writeFile(`${folder}/nodes/${node}/power`, '0\n');
-    await writeFile(`${folder}/nodes/${node}/boot-delay`, '0\n');
+    await mkdir(`${directory}/nodes/${node}/disk`, { recursive: true });
+    await writeFile(`${directory}/nodes/${node}/interfaces`, `${bootLines(index).join('\n')}\n`);
+    await writeFile(`${directory}/nodes/${node}/power`, '0\n');
+    await writeFile(`${directory}/nodes/${node}/boot-delay`, '0\n');
   }
-  const guard = spawn(`${folder}/bin/guard.sh`, [folder, ...nodes], {
+  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...nodes], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
@@ -158,23 +158,23 @@ export async function createLab({
   const destroy = async (): Promise<void> => {
     guard.stdin.end();
     await gone;
-    await rm(folder, { recursive: true, force: true, maxRetries: 10 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 10 });
   };
   const places = new Map(
-    nodes.map((node, index) => [node, { lab: folder, prefix, node, index, small: smallBmc }]),
+    nodes.map((node, index) => [node, { lab: directory, prefix, node, index, small: smallBmc }]),
   );
   const passwords = new Map(nodes.map((node) => [node, password]));
   try {
     // `ip netns exec` hides the cgroup file system, so the nodes and BMCs reach it through the mounts of the guard.
-    await writeFile(`${folder}/cgroup`, `/proc/${guard.pid}/root${await cgroupMount()}/${prefix}`);
-    await writeFile(`${folder}/checkout`, ROOT);
+    await writeFile(`${directory}/cgroup`, `/proc/${guard.pid}/root${await cgroupMount()}/${prefix}`);
+    await writeFile(`${directory}/checkout`, ROOT);
     await buildNetwork(prefix, nodes);
     await Promise.all([...places.values()].map((place) => startBmc(place, password)));
   } catch (error) {
     await destroy();
     throw error;
   }
-  const lab = assemble({ folder, prefix, nodes, places, passwords, destroy });
+  const lab = assemble({ directory, prefix, nodes, places, passwords, destroy });
   for (const node of nodes) lab.audit(async () => auditLog(node, await lab.output(node)));
   lab.audit(async () => auditPower(await Promise.all(nodes.map((node) => lab.powerLog(node)))));
   return lab;
@@ -186,7 +186,7 @@ export async function cgroupMount(): Promise<string | undefined> {
 }
 
 interface Parts {
-  readonly folder: string;
+  readonly directory: string;
   readonly prefix: string;
   readonly nodes: readonly string[];
   readonly places: ReadonlyMap<string, BmcPlace>;
@@ -194,7 +194,7 @@ interface Parts {
   readonly destroy: () => Promise<void>;
 }
 
-function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts): Lab {
+function assemble({ directory, prefix, nodes, places, passwords, destroy }: Parts): Lab {
   const place = (node: string): BmcPlace => {
     const found = places.get(node);
     if (found === undefined) throw new Error(`the lab has no node ${node}`);
@@ -202,13 +202,13 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
   };
   const silent = new Set<string>();
   const audits: (() => Promise<void>)[] = [];
-  const own = (node: string, name: string): string => `${folder}/nodes/${place(node).node}/${name}`;
+  const own = (node: string, name: string): string => `${directory}/nodes/${place(node).node}/${name}`;
   const mains = (node: string, word: string): Promise<string> =>
-    must([`${folder}/bin/power.sh`, folder, node, word]);
+    must([`${directory}/bin/power.sh`, directory, node, word]);
   const pid1 = async (node: string): Promise<number | undefined> => {
     const pid = Number(await readFile(own(node, 'pid'), 'utf8').catch(() => '0'));
     const line = pid > 0 ? await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '') : '';
-    return line.includes(folder) ? pid : undefined;
+    return line.includes(directory) ? pid : undefined;
   };
   const running = async (node: string): Promise<number> => {
     const pid = await pid1(node);
@@ -218,8 +218,8 @@ function assemble({ folder, prefix, nodes, places, passwords, destroy }: Parts):
   const unplug = (node: string, name: NetworkName): Promise<string> =>
     must(['ip', '-n', `${place(node).prefix}sw`, 'link', 'set', name + node, 'down']);
   return {
-    folder,
-    shared: `${folder}/shared`,
+    directory,
+    shared: `${directory}/shared`,
     nodes,
     address: (node, network) => nodeAddress(network, place(node).index),
     bmcAddress: (node) => bmcAddress(place(node).index),

@@ -12,8 +12,8 @@ const PACKAGES = ['libvirt-daemon-system', 'systemd-container'];
 
 /** Resolves with a directory that contains the packages. Rejects if apt-get cannot download them. */
 export function obtainLibvirtUnits(): Promise<string> {
-  return cached('libvirt-units', PACKAGES, async (folder) => {
-    await must(['apt-get', 'download', ...PACKAGES], { cwd: folder, timeout: 120_000 });
+  return cached('libvirt-units', PACKAGES, async (directory) => {
+    await must(['apt-get', 'download', ...PACKAGES], { cwd: directory, timeout: 120_000 });
   });
 }
 
@@ -38,7 +38,7 @@ export async function installLibvirtUnits(
         node,
         `for package in ${lab.shared}/packages/*.deb; do dpkg-deb --fsys-tarfile $package | tar -x --keep-directory-symlink -C /; done
          getent passwd libvirt-qemu || useradd --system --user-group libvirt-qemu
-         cp -r ${lab.folder}/nodes/${node}/libvirt/etc/. /etc/libvirt
+         cp -r ${lab.directory}/nodes/${node}/libvirt/etc/. /etc/libvirt
          install -D -m 0755 /usr/lib/picket/packaging/libvirt/picket /etc/libvirt/hooks/qemu.d/picket
          mkdir /etc/systemd/system/libvirtd.service.d`,
       );

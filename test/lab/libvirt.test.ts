@@ -36,8 +36,8 @@ afterAll(async () => {
   if (missing === undefined) expect((await run(['losetup', '--all'])).stdout).not.toContain(images);
 });
 
-const ok = async (node: string, ...words: readonly string[]): Promise<string> => {
-  const { code, stdout, stderr } = await hosts.virsh(node, ...words);
+const ok = async (node: string, ...args: readonly string[]): Promise<string> => {
+  const { code, stdout, stderr } = await hosts.virsh(node, ...args);
   expect(stderr).toBe('');
   expect(code).toBe(0);
   return stdout.trim();
@@ -46,7 +46,7 @@ const migrate = (to: string, ...more: readonly string[]): readonly string[] => [
   ...['migrate', '--live', '--p2p', ...more, guest.name],
   libvirtUri(lab.address(to, 'lan0')),
 ];
-const words = async (): Promise<readonly string[]> => (await guest.console()).map(({ word }) => word);
+const argv = async (): Promise<readonly string[]> => (await guest.console()).map(({ word }) => word);
 
 test.skipIf(missing)(
   'a guest starts, counts, obeys its power button, and continues its count from disk',
@@ -57,13 +57,13 @@ test.skipIf(missing)(
     await until('its end', async () =>
       (await ok('n1', 'domstate', guest.name)) === 'shut off' ? true : undefined,
     );
-    expect((await words()).at(-1)).toBe('POWER-BUTTON');
+    expect((await argv()).at(-1)).toBe('POWER-BUTTON');
     await ok('n2', 'start', guest.name);
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(watch.places(guest.name)).toEqual(['n1', 'n2']);
     await ok('n2', 'destroy', guest.name);
-    expect((await words()).filter((word) => word === 'UP').length).toBe(2);
-    expect(await words()).not.toContain('SPLIT-BRAIN');
+    expect((await argv()).filter((word) => word === 'UP').length).toBe(2);
+    expect(await argv()).not.toContain('SPLIT-BRAIN');
   },
 );
 
@@ -88,8 +88,8 @@ test.skipIf(missing)(
     await ok('n2', ...migrate('n1', '--bandwidth', '1000'));
     expect(await guest.ticks()).toBeGreaterThan(there);
     expect(watch.places(guest.name)).toEqual(['n1', 'n2', 'n1']);
-    expect(await words()).not.toContain('SPLIT-BRAIN');
-    expect((await words()).filter((word) => word === 'UP').length).toBe(1);
+    expect(await argv()).not.toContain('SPLIT-BRAIN');
+    expect((await argv()).filter((word) => word === 'UP').length).toBe(1);
     expect(watch.doubles).toEqual([]);
     await ok('n1', 'destroy', guest.name);
   },
@@ -100,7 +100,7 @@ test.skipIf(missing)('two copies are detected both through the disk and by the w
   await guest.ticks();
   expect(watch.doubles).toEqual([]);
   await ok('n2', 'start', guest.name);
-  await until('the split', async () => ((await words()).includes('SPLIT-BRAIN') ? true : undefined));
+  await until('the split', async () => ((await argv()).includes('SPLIT-BRAIN') ? true : undefined));
   await until('what the hosts say', () => (watch.doubles.length > 0 ? true : undefined));
   expect(watch.doubles[0]).toContain(`${guest.name} on n1 and on n2`);
   for (const node of lab.nodes) await ok(node, 'destroy', guest.name);
@@ -113,11 +113,11 @@ test.skipIf(missing)(
     await guest.ticks();
     expect(await ok('n1', 'domstate', guest.name)).toBe('shut off');
     await lab.powerOff('n2');
-    const said = (await guest.console()).length;
+    const output = (await guest.console()).length;
     await lab.boot('n2');
     await hosts.ready('n2');
     expect(await ok('n2', 'domstate', guest.name)).toBe('shut off');
-    expect((await guest.console()).length).toBe(said);
+    expect((await guest.console()).length).toBe(output);
     const kvm = (await readFile(guest.xmlFile, 'utf8')).replace("type='qemu'", "type='kvm'");
     await writeFile(`${lab.shared}/kvm.xml`, kvm);
     const refused = await hosts.virsh('n2', 'define', `${lab.shared}/kvm.xml`);

@@ -59,16 +59,16 @@ export async function libvirtMissing(): Promise<string | undefined> {
 /** To be called before the first boot: from then on every boot of a node starts its libvirt before the script given to `install`. */
 export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
   const names = lab.nodes.map((node) => `${lab.address(node, 'lan0')} ${node}\n`);
-  await writeFile(`${lab.folder}/hosts`, `127.0.0.1 localhost\n${names.join('')}`);
+  await writeFile(`${lab.directory}/hosts`, `127.0.0.1 localhost\n${names.join('')}`);
   for (const [index, node] of lab.nodes.entries()) {
-    const folder = home(lab, node);
-    await mkdir(`${folder}/etc/hooks`, { recursive: true });
-    await mkdir(`${folder}/luns`);
-    await writeFile(`${folder}/etc/libvirtd.conf`, daemonSettings(index));
-    await writeFile(`${folder}/etc/qemu.conf`, qemuSettings(lab.address(node, 'lan0')));
-    await writeFile(`${folder}/etc/libvirt.conf`, '');
+    const directory = home(lab, node);
+    await mkdir(`${directory}/etc/hooks`, { recursive: true });
+    await mkdir(`${directory}/luns`);
+    await writeFile(`${directory}/etc/libvirtd.conf`, daemonSettings(index));
+    await writeFile(`${directory}/etc/qemu.conf`, qemuSettings(lab.address(node, 'lan0')));
+    await writeFile(`${directory}/etc/libvirt.conf`, '');
   }
-  const bootSector = await readFile(await assembleGuest(lab.folder));
+  const bootSector = await readFile(await assembleGuest(lab.directory));
   const onNode = async (node: string, command: readonly string[]): Promise<void> => {
     const { code, stdout, stderr } = await lab.exec(node, command);
     if (code !== 0) throw new Error(`${node}: ${command.join(' ')}: exit code ${code}\n${stdout}${stderr}`);
@@ -84,16 +84,17 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
       for (const node of lab.nodes) await attach(image, `${home(lab, node)}/luns/${name}`);
       await writeFile(console, '');
       await writeFile(xmlFile, domainXml(name, { disk: `/run/luns/${name}`, console }, options));
-      const said = async (): Promise<readonly ConsoleLine[]> => readConsole(await readFile(console, 'utf8'));
+      const output = async (): Promise<readonly ConsoleLine[]> =>
+        readConsole(await readFile(console, 'utf8'));
       return {
         name,
         xmlFile,
-        console: said,
+        console: output,
         async ticks(within = 20_000) {
-          const before = (await said()).length;
+          const before = (await output()).length;
           return await until(
             `tick of ${name}`,
-            async () => (await said()).slice(before).find(({ word }) => word === 'TICK')?.count,
+            async () => (await output()).slice(before).find(({ word }) => word === 'TICK')?.count,
             within,
             () => readFile(console, 'utf8'),
           );
@@ -115,13 +116,13 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
     },
     virsh,
     signalLibvirtd: (node, signal) => onNode(node, ['pkill', `-${signal}`, '-x', 'libvirtd']),
-    startLibvirtd: (node) => onNode(node, [`${lab.folder}/bin/libvirt.sh`, lab.folder, node, 'start']),
+    startLibvirtd: (node) => onNode(node, [`${lab.directory}/bin/libvirt.sh`, lab.directory, node, 'start']),
     signalGuest: (node, guest, signal) =>
       onNode(node, ['pkill', `-${signal}`, '-f', `^/usr/bin/qemu-system-x86_64 -name guest=${guest},`]),
   };
 }
 
-const home = (lab: Lab, node: string): string => `${lab.folder}/nodes/${node}/libvirt`;
+const home = (lab: Lab, node: string): string => `${lab.directory}/nodes/${node}/libvirt`;
 
 /** Attaches a loop device to the image, available as `path`. The lab's guard detaches it at the end. */
 async function attach(image: string, path: string): Promise<void> {

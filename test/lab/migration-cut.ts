@@ -38,7 +38,7 @@ export interface MigrationCut {
 
 /** Arms the cut of lan0 for the next migration between n1 and n2, in either direction. */
 export async function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<MigrationCut> {
-  const nft = ['ip', 'netns', 'exec', `${await readFile(`${lab.folder}/prefix`, 'utf8')}sw`, 'nft'];
+  const nft = ['ip', 'netns', 'exec', `${await readFile(`${lab.directory}/prefix`, 'utf8')}sw`, 'nft'];
   const input = `table bridge migration {
   set cut { type ether_type; flags dynamic; size 4; }
   chain forward {

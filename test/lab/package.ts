@@ -4,16 +4,16 @@ import { BUILDERS } from '../../tools/package/builders.ts';
 import { layOutTree } from '../../tools/package/tree.ts';
 import { PICKET_HOME, ROOT } from './install.ts';
 
-/** Builds each requested kind and version in `folder`, and resolves with the paths in the order of `BUILDERS`. */
+/** Builds each requested kind and version in `directory`, and resolves with the paths in the order of `BUILDERS`. */
 export async function buildPackages(
-  folder: string,
+  directory: string,
   wanted: Readonly<Partial<Record<'.deb' | '.rpm' | '.tar.gz', readonly string[]>>>,
 ): Promise<readonly string[]> {
-  const work = await mkdtemp(`${folder}/package-`);
+  const work = await mkdtemp(`${directory}/package-`);
   try {
     const tree = `${work}/tree`;
     layOutTree(tree, { version: '', epoch: 0 }, PICKET_HOME === ROOT ? undefined : `${PICKET_HOME}/dist`);
-    const order = { tree, epoch: 0, output: folder, quick: true };
+    const order = { tree, epoch: 0, output: directory, quick: true };
     return BUILDERS.flatMap(({ kind, build }) =>
       (wanted[kind] ?? []).map((version) => build({ ...order, version })),
     );

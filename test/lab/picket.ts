@@ -113,8 +113,8 @@ done
 
 /** The end of each node's output, for failure messages. */
 export async function lastOutput(lab: Lab, each = 8_000): Promise<string> {
-  const said = lab.nodes.map(async (node) => `--- ${node}\n${(await lab.output(node)).slice(-each)}`);
-  return (await Promise.all(said)).join('\n');
+  const output = lab.nodes.map(async (node) => `--- ${node}\n${(await lab.output(node)).slice(-each)}`);
+  return (await Promise.all(output)).join('\n');
 }
 
 /** The node's DMI data, which is empty unless a test writes it. */

@@ -46,11 +46,11 @@ test.skipIf(missing)('a slow BMC acknowledges late, or turns off late', async ()
   // The agent polls until it reads off.
   const order = bmc('off');
   expect((await order).code).toBe(0);
-  const told = (await lab.orders('n2')).at(-1);
+  const reports = (await lab.orders('n2')).at(-1);
   const gone = (await lab.powerLog('n2')).at(-1);
-  expect(told?.order).toBe('set power 0');
+  expect(reports?.order).toBe('set power 0');
   expect(gone?.what).toBe('off');
-  expect((gone?.at ?? 0) - (told?.at ?? 0)).toBeGreaterThanOrEqual(1_000);
+  expect((gone?.at ?? 0) - (reports?.at ?? 0)).toBeGreaterThanOrEqual(1_000);
   await lab.setSlow('n2', { order: 3 });
   expect((await bmc('on')).stderr).toContain('timed out');
   await until('the boot', async () => ((await log()).at(-1) === 'boot' ? true : undefined));

@@ -5,21 +5,21 @@ import type { SystemdHosts } from './systemd-hosts.ts';
 
 /** The hosts must be running. Requires openssh-server and openssh-client. */
 export async function openSsh({ lab, shell }: SystemdHosts): Promise<void> {
-  const folder = `${lab.folder}/keys`;
-  await mkdir(folder);
+  const directory = `${lab.directory}/keys`;
+  await mkdir(directory);
   for (const key of ['host', 'root'])
-    await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${folder}/${key}`]);
+    await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${directory}/${key}`]);
   const known = lab.nodes.map(
-    (node) => `${node},${lab.address(node, 'lan0')} $(cut -d' ' -f1,2 ${folder}/host.pub)`,
+    (node) => `${node},${lab.address(node, 'lan0')} $(cut -d' ' -f1,2 ${directory}/host.pub)`,
   );
   await Promise.all(
     lab.nodes.map((node) =>
       shell(
         node,
         `rm -rf /root/.ssh /etc/ssh/ssh_host_*; install -d -m 700 /root/.ssh
-         install -m 600 ${folder}/host /etc/ssh/ssh_host_ed25519_key
-         install -m 600 ${folder}/root /root/.ssh/id_ed25519
-         cp ${folder}/root.pub /root/.ssh/authorized_keys
+         install -m 600 ${directory}/host /etc/ssh/ssh_host_ed25519_key
+         install -m 600 ${directory}/root /root/.ssh/id_ed25519
+         cp ${directory}/root.pub /root/.ssh/authorized_keys
          printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts
          printf 'UsePAM no\\nUseDNS no\\n' >/etc/ssh/sshd_config.d/lab.conf; systemctl start ssh`,
       ),

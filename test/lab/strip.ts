@@ -23,34 +23,34 @@ export interface Strip {
 /** Adds strip number `index` (0 ..) with all its outlets on. It is removed with the lab. */
 export async function addStrip(lab: Lab, index: number): Promise<Strip> {
   // The lab's guard searches this directory for processes to kill.
-  const folder = `${lab.folder}/bmc/strip${index}`;
-  const sw = `${(await readFile(`${lab.folder}/prefix`, 'utf8')).trim()}sw`;
+  const directory = `${lab.directory}/bmc/strip${index}`;
+  const sw = `${(await readFile(`${lab.directory}/prefix`, 'utf8')).trim()}sw`;
   const address = `10.77.2.${index + 201}`;
   const password = 'str1p';
-  await mkdir(`${folder}/outlets`, { recursive: true });
-  await writeFile(`${folder}/password`, password, { mode: 0o600 });
-  for (const node of lab.nodes) await writeFile(`${folder}/outlets/${node}`, 'on');
+  await mkdir(`${directory}/outlets`, { recursive: true });
+  await writeFile(`${directory}/password`, password, { mode: 0o600 });
+  for (const node of lab.nodes) await writeFile(`${directory}/outlets/${node}`, 'on');
   await must(['ip', '-n', sw, 'addr', 'add', `${address}/24`, 'dev', 'bmc']);
-  const out = openSync(`${folder}/out`, 'a');
-  const program = `${lab.folder}/bin/strip.py`;
-  const child = spawn('ip', ['netns', 'exec', sw, program, lab.folder, folder, address, String(PORT)], {
+  const out = openSync(`${directory}/out`, 'a');
+  const program = `${lab.directory}/bin/strip.py`;
+  const child = spawn('ip', ['netns', 'exec', sw, program, lab.directory, directory, address, String(PORT)], {
     detached: true,
     stdio: ['ignore', out, out],
   });
   child.unref();
-  await writeFile(`${folder}/pid`, `${child.pid}\n`);
-  const agent = `${lab.folder}/bin/fence_strip`;
+  await writeFile(`${directory}/pid`, `${child.pid}\n`);
+  const agent = `${lab.directory}/bin/fence_strip`;
   const input = `action=status\nip=${address}\nplug=${lab.nodes[0]}\npassword=${password}\n`;
   await until(
     `power strip ${index}`,
     async () => ((await run(['ip', 'netns', 'exec', sw, agent], { input })).code === 0 ? true : undefined),
     10_000,
-    () => readFile(`${folder}/out`, 'utf8'),
+    () => readFile(`${directory}/out`, 'utf8'),
   );
   return {
     fence: { agent, ip: address, ipport: String(PORT), password },
     async orders() {
-      const text = await readFile(`${folder}/log`, 'utf8').catch(() => '');
+      const text = await readFile(`${directory}/log`, 'utf8').catch(() => '');
       const lines = text.split('\n').slice(0, -1);
       return lines.map((line) => {
         const [at = '', ...order] = line.split(' ');
@@ -58,6 +58,8 @@ export async function addStrip(lab: Lab, index: number): Promise<Strip> {
       });
     },
     setWelded: (node, welded) =>
-      welded ? writeFile(`${folder}/welded-${node}`, '') : rm(`${folder}/welded-${node}`, { force: true }),
+      welded
+        ? writeFile(`${directory}/welded-${node}`, '')
+        : rm(`${directory}/welded-${node}`, { force: true }),
   };
 }

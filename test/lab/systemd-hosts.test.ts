@@ -99,11 +99,11 @@ test.skipIf(missing)('the web page runs as an unprivileged user, and accepts com
     console.log((await post('/orders', { words: ['picket', 'freeze', 'shop'] }, cookie)).status);
     console.log((await post('/what-if', {}, cookie)).status);`;
   // The simulation runs at idle CPU priority, so it can be slow.
-  const patient = { timeout: 150_000 };
+  const tolerant = { timeout: 150_000 };
   const output = await hosts.shell(
     'n1',
     `/usr/lib/picket/bin/node --input-type=module -e "${order}"`,
-    patient,
+    tolerant,
   );
   expect(output).toBe('200\n200');
   await hosts.statusWhen('n2', 'shop frozen', ({ services }) => services[0]?.frozen === true);

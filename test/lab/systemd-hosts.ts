@@ -73,10 +73,10 @@ export async function bootSystemd(
   try {
     await prepare?.(lab);
     const names = nodes.map((node) => `${lab.address(node, 'lan0')} ${node}\n`);
-    await writeFile(`${lab.folder}/hosts`, `127.0.0.1 localhost\n${names.join('')}`);
+    await writeFile(`${lab.directory}/hosts`, `127.0.0.1 localhost\n${names.join('')}`);
     await Promise.all(
       nodes.map(async (node) => {
-        await mkdir(`${lab.folder}/nodes/${node}/system`);
+        await mkdir(`${lab.directory}/nodes/${node}/system`);
         await lab.boot(node);
         await hosts.booted(node);
       }),
@@ -136,7 +136,7 @@ function hostsOf(lab: Lab): SystemdHosts {
       hosts.shell(
         node,
         `own=
-         if [ ! -d ${lab.folder}/base ]; then
+         if [ ! -d ${lab.directory}/base ]; then
            own='--admindir=${DPKG} --force-depends'
            mkdir -p ${DPKG}/info ${DPKG}/updates ${DPKG}/triggers; touch ${DPKG}/status
          fi
@@ -178,7 +178,7 @@ function hostsOf(lab: Lab): SystemdHosts {
     },
     async lastOutput() {
       const result = lab.nodes.map(async (node) => {
-        const console = await readFile(`${lab.folder}/nodes/${node}/init.log`, 'utf8').catch(() => '');
+        const console = await readFile(`${lab.directory}/nodes/${node}/init.log`, 'utf8').catch(() => '');
         const args = ['journalctl', '--no-pager', '-o', 'short-precise', '-n', '80'];
         const journal = await lab.exec(node, args).catch(() => undefined);
         return `--- ${node}\n${console.slice(-4_000)}\n${journal?.stdout ?? 'it is down'}`;

@@ -28,7 +28,7 @@ test.skipIf(missing)('the checkout is mounted read-only, so it is also visible b
 });
 
 test.skipIf(missing)('the control groups of a host are removed when it is powered off', async () => {
-  const group = `${await readFile(`${hosts.lab.folder}/cgroup`, 'utf8')}n2`;
+  const group = `${await readFile(`${hosts.lab.directory}/cgroup`, 'utf8')}n2`;
   expect(existsSync(`${group}/system.slice`)).toBe(true);
   await hosts.lab.powerOff('n2');
   expect(existsSync(group)).toBe(false);

@@ -19,12 +19,12 @@ export interface Transports {
 
 /** Starts an sshd on each node, and its libvirtd again with TLS. Before any guest runs. */
 export async function openTransports(lab: Lab, hosts: LibvirtHosts): Promise<Transports> {
-  const folder = `${lab.folder}/keys`;
-  await mkdir(folder);
+  const directory = `${lab.directory}/keys`;
+  await mkdir(directory);
   for (const key of ['host', 'root'])
-    await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${folder}/${key}`]);
-  await writeFile(`${folder}/sshd_config`, SSHD);
-  await certify(lab, folder);
+    await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${directory}/${key}`]);
+  await writeFile(`${directory}/sshd_config`, SSHD);
+  await certify(lab, directory);
   const onNode = async (node: string, script: string): Promise<void> => {
     const { code, stderr } = await lab.exec(node, ['bash', '-ec', script]);
     if (code !== 0) throw new Error(`${node}: ${stderr}`);
@@ -33,9 +33,9 @@ export async function openTransports(lab: Lab, hosts: LibvirtHosts): Promise<Tra
     await onNode(
       node,
       `mount -t tmpfs -o mode=700 tmpfs /root; mkdir -m 700 /root/.ssh; mkdir -p /run/sshd /run/pki /run/ssh
-       install -m 600 ${folder}/{host,sshd_config} /run/ssh; install -m 600 ${folder}/root /root/.ssh/id_ed25519
-       cp ${folder}/${node}.crt /run/pki/clientcert.pem; cp ${folder}/node.key /run/pki/clientkey.pem
-       cp ${folder}/ca.crt /run/pki/cacert.pem; /usr/sbin/sshd -f /run/ssh/sshd_config
+       install -m 600 ${directory}/{host,sshd_config} /run/ssh; install -m 600 ${directory}/root /root/.ssh/id_ed25519
+       cp ${directory}/${node}.crt /run/pki/clientcert.pem; cp ${directory}/node.key /run/pki/clientkey.pem
+       cp ${directory}/ca.crt /run/pki/cacert.pem; /usr/sbin/sshd -f /run/ssh/sshd_config
        sed -i 's/^listen_tls = 0/listen_tls = 1/' /etc/libvirt/libvirtd.conf
        printf '%s\\n' 'ca_file = "/run/pki/cacert.pem"' 'cert_file = "/run/pki/clientcert.pem"' \\
          'key_file = "/run/pki/clientkey.pem"' >>/etc/libvirt/libvirtd.conf`,
@@ -47,13 +47,13 @@ export async function openTransports(lab: Lab, hosts: LibvirtHosts): Promise<Tra
   return {
     async trust(trust) {
       const known = lab.nodes.map(
-        (node) => `${lab.address(node, 'lan0')},${node} $(cut -d' ' -f1,2 ${folder}/host.pub)`,
+        (node) => `${lab.address(node, 'lan0')},${node} $(cut -d' ' -f1,2 ${directory}/host.pub)`,
       );
       for (const node of lab.nodes)
         await onNode(
           node,
           `${trust === 'nobody' ? 'rm -f /root/.ssh/known_hosts' : `printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts`}
-           ${trust === 'all' ? `cp ${folder}/root.pub` : 'rm -f'} /run/ssh/authorized`,
+           ${trust === 'all' ? `cp ${directory}/root.pub` : 'rm -f'} /run/ssh/authorized`,
         );
     },
   };
@@ -71,9 +71,18 @@ PidFile none
 `;
 
 /** One key for all nodes; a certificate for each, with its name and address. */
-async function certify(lab: Lab, folder: string): Promise<void> {
+async function certify(lab: Lab, directory: string): Promise<void> {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  const ca = ['-keyout', `${folder}/ca.key`, '-out', `${folder}/ca.crt`, '-subj', '/CN=lab', '-days', '2'];
+  const ca = [
+    '-keyout',
+    `${directory}/ca.key`,
+    '-out',
+    `${directory}/ca.crt`,
+    '-subj',
+    '/CN=lab',
+    '-days',
+    '2',
+  ];
   await must(['openssl', 'req', '-x509', ...key, ...ca]);
   await must([
     'openssl',
@@ -83,12 +92,21 @@ async function certify(lab: Lab, folder: string): Promise<void> {
     '-pkeyopt',
     'ec_paramgen_curve:prime256v1',
     '-out',
-    `${folder}/node.key`,
+    `${directory}/node.key`,
   ]);
   for (const node of lab.nodes) {
     const names = `subjectAltName=DNS:${node},IP:${lab.address(node, 'lan0')}`;
-    const signed = ['-CA', `${folder}/ca.crt`, '-CAkey', `${folder}/ca.key`, '-days', '2', '-addext', names];
-    const out = ['-key', `${folder}/node.key`, '-subj', `/CN=${node}`, '-out', `${folder}/${node}.crt`];
+    const signed = [
+      '-CA',
+      `${directory}/ca.crt`,
+      '-CAkey',
+      `${directory}/ca.key`,
+      '-days',
+      '2',
+      '-addext',
+      names,
+    ];
+    const out = ['-key', `${directory}/node.key`, '-subj', `/CN=${node}`, '-out', `${directory}/${node}.crt`];
     await must([
       'openssl',
       'req',

@@ -7,7 +7,7 @@ import { missedDeadline } from '#test/deadline.ts';
  */
 export async function until<T>(
   what: string,
-  look: () => T | undefined | Promise<T | undefined>,
+  check: () => T | undefined | Promise<T | undefined>,
   deadline = 20_000,
   explain: () => string | Promise<string> = () => '',
   pause = 10,
@@ -15,7 +15,7 @@ export async function until<T>(
   const end = Date.now() + deadline;
   for (;;) {
     const begun = Date.now();
-    const value = await look();
+    const value = await check();
     if (value !== undefined) return value;
     const took = Date.now() - begun;
     if (Date.now() > end)

@@ -21,44 +21,44 @@ export async function openVirsh(lab: Lab, node: string): Promise<VirshShell> {
 }
 
 function talk(child: ChildProcessWithoutNullStreams, node: string): VirshShell {
-  let said = '';
+  let output = '';
   let number = 0;
-  let look = (): void => {};
+  let check = (): void => {};
   let ended = false;
   child.stdout.on('data', (data: Buffer) => {
-    said += data.toString();
-    look();
+    output += data.toString();
+    check();
   });
   child.stderr.on('data', (data: Buffer) => {
-    said += data.toString();
+    output += data.toString();
   });
   child.stdin.on('error', () => {});
   child.on('error', () => {});
   child.on('close', () => {
     ended = true;
-    look();
+    check();
   });
   return {
     ask(command, deadline = 20_000) {
       number += 1;
       const mark = `end-of-${number}`;
       const answer = new RegExp(`^([^]*?)^${mark}`, 'm');
-      said = '';
+      output = '';
       return new Promise((resolve, reject) => {
         const timer = setTimeout(
           () => reject(new Error(`virsh on ${node}: no answer to ${command} within ${deadline} ms`)),
           deadline,
         );
-        look = () => {
-          const found = answer.exec(said)?.[1];
+        check = () => {
+          const found = answer.exec(output)?.[1];
           if (found === undefined && !ended) return;
           clearTimeout(timer);
-          look = () => {};
-          if (found === undefined) reject(new Error(`virsh on ${node} has ended: ${said}`));
+          check = () => {};
+          if (found === undefined) reject(new Error(`virsh on ${node} has ended: ${output}`));
           else resolve(withoutEcho(found, command));
         };
         child.stdin.write(`${command}\necho ${mark}\n`);
-        look();
+        check();
       });
     },
     close() {

@@ -8,7 +8,7 @@ import type { Clock, Commands } from '#src/host/ports.ts';
 import { askDaemon } from '#src/libvirt/daemon-socket.ts';
 import type { Reading } from '#src/libvirt/readings.ts';
 import { createXdrReader, joined, text, textParameter, word } from '#src/libvirt/xdr.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 const URI = 'qemu:///system';
 const [OPEN, CLOSE, LOOKUP, AUTH_LIST, GET_STATE, JOB_STATS, CREATE, MIGRATE] = [
@@ -98,11 +98,11 @@ function daemon(
 
 const done = (stdout: string) => ({ kind: 'exited', code: 0, stdout, stderr: '' });
 const doneWith = (reading: Reading) => ({ ...done(''), reading });
-const refused = (words: string, refusal?: number) => ({
+const refused = (message: string, refusal?: number) => ({
   kind: 'exited',
   code: 1,
   stdout: '',
-  stderr: `error: ${words}\n`,
+  stderr: `error: ${message}\n`,
   ...(refusal === undefined ? {} : { refusal }),
 });
 
@@ -163,21 +163,21 @@ it("returns libvirt's error code, in any language", async () => {
 });
 
 it('waits for a reply as long as libvirt responds to keepalives', async () => {
-  const clock = handClock();
-  const patient = daemon({ [MIGRATE]: 'silence' }, { clock });
-  const answer = patient.ask('migrate g1', undefined, 600_000);
-  await expect.poll(() => patient.asked.at(-1)?.procedure).toBe(MIGRATE);
+  const clock = manualClock();
+  const tolerant = daemon({ [MIGRATE]: 'silence' }, { clock });
+  const answer = tolerant.ask('migrate g1', undefined, 600_000);
+  await expect.poll(() => tolerant.asked.at(-1)?.procedure).toBe(MIGRATE);
   for (let beat = 0; beat < 30; beat++) {
     clock.advance(5_000);
-    patient.pong();
+    tolerant.pong();
   }
   clock.advance(40_000);
   expect(await answer).toEqual(refused(`Disconnected from ${URI} due to unanswered keepalives`));
-  expect(patient.open()).toBe(0);
+  expect(tolerant.open()).toBe(0);
 });
 
 it('closes the connection even if libvirt does not acknowledge the close', async () => {
-  const clock = handClock();
+  const clock = manualClock();
   const { ask, open } = daemon({ [GET_STATE]: joined(word(1), word(1)), [CLOSE]: 'silence' }, { clock });
   expect(await ask('domstate g1')).toEqual(doneWith({ state: { state: 'running', reason: '' } }));
   expect(open()).toBe(1);
@@ -209,17 +209,17 @@ it.each(['list --all', 'dumpxml --unheard-of g1', 'save g1 /tmp/g1', 'domstate g
 
 it('reports a disconnect during a call, which may have taken effect', async () => {
   const { ask } = daemon({ [GET_STATE]: 'end' });
-  const words = `Disconnected from ${URI} due to it closed the connection`;
-  expect(await ask('domstate g1')).toEqual(refused(words));
+  const message = `Disconnected from ${URI} due to it closed the connection`;
+  expect(await ask('domstate g1')).toEqual(refused(message));
 });
 
 it.each([AUTH_LIST, GET_STATE])('times out if procedure %i gets no reply', async (procedure) => {
   const { ask, open } = daemon({ [procedure]: 'silence' });
   expect(await ask('domstate g1', undefined, 1)).toMatchObject({ kind: 'timed-out' });
   expect(open()).toBe(0);
-  const nobodyWaits = new AbortController();
-  const answer = ask('domstate g1', nobodyWaits.signal);
-  nobodyWaits.abort();
+  const abandoned = new AbortController();
+  const answer = ask('domstate g1', abandoned.signal);
+  abandoned.abort();
   expect(await answer).toMatchObject({ kind: 'cancelled' });
   expect(open()).toBe(0);
 });

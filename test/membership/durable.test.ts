@@ -25,7 +25,7 @@ const STATE: DurableState = {
 
 function storeOn(disk: TestDisk) {
   const directory = createDurableDirectory(disk.files, DIRECTORY, SILENT);
-  return { folder: directory, store: createLedgerStore(disk.files, directory, SILENT) };
+  return { directory, store: createLedgerStore(disk.files, directory, SILENT) };
 }
 
 describe('the ledger file', () => {
@@ -108,7 +108,7 @@ describe('the ledger file', () => {
 describe('a full disk', () => {
   test('releases the ballast file, so that the ledger can still be written', async () => {
     const disk = testDisk();
-    const { folder: directory, store } = storeOn(disk);
+    const { directory, store } = storeOn(disk);
     expect(await disk.done(directory.createBallast())).toBe(true);
     disk.disk.fill();
     await disk.done(store.save(STATE));
@@ -120,7 +120,7 @@ describe('a full disk', () => {
 
   test('gets a new ballast file when there is room, if the old one was deleted', async () => {
     const disk = testDisk();
-    const { folder: directory, store } = storeOn(disk);
+    const { directory, store } = storeOn(disk);
     await disk.done(directory.createBallast());
     await disk.done(disk.files.remove(`${DIRECTORY}/ballast`));
     disk.disk.fill();
@@ -160,7 +160,7 @@ describe('a full disk', () => {
 describe('the start counter', () => {
   test('increases with every start and is stored first', async () => {
     const disk = testDisk();
-    const { folder: directory } = storeOn(disk);
+    const { directory } = storeOn(disk);
     for (const count of [1, 2, 3]) {
       expect(await disk.done(nextIncarnation(disk.files, directory, boot(5)))).toEqual({
         boot: boot(5),
@@ -175,7 +175,7 @@ describe('the start counter', () => {
     async (text) => {
       const disk = testDisk();
       await disk.done(disk.files.writeDurably(`${DIRECTORY}/starts`, Buffer.from(text)));
-      expect(await disk.done(nextIncarnation(disk.files, storeOn(disk).folder, boot(5)))).toEqual({
+      expect(await disk.done(nextIncarnation(disk.files, storeOn(disk).directory, boot(5)))).toEqual({
         boot: boot(5),
         count: 1,
       });

@@ -19,13 +19,13 @@ describe('a histogram', () => {
         const sorted = values.toSorted((a, b) => a - b);
         const { count, p50, p99, max } = histogram.quantiles();
         expect([count, max]).toEqual([values.length, sorted.at(-1)]);
-        for (const [part, told] of [
+        for (const [part, reports] of [
           [0.5, p50],
           [0.99, p99],
         ] as const) {
           const true_ = sorted[Math.ceil(values.length * part) - 1] ?? 0;
-          expect(told).toBeGreaterThanOrEqual(true_ * 0.999);
-          expect(told).toBeLessThanOrEqual(true_ * 1.251);
+          expect(reports).toBeGreaterThanOrEqual(true_ * 0.999);
+          expect(reports).toBeLessThanOrEqual(true_ * 1.251);
         }
       }),
     );

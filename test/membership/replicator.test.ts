@@ -16,7 +16,7 @@ function setUp(): {
   sent: Batch[];
   stored: number[];
   failures: string[];
-  told: boolean[];
+  reports: boolean[];
 } {
   const sent: Batch[] = [];
   const stored: number[] = [];
@@ -38,7 +38,7 @@ function setUp(): {
       replicator.stop();
     },
   });
-  return { replicator, sent, stored, failures, told: notified };
+  return { replicator, sent, stored, failures, reports: notified };
 }
 
 /** Waits for pending promises to settle. */
@@ -107,7 +107,7 @@ describe('a batch in progress', () => {
 });
 
 test('ledger subscribers are notified when a batch is committed, not when it is only stored', async () => {
-  const { replicator, sent, told: notified } = setUp();
+  const { replicator, sent, reports: notified } = setUp();
   void replicator.submit(new Map([['a', 1]]));
   await settled();
   expect(notified).toEqual([]);

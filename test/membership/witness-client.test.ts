@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { createRandom } from '#src/host/random.ts';
 import { createWitnessClient, type Wish } from '#src/membership/witness-client.ts';
-import { handClock } from '../host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '../host/silent-log.ts';
 import { KEYS, settle, wayTo, witnessServer } from '../witness/support.ts';
 import { epoch, member } from './support/samples.ts';
@@ -10,8 +10,8 @@ import { epoch, member } from './support/samples.ts';
 const KEEPALIVE = 1_000;
 const DEADTIME = 10_000;
 
-function bed() {
-  const clock = handClock();
+function fixture() {
+  const clock = manualClock();
   // A stall is time in which no timer fires.
   let stalled = 0;
   const late = { ...clock, now: () => clock.now() + stalled };
@@ -69,7 +69,7 @@ const wish = (number: number, proposer: number, ...members: readonly number[]): 
 });
 
 test('the vote counts while it is confirmed, and a deadtime longer', async () => {
-  const at = bed();
+  const at = fixture();
   const own = wish(1, 1, 1);
   const client = await at.asking(1, () => own);
   expect(client.granted(own.epoch)).toBe(true);
@@ -85,7 +85,7 @@ test('the vote counts while it is confirmed, and a deadtime longer', async () =>
 });
 
 test('the vote is invalid after a stall, even before a timer fires', async () => {
-  const at = bed();
+  const at = fixture();
   const own = wish(1, 1, 1);
   const client = await at.asking(1, () => own);
   at.stall(DEADTIME);
@@ -93,7 +93,7 @@ test('the vote is invalid after a stall, even before a timer fires', async () =>
 });
 
 test('the vote is valid only for the view that it was granted to', async () => {
-  const at = bed();
+  const at = fixture();
   const client = await at.asking(1, () => wish(1, 1, 1, 2));
   expect(client.granted(epoch(1, 1))).toBe(true);
   expect(client.granted(epoch(2, 1))).toBe(false);
@@ -102,7 +102,7 @@ test('the vote is valid only for the view that it was granted to', async () => {
 });
 
 test('a vote that moves to the other partition is invalid immediately', async () => {
-  const at = bed();
+  const at = fixture();
   const both = wish(1, 1, 1, 2);
   const one = at.node(1, () => both);
   const two = at.node(2, () => undefined);
@@ -117,7 +117,7 @@ test('a vote that moves to the other partition is invalid immediately', async ()
 });
 
 test('only the epochs of other nodes are treated as used, not those that this node requested', async () => {
-  const at = bed();
+  const at = fixture();
   await at.asking(1, () => wish(7, 1, 1));
   await at.pass(3);
   expect(at.seen).toEqual([]);
@@ -126,7 +126,7 @@ test('only the epochs of other nodes are treated as used, not those that this no
 });
 
 test('an unanswered request times out after two keepalives', async () => {
-  const at = bed();
+  const at = fixture();
   at.cut();
   const client = at.node(1, () => undefined);
   await client.start();

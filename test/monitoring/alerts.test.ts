@@ -6,7 +6,7 @@ import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, node, service, wounded } from '#test/api/sample-status.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { must, run } from '#test/lab/run.ts';
 import { obtainPrometheus, prometheusMissing } from './prometheus.ts';
 
@@ -165,7 +165,7 @@ async function seriesOf({
 }
 
 test.each(Object.entries(CASES))('%s', async (_name, { hosts, alerts }) => {
-  const directory = await tempFolder();
+  const directory = await tempDirectory();
   const series = (await Promise.all(hosts.map(seriesOf))).flat();
   const tests = [
     {

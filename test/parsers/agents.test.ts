@@ -49,15 +49,15 @@ test('damaged OCF agent metadata never yields an invalid duration', () => {
 });
 
 test('fence agent output becomes one printable line without the password', () => {
-  const said = [
+  const output = [
     '2026-01-01 00:00:00,123 ERROR: Failed: Unable to connect with hunter22\n',
     'Traceback (most recent call last):\n  File "x"\nKeyError: \'hunter22\'\n',
     "HTTPSConnectionPool(host='10.0.0.1', port=443): Max retries (Caused by [Errno 111] Connection refused)\n",
   ];
-  forAll(damaged(...said), (stderr) => {
-    const words = lastOutput({ stdout: '', stderr }, { passwd: 'hunter22' });
-    expect(words).not.toMatch(/\p{Cc}|hunter22/u);
-    expect(words.length).toBeLessThan(600);
+  forAll(damaged(...output), (stderr) => {
+    const message = lastOutput({ stdout: '', stderr }, { passwd: 'hunter22' });
+    expect(message).not.toMatch(/\p{Cc}|hunter22/u);
+    expect(message.length).toBeLessThan(600);
   });
 });
 

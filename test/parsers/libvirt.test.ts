@@ -18,8 +18,8 @@ import { damaged, damagedBytes, forAll, forAllAsync } from './damaged.ts';
 
 test('integers, strings and parameters are read as they were written', () => {
   const number = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
-  const words = fc.string({ unit: 'grapheme' });
-  forAll(fc.tuple(number, fc.maxSafeInteger(), words, words), ([small, large, one, two]) => {
+  const message = fc.string({ unit: 'grapheme' });
+  forAll(fc.tuple(number, fc.maxSafeInteger(), message, message), ([small, large, one, two]) => {
     const parts = [word(small), hyper(large), text(one), textParameter(one, two), sizeParameter(two, large)];
     const reader = createXdrReader(joined(...parts));
     expect([reader.word(), reader.hyper(), reader.text(), reader.parameter(), reader.parameter()]).toEqual([

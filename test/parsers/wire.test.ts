@@ -11,7 +11,7 @@ import {
   encodeWitnessRequest,
 } from '#src/wire/witness-codec.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import { epoch, incarnation, nodeId, words } from '#test/wire/support.ts';
+import { epoch, incarnation, nodeId, shortText } from '#test/wire/support.ts';
 import { damagedBytes, forAll } from './damaged.ts';
 
 const head = {
@@ -28,7 +28,7 @@ const request: fc.Arbitrary<WitnessRequest> = fc.record({
 const answer: fc.Arbitrary<WitnessAnswer> = fc.record({
   ...head,
   granted: fc.boolean(),
-  why: words,
+  why: shortText,
   holder: fc.option(fc.record({ epoch, members }), { nil: undefined }),
 });
 

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
 import { inspectPaths } from '#src/preflight/paths-here.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 
 test('each path is classified correctly regardless of its name', async () => {
-  const directory = await tempFolder();
+  const directory = await tempDirectory();
   const at = (name: string): string => join(directory, name);
   await mkdir(at('a folder'));
   for (const name of ['$(reboot)', "it's", 'plain']) await writeFile(at(name), '');

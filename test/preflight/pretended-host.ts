@@ -45,7 +45,7 @@ function answer(host: PretendedHost, { file, args }: Command): string | undefine
     case 'sh':
       return args
         .slice(3)
-        .map((path, index) => (path === '' ? '' : `${index} ${sight(host, path)}\n`))
+        .map((path, index) => (path === '' ? '' : `${index} ${observation(host, path)}\n`))
         .join('');
     case 'ls':
       return namesIn(host, args.at(-1) ?? '').join('\n');
@@ -64,7 +64,7 @@ function answer(host: PretendedHost, { file, args }: Command): string | undefine
   }
 }
 
-function sight({ paths }: PretendedHost, path: string): string {
+function observation({ paths }: PretendedHost, path: string): string {
   const there = paths[path];
   if (there !== undefined) return there;
   const all = Object.keys(paths);
@@ -75,10 +75,10 @@ function sight({ paths }: PretendedHost, path: string): string {
   return `missing ${inPath ?? ''}`;
 }
 
-function namesIn({ paths, units = {} }: PretendedHost, folder: string): readonly string[] {
-  if (folder === '/usr/lib/systemd/system') return Object.keys(units);
-  const inside = Object.keys(paths).filter((path) => path.startsWith(`${folder}/`));
-  return [...new Set(inside.map((path) => path.slice(folder.length + 1).split('/')[0] ?? ''))];
+function namesIn({ paths, units = {} }: PretendedHost, directory: string): readonly string[] {
+  if (directory === '/usr/lib/systemd/system') return Object.keys(units);
+  const inside = Object.keys(paths).filter((path) => path.startsWith(`${directory}/`));
+  return [...new Set(inside.map((path) => path.slice(directory.length + 1).split('/')[0] ?? ''))];
 }
 
 function systemctl(units: Readonly<Record<string, string>>, args: readonly string[]): string {

@@ -8,7 +8,7 @@ import type { HostPart } from '#src/apps/report/host-part.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { CommandOutcome, Commands } from '#src/host/ports.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import {
   CLUSTER_KEY,
   DRBD_SECRET,
@@ -32,7 +32,7 @@ const exited = (stdout: string, code = 0, stderr = ''): CommandOutcome => ({
 });
 
 async function pretendedHost(): Promise<string> {
-  const root = await tempFolder();
+  const root = await tempDirectory();
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(`${root}/${path}`), { recursive: true });
     writeFileSync(`${root}/${path}`, text);
@@ -187,8 +187,8 @@ test('a long journal is truncated to its newest lines, and the truncation is not
   const line = 'x'.repeat(1000);
   const part = await gatherAt('/nowhere', {
     run: async () => exited(''),
-    follow: (_program, told, ended) => {
-      for (let number = 0; number < 10_000; number++) told(`${line} ${number}`);
+    follow: (_program, reports, ended) => {
+      for (let number = 0; number < 10_000; number++) reports(`${line} ${number}`);
       queueMicrotask(() => ended('exit code 0', ''));
       return () => {};
     },

@@ -2,11 +2,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { TOOLS } from '#src/apps/report/tools.ts';
 
-/** Writes the stubs to `folder`, each with the given shell script, and returns a PATH that finds them first. */
-export function pretendedTools(folder: string, script: string): string {
-  mkdirSync(folder);
+/** Writes the stubs to `directory`, each with the given shell script, and returns a PATH that finds them first. */
+export function pretendedTools(directory: string, script: string): string {
+  mkdirSync(directory);
   const programs = TOOLS.flatMap(({ commands }) => commands.map(([program]) => program));
   for (const program of new Set([...programs, 'journalctl']))
-    writeFileSync(`${folder}/${program}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  return `${folder}:${process.env['PATH']}`;
+    writeFileSync(`${directory}/${program}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  return `${directory}:${process.env['PATH']}`;
 }

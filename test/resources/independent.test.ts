@@ -81,18 +81,18 @@ describe('a subtree failure', () => {
 });
 
 describe('monitor failures', () => {
-  const patient = { ...resource('script:a'), maxFailures: 2, failureExpireTime: 60_000 };
+  const tolerant = { ...resource('script:a'), maxFailures: 2, failureExpireTime: 60_000 };
 
   it('are tolerated __max_failures times within __failure_expire_time', () => {
-    const first = tolerate(patient, [], 0);
-    const second = tolerate(patient, first.failures, 30_000);
+    const first = tolerate(tolerant, [], 0);
+    const second = tolerate(tolerant, first.failures, 30_000);
     expect([first.tolerated, second.tolerated]).toEqual([true, true]);
-    expect(tolerate(patient, second.failures, 59_000)).toEqual({ tolerated: false, failures: [] });
-    expect(tolerate(patient, second.failures, 61_000).tolerated).toBe(true);
+    expect(tolerate(tolerant, second.failures, 59_000)).toEqual({ tolerated: false, failures: [] });
+    expect(tolerate(tolerant, second.failures, 61_000).tolerated).toBe(true);
   });
 
   it('are not tolerated unless both counters are set', () => {
     expect(tolerate(resource('script:a'), [], 0).tolerated).toBe(false);
-    expect(tolerate({ ...patient, failureExpireTime: 0 }, [], 0).tolerated).toBe(false);
+    expect(tolerate({ ...tolerant, failureExpireTime: 0 }, [], 0).tolerated).toBe(false);
   });
 });

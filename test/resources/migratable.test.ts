@@ -5,7 +5,7 @@ import { loadConfig } from '#src/config/load.ts';
 import { migratable } from '#src/resources/migratable.ts';
 
 /** The result for the only service in `rm`. */
-function said(rm: string): string | number {
+function output(rm: string): string | number {
   const text = `<cluster name="lab" config_version="1"><heartbeat/><fence_daemon allow_none="yes"/>
     <clusternodes><clusternode name="n1" nodeid="1" address="10.0.0.1"/></clusternodes><rm>${rm}</rm></cluster>`;
   const { config, problems } = loadConfig(text, 'cluster.xml', agents);
@@ -37,5 +37,5 @@ it.each([
     'process:p cannot be active on two nodes during a migration',
   ],
 ])('%s', (rm, answer) => {
-  expect(said(rm)).toBe(answer);
+  expect(output(rm)).toBe(answer);
 });

@@ -34,16 +34,16 @@ export function entry(state: ServiceEntry['state'], fields: Partial<ServiceEntry
 }
 
 /** Applies the events one second apart. Returns the last result and all commands as text. */
-export function play(
+export function applyEvents(
   from: ServiceEntry,
   events: readonly ServiceEvent[],
   config: ServiceConfig = service(),
-): StepResult & { readonly said: readonly string[] } {
+): StepResult & { readonly output: readonly string[] } {
   let result: StepResult = { entry: from, orders: [], accepted: false, refusal: undefined };
-  const said: string[] = [];
+  const output: string[] = [];
   for (const [index, event] of events.entries()) {
     result = step(result.entry, event, { now: NOW + (index + 1) * 1000, service: config });
-    said.push(...result.orders.map((order) => `${order.type} on ${order.node}`));
+    output.push(...result.orders.map((order) => `${order.type} on ${order.node}`));
   }
-  return { ...result, said };
+  return { ...result, output };
 }

@@ -4,21 +4,21 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import type { Shell } from '#src/host/ports.ts';
 import { openShell } from '#src/host/shell.ts';
-import { tempFolder } from '#test/api/serve.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';
 
-let folder = '';
+let directory = '';
 let shell: Shell;
 beforeEach(async () => {
-  folder = `${await tempFolder()}/it's new`;
+  directory = `${await tempDirectory()}/it's new`;
   shell = openShell({ file: 'sh', args: [], env: { PATH: process.env['PATH'] ?? '' } });
   onTestFinished(() => shell.close());
 });
 
 const files = (): readonly HostFile[] => [
-  { path: `${folder}/authkey`, text: `1 ${'ab'.repeat(200)}\n`, mode: '600' },
-  { path: `${folder}/tell.sh`, text: "#!/bin/sh\necho 'END-OF-FILE' \\ $HOME\n", mode: '700' },
-  { path: `${folder}/cluster.xml`, text: '<cluster name="ä"/>', mode: '600' },
+  { path: `${directory}/authkey`, text: `1 ${'ab'.repeat(200)}\n`, mode: '600' },
+  { path: `${directory}/tell.sh`, text: "#!/bin/sh\necho 'END-OF-FILE' \\ $HOME\n", mode: '700' },
+  { path: `${directory}/cluster.xml`, text: '<cluster name="ä"/>', mode: '600' },
 ];
 const placed = async (): Promise<readonly (string | undefined)[]> => {
   const found = await placeFiles(shell, files());
@@ -33,51 +33,51 @@ test('a new host receives exactly the files, with their modes', async () => {
       files().map(({ path }) => path),
     ),
   ).toEqual(files());
-  expect((await readdir(folder)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
-  expect((await stat(folder)).mode & 0o777).toBe(0o700);
+  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
+  expect((await stat(directory)).mode & 0o777).toBe(0o700);
 });
 
 test('a second run writes only the missing files', async () => {
   await placed();
   expect(await placed()).toEqual(['same', 'same', 'same']);
-  await shell.run(`rm "${folder}/tell.sh"`, 10_000);
+  await shell.run(`rm "${directory}/tell.sh"`, 10_000);
   expect(await placed()).toEqual(['same', 'written', 'same']);
 });
 
 test('a different key is kept, and no other file is written', async () => {
-  await mkdir(folder);
-  await writeFile(`${folder}/authkey`, 'mine');
+  await mkdir(directory);
+  await writeFile(`${directory}/authkey`, 'mine');
   expect(await placed()).toEqual(['other', 'left', 'left']);
-  expect(await readdir(folder)).toEqual(['authkey']);
-  expect(await readFile(`${folder}/authkey`, 'utf8')).toBe('mine');
+  expect(await readdir(directory)).toEqual(['authkey']);
+  expect(await readFile(`${directory}/authkey`, 'utf8')).toBe('mine');
 });
 
 test('a file is replaced only if it has the expected old content', async () => {
   await placed();
-  const path = `${folder}/cluster.xml`;
+  const path = `${directory}/cluster.xml`;
   const change = (instead: string) => placeFiles(shell, [{ path, text: 'new', mode: '600', instead }]);
   expect([...(await change('<cluster/>'))]).toEqual([[path, 'other']]);
   expect([...(await change('<cluster name="ä"/>'))]).toEqual([[path, 'written']]);
   expect(await readFile(path, 'utf8')).toBe('new');
-  expect((await readdir(folder)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
+  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
 });
 
 test('an interrupted copy leaves all files or none', async () => {
   const placing = placed().catch(() => []);
   await until('the first file', async () =>
-    (await readdir(folder).catch(() => [])).length > 0 ? true : undefined,
+    (await readdir(directory).catch(() => [])).length > 0 ? true : undefined,
   );
   shell.close();
   await placing;
   const names = await until('an end', async () => {
-    const found = await readdir(folder);
+    const found = await readdir(directory);
     return found.some((name) => /\.(?:new|old-text)$/.test(name)) ? undefined : found;
   });
   expect([[], ['authkey', 'cluster.xml', 'tell.sh']]).toContainEqual(names.toSorted());
 });
 
 test('if one file cannot be written, none is left, and the reason is reported', async () => {
-  await mkdir(`${folder}/cluster.xml.new`, { recursive: true });
+  await mkdir(`${directory}/cluster.xml.new`, { recursive: true });
   await expect(placed()).rejects.toThrow(/cluster\.xml\.new/);
-  expect(await readdir(folder)).toEqual(['cluster.xml.new']);
+  expect(await readdir(directory)).toEqual(['cluster.xml.new']);
 });

@@ -57,7 +57,7 @@ test('any combination of parts produces a service without errors or warnings', (
   );
 });
 
-const TOLD = `file nginx.service enabled enabled
+const OUTPUT = `file nginx.service enabled enabled
 file apache2.service masked enabled
 file mysql.service alias -
 file postgresql@.service indirect enabled
@@ -69,12 +69,12 @@ drbd r0 r1
 `;
 
 test('suggests startable units and unmounted file systems', () => {
-  expect(parseOffers(TOLD)).toEqual({
+  expect(parseOffers(OUTPUT)).toEqual({
     units: ['nginx', 'postgresql@15-main'],
     volumes: [{ device: 'UUID=0a-1', type: 'ext4', size: '1T' }],
     drbd: ['r0', 'r1'],
   });
-  forAll(damaged(TOLD), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
+  forAll(damaged(OUTPUT), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
 });
 
 test('an added service can be removed completely', () => {

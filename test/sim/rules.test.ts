@@ -104,7 +104,7 @@ describe('S4', () => {
     members: ids.map((id) => ({ id, incarnation })),
   });
 
-  function look(...seen: readonly (readonly [View, View])[]): string | undefined {
+  function check(...seen: readonly (readonly [View, View])[]): string | undefined {
     const invariants = createInvariants(() => 0);
     const daemons = seen.map(([first]) => ({ activeView: first }));
     const hosts = daemons.map((daemon, index) => ({ id: index + 1, daemon }) as unknown as SimHost);
@@ -129,7 +129,7 @@ describe('S4', () => {
   }
 
   test('holds while epochs increase and have the same members on every node', () => {
-    expect(look([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2)])).toBeUndefined();
+    expect(check([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2)])).toBeUndefined();
   });
 
   test('is violated by a promise that is not on disk', async () => {
@@ -142,15 +142,15 @@ describe('S4', () => {
   });
 
   test('is violated by an epoch with two different sets of members', () => {
-    expect(look([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2, 3)])).toContain('S4 violated');
+    expect(check([view(1, 1, 2), view(2, 1, 2)], [view(1, 1, 2), view(2, 1, 2, 3)])).toContain('S4 violated');
   });
 
   test('is violated by a node that returns to an earlier epoch', () => {
-    expect(look([view(2, 1, 2), view(1, 1, 2)])).toMatch(/S4 violated .*back to 1/);
+    expect(check([view(2, 1, 2), view(1, 1, 2)])).toMatch(/S4 violated .*back to 1/);
   });
 
   test('is violated by a node that is not a member of its active view', () => {
-    expect(look([view(1, 1), view(1, 1)], [view(1, 1), view(1, 1)])).toMatch(/S4 violated .*node 2/);
+    expect(check([view(1, 1), view(1, 1)], [view(1, 1), view(1, 1)])).toMatch(/S4 violated .*node 2/);
   });
 });
 
@@ -292,7 +292,7 @@ describe('L2', () => {
     }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
     const config = clusterConfig({ nodes: 2, services: [] });
-    const shots = createFencingInvariants({
+    const fencing = createFencingInvariants({
       config: () => config,
       host,
       mode: () => mode,
@@ -301,13 +301,13 @@ describe('L2', () => {
       report: invariants.report,
       weakness: () => undefined,
     });
-    shots.fired(1, 2);
-    shots.fired(2, 1);
+    fencing.fired(1, 2);
+    fencing.fired(2, 1);
     for (const [by, target] of [
       [1, 2],
       [2, 1],
     ] as const) {
-      shots.landed(by, target);
+      fencing.landed(by, target);
       Object.assign(made[target - 1] as object, { powered: false, losses: 1 });
     }
     return invariants.check;

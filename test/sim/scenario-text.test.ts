@@ -104,7 +104,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'use-data': one('use-data', { node: NODE, resource: fc.constantFrom('r0', 'web') }),
 };
 
-const STORY: fc.Arbitrary<Simulation> = fc
+const SIMULATION: fc.Arbitrary<Simulation> = fc
   .record({
     seed: fc.nat(),
     plan: fc.array(fc.record({ at: MS, what: fc.oneof(...Object.values(KINDS)) }), { maxLength: 30 }),
@@ -137,7 +137,7 @@ function simulation(...lines: readonly string[]): string {
 describe('a scenario', () => {
   test('with any actions is unchanged by printing and parsing', () => {
     fc.assert(
-      fc.property(STORY, (given) => {
+      fc.property(SIMULATION, (given) => {
         const text = printSimulation(given, 'Printed.');
         expect(read(text).simulation).toEqual(given);
       }),

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS } from '#src/conditions/events/catalog.ts';
 import { ABOUT } from '#src/conditions/events/fields.ts';
-import { playFile, scenarioFiles } from '../../tools/sim/files.ts';
+import { runFile, scenarioFiles } from '../../tools/sim/files.ts';
 
 const FILES = scenarioFiles();
 
@@ -26,7 +26,7 @@ describe('test/scenarios', () => {
   });
 
   test.each(FILES)('%s', async (path) => {
-    const { complaints } = await playFile(path, { heard: record });
+    const { complaints } = await runFile(path, { heard: record });
     expect(complaints.join('\n')).toBe('');
   });
 

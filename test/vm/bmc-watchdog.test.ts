@@ -11,10 +11,10 @@ import {
   lastConsoles,
   ownerOf,
   PASSWORD,
-  PATIENCE_MS,
   startPicket,
   statusWhen,
   together,
+  WAIT_MS,
 } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
@@ -52,12 +52,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => lab?.destroy());
 
-async function eventOf(
-  node: string,
-  wanted: string,
-  since = 0,
-  deadline = PATIENCE_MS,
-): Promise<ClusterEvent> {
+async function eventOf(node: string, wanted: string, since = 0, deadline = WAIT_MS): Promise<ClusterEvent> {
   const events = followEvents(lab.socket(node));
   try {
     return await events.wait(wanted, ({ name, at }) => name === wanted && at >= since, deadline);
@@ -92,7 +87,7 @@ test('the daemon arms the watchdog with the timeout from cluster.xml, and the pe
 
 test('the watchdog keeps running while the daemon restarts', async () => {
   const since = Date.now();
-  await lab.must('n2', ['systemctl', 'restart', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n2', ['systemctl', 'restart', 'picket'], { timeout: WAIT_MS });
   expect((await eventOf('n2', 'watchdog.armed', since)).data).toMatchObject({ identity: 'IPMI' });
   await together(lab);
   expect(await timerOf('n2')).toContain('Started/Running');
@@ -117,7 +112,7 @@ test('the host with the lower fencing priority skips the fence delay for a dead 
 test('when both hosts feed their watchdogs, the one with the higher fencing priority fences first', async () => {
   await lab.setFaults(partition(['n1'], ['n2']));
   const before = (await lab.orders('n2')).length;
-  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[before], PATIENCE_MS);
+  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[before], WAIT_MS);
   expect(off.order).toBe('set power 0');
   await lab.setFaults([]);
   await comesBack('n2');
@@ -125,9 +120,9 @@ test('when both hosts feed their watchdogs, the one with the higher fencing prio
 });
 
 test('a daemon that has handed over all services disarms the watchdog when it exits', async () => {
-  await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
   expect(await timerOf('n2')).toMatch(/Watchdog Timer Is: +Stopped/);
-  await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: WAIT_MS });
   await together(lab);
 });
 
@@ -138,7 +133,7 @@ test('a host whose own BMC has failed reports that, and still fences its peer', 
   expect(failed.message).toContain("this host's BMC rejected the attempt to feed");
   // Until its timer expires, n1 appears dead to its peer and therefore yields.
   const hasRunOut = async () => Date.now() > failed.at + TIMEOUT_S * 1_000 || undefined;
-  await until('the end of its timer', hasRunOut, PATIENCE_MS);
+  await until('the end of its timer', hasRunOut, WAIT_MS);
   const killed = await lab.kill('n2');
   const fenced = await eventOf('n1', 'fence.succeeded', killed);
   console.log(`figure: fenced ${fenced.at - killed} ms after the death`);

@@ -14,7 +14,7 @@ import type { Hardware } from './machine.ts';
 /** The BMC password. */
 export const PASSWORD = 's3cret';
 /** The emulated CPUs share two real ones, so an operation that normally takes a second can take a minute. */
-export const PATIENCE_MS = 900_000;
+export const WAIT_MS = 900_000;
 const NODES = ['n1', 'n2'];
 /** Timeouts for the fence agents, which are just as slow. */
 const OWN_SETTINGS = {
@@ -91,7 +91,7 @@ export async function createVmCluster({
 /** Starts Picket on a reachable host that was created with `later`. It then starts at every boot. */
 export async function startPicket(lab: VmLab, node: string): Promise<void> {
   await lab.must(node, ['mv', `/disk/${LATER}`, '/etc/picket/cluster.xml']);
-  await lab.must(node, ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must(node, ['systemctl', 'start', 'picket'], { timeout: WAIT_MS });
 }
 
 /** The status of a reachable host, or undefined if its daemon does not respond. */
@@ -105,7 +105,7 @@ export async function statusWhen(
   node: string,
   what: string,
   fits: (status: StatusDocument) => boolean,
-  deadline = PATIENCE_MS,
+  deadline = WAIT_MS,
 ): Promise<StatusDocument> {
   let last: StatusDocument | undefined;
   return until(

@@ -1,4 +1,4 @@
 /** A guest whose disk is a volume in a shared volume group, with GFS2 on another volume. */
-import { tellSharedStories } from './shared-stories.ts';
+import { defineSharedScenarios } from './shared-scenarios.ts';
 
-tellSharedStories('clvm');
+defineSharedScenarios('clvm');

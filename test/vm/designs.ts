@@ -1,5 +1,5 @@
 /** Storage for the guest's disk: its own DRBD device, or a file on a GFS2 that both hosts have mounted. */
-import { PATIENCE_MS } from './cluster.ts';
+import { WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS, type GuestKind } from './guest-kinds.ts';
 import type { VmLab } from './lab.ts';
 
@@ -20,13 +20,13 @@ export interface Design {
 }
 
 /** A DRBD monitor fails after 5 s, and any monitor can take that long on a loaded machine. */
-const PATIENT = '__max_failures="100" __failure_expire_time="1h"';
+const TOLERANT = '__max_failures="100" __failure_expire_time="1h"';
 const DEVICE = '/dev/drbd0';
 
 const OWN_DEVICE = {
   disk: DEVICE,
   services: (name: string) => `<service name="${name}" domain="prefer-n1">
-      <drbd name="${name}" resource="r0" ${PATIENT}/>
+      <drbd name="${name}" resource="r0" ${TOLERANT}/>
       <vm name="${name}" xmlfile="/shared/${name}.xml" migrate_transport="tcp"/>
     </service>`,
   isShared: false,
@@ -37,7 +37,7 @@ const OWN_DEVICE = {
 };
 
 export const GFS2_STORAGE: string = `<service name="storage" instances="all">
-      <drbd name="r0" resource="r0" shared="yes" ${PATIENT}/>
+      <drbd name="r0" resource="r0" shared="yes" ${TOLERANT}/>
       <gfs2 name="images" device="${DEVICE}" mountpoint="/images"/>
     </service>`;
 export const MAKE_GFS2: string = `mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 ${DEVICE}`;
@@ -55,7 +55,7 @@ const GFS2 = {
   async fill(lab: VmLab, image: string): Promise<void> {
     const script = `${MAKE_GFS2} &&
       mount -t gfs2 -o lockproto=lock_nolock ${DEVICE} /mnt && cp /shared/${image} /mnt/ && umount /mnt`;
-    await lab.must('n1', ['sh', '-c', script], { timeout: PATIENCE_MS });
+    await lab.must('n1', ['sh', '-c', script], { timeout: WAIT_MS });
   },
 };
 
@@ -66,12 +66,12 @@ const CLVM = {
   disk: `/dev/${GROUP}/web0`,
   device: `/dev/${GROUP}/images`,
   services: (name: string) => `<service name="storage" instances="all">
-      <drbd name="r0" resource="r0" shared="yes" ${PATIENT}/>
-      <clvm name="images" vg_name="${GROUP}" lv_name="images" ${PATIENT}/>
+      <drbd name="r0" resource="r0" shared="yes" ${TOLERANT}/>
+      <clvm name="images" vg_name="${GROUP}" lv_name="images" ${TOLERANT}/>
       <gfs2 name="images" device="/dev/${GROUP}/images" mountpoint="/images"/>
     </service>
     <service name="${name}" domain="prefer-n1" depend="service:storage">
-      <clvm name="${name}" vg_name="${GROUP}" lv_name="${name}" activation_mode="exclusive" ${PATIENT}/>
+      <clvm name="${name}" vg_name="${GROUP}" lv_name="${name}" activation_mode="exclusive" ${TOLERANT}/>
       <vm name="${name}" xmlfile="/shared/${name}.xml" migrate_transport="tcp"/>
     </service>`,
   isShared: true,
@@ -83,7 +83,7 @@ const CLVM = {
       lvcreate ${lvm} -n web0 -L 64M ${GROUP} &&
       mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 /dev/${GROUP}/images &&
       dd if=/shared/${image} of=/dev/${GROUP}/web0 bs=1M oflag=direct && vgchange ${lvm} -an ${GROUP}`;
-    await lab.must('n1', ['sh', '-c', script], { timeout: PATIENCE_MS });
+    await lab.must('n1', ['sh', '-c', script], { timeout: WAIT_MS });
   },
 };
 

@@ -7,10 +7,10 @@ import {
   createVmCluster,
   lastConsoles,
   ownerOf,
-  PATIENCE_MS,
   startPicket,
   statusWhen,
   together,
+  WAIT_MS,
 } from './cluster.ts';
 import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
 import type { VmLab } from './lab.ts';
@@ -29,8 +29,7 @@ let lab: VmLab;
 let drbd: VmDrbd;
 let boots: Record<string, string>;
 
-const shell = (node: string, script: string) =>
-  lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+const shell = (node: string, script: string) => lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
 const writeLabel = (node: string, label: string) =>
   shell(node, `echo ${label} | dd of=/dev/drbd0 bs=4k seek=100 conv=sync,notrunc oflag=direct`);
 const readLabel = (node: string) =>
@@ -39,7 +38,7 @@ const runsOn = (node: string) =>
   statusWhen(lab, node, `the service on ${node}`, (status) => ownerOf(status, 'data') === node);
 
 beforeAll(async () => {
-  const files = await drbdFiles({ patience: 80 });
+  const files = await drbdFiles({ fenceTimeout: 80 });
   lab = await createVmCluster({
     rm: RM,
     deadtime: '30s',
@@ -95,14 +94,14 @@ test('the discarded copy returns as UpToDate, and the service does not start on 
       (await lab.console('n2')).includes('Split-Brain detected') ||
       (await lab.console('n1')).includes('Split-Brain detected') ||
       undefined,
-    PATIENCE_MS,
+    WAIT_MS,
   );
   await drbd.when('n1', 'a disconnected copy', /ro:Secondary\/Unknown ds:UpToDate\/Outdated/);
   await until(
     'the reason against n1',
     async () =>
       /n1.*an operator chose the copy on n2/.test(await shell('n2', 'picket explain data')) || undefined,
-    PATIENCE_MS,
+    WAIT_MS,
   );
   await shell('n2', 'picket stop data && picket enable data');
   expect(await drbd.state('n1')).toContain('ro:Secondary');
@@ -120,9 +119,9 @@ test('the commands in status overwrite the discarded copy', async () => {
   await until(
     'a relocation to n1',
     async () =>
-      (await lab.exec('n1', ['picket', 'relocate', 'data', 'n1'], { timeout: PATIENCE_MS })).code === 0 ||
+      (await lab.exec('n1', ['picket', 'relocate', 'data', 'n1'], { timeout: WAIT_MS })).code === 0 ||
       undefined,
-    PATIENCE_MS,
+    WAIT_MS,
   );
   expect(await readLabel('n1')).toBe('chosen\n');
 });

@@ -14,11 +14,11 @@ import {
   DLM_RETRIES,
   lastConsoles,
   ownerOf,
-  PATIENCE_MS,
   startPicket,
   statusOf,
   statusWhen,
   together,
+  WAIT_MS,
 } from './cluster.ts';
 import { DESIGNS, type Design, type DesignName, rolesAtRest } from './designs.ts';
 import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
@@ -81,7 +81,7 @@ export async function createDrbdGuest(
     ...kind.hardware,
     disks: [design.size],
     // As docs/drbd.md requires, this is longer than deadtime plus a fence, and shorter than the start timeout.
-    files: await drbdFiles({ rate: '4M', patience: 80, shared: design.isShared }),
+    files: await drbdFiles({ rate: '4M', fenceTimeout: 80, shared: design.isShared }),
   });
   done('created two hosts with their disks, networks and BMCs');
   try {
@@ -98,7 +98,7 @@ export async function createDrbdGuest(
     await guest.drbd.drbdadm('n1', 'secondary', 'r0');
     // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
     const question = ['virsh', 'domcapabilities'];
-    await Promise.all(lab.nodes.map((node) => lab.must(node, question, { timeout: PATIENCE_MS })));
+    await Promise.all(lab.nodes.map((node) => lab.must(node, question, { timeout: WAIT_MS })));
     await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
     await together(lab);
     done('Picket is running on both, and the cluster has formed');
@@ -133,7 +133,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
       return await until(
         'a tick of the guest',
         async () => (await consoleLines()).slice(before).find(({ word }) => word === 'TICK')?.count,
-        PATIENCE_MS,
+        WAIT_MS,
         async () => `${(await readFile(console, 'utf8')).slice(-500)}\n${await guest.findings()}`,
         200,
       );
@@ -149,7 +149,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
             .flatMap((status) => (status && ownerOf(status, NAME)) ?? [])
             .find((owner) => owner !== '');
         },
-        PATIENCE_MS,
+        WAIT_MS,
         () => guest.findings(),
         500,
       );
@@ -170,7 +170,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
           refusals.push(message);
           return undefined;
         },
-        PATIENCE_MS,
+        WAIT_MS,
         async () => `${refusals.join('\n')}\n${await guest.findings()}`,
         5_000,
       );
@@ -189,7 +189,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
             (await lab.must(node, ['drbdsetup', 'show', 'r0'])).includes('allow-two-primaries')
               ? undefined
               : true,
-          PATIENCE_MS,
+          WAIT_MS,
           () => guest.findings(),
           200,
         );

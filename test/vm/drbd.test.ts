@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, statusWhen } from './cluster.ts';
+import { bootTogether, createVmCluster, lastConsoles, ownerOf, statusWhen, WAIT_MS } from './cluster.ts';
 import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
 import type { VmLab } from './lab.ts';
 
@@ -61,7 +61,7 @@ async function written(more: number): Promise<void> {
   await until(
     `${more} more writes`,
     async () => ((await writes()) >= end ? true : undefined),
-    PATIENCE_MS,
+    WAIT_MS,
     async () => `${await drbd.state('n1')}\n${await lastConsoles(lab)}`,
     200,
   );
@@ -92,13 +92,13 @@ test('the peer dies: writes wait until it is powered off and the handler exits w
 });
 
 test('the replication link is cut and recovers: no node is fenced and no data is lost', async () => {
-  const shots = (await lab.orders('n2')).length;
+  const powerCommands = (await lab.orders('n2')).length;
   await lab.cut('n2', 'lan1');
   await frozen();
   await lab.heal('n2', 'lan1');
   await connected();
   await written(2);
-  expect((await lab.orders('n2')).length).toBe(shots);
+  expect((await lab.orders('n2')).length).toBe(powerCommands);
   await drbdWhen('both disks up to date', /ds:UpToDate\/UpToDate C r/);
 });
 
@@ -114,7 +114,7 @@ test('a peer cannot be fenced: I/O stays suspended and is reported until an oper
   const before = await writes();
   await frozen();
   expect(await writes()).toBe(before);
-  await lab.must('n1', ['picket', 'confirm-down', 'n2', '--yes'], { timeout: PATIENCE_MS });
+  await lab.must('n1', ['picket', 'confirm-down', 'n2', '--yes'], { timeout: WAIT_MS });
   await drbdWhen('I/O to resume', / C r/);
   await written(2);
 });

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeAddress } from '#test/lab/network.ts';
 import { until } from '#test/lab/until.ts';
-import { lastConsoles, PATIENCE_MS } from './cluster.ts';
+import { lastConsoles, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 const PACKAGED = join(import.meta.dirname, '../../packaging/drbd/picket-drbd-8.4.conf');
@@ -14,7 +14,7 @@ export interface DrbdFiles {
   /** Whether both hosts are permanently Primary. */
   readonly shared?: boolean;
   /** The handler's timeout in seconds. A fence with fence_ipmilan takes minutes here. */
-  readonly patience?: number;
+  readonly fenceTimeout?: number;
 }
 
 /**
@@ -23,13 +23,13 @@ export interface DrbdFiles {
  */
 export async function drbdFiles({
   rate = '100M',
-  patience = 600,
+  fenceTimeout = 600,
   shared = false,
 }: DrbdFiles = {}): Promise<Readonly<Record<string, string>>> {
   const packaged = await readFile(PACKAGED, 'utf8');
-  const patient = packaged.replace(/--timeout \d+/, `--timeout ${patience}`);
+  const tolerant = packaged.replace(/--timeout \d+/, `--timeout ${fenceTimeout}`);
   return {
-    'drbd.d/global_common.conf': `global { usage-count no; }\ncommon {\n${patient}}\n`,
+    'drbd.d/global_common.conf': `global { usage-count no; }\ncommon {\n${tolerant}}\n`,
     'drbd.d/r0.res': `resource r0 {
   protocol C;
   device /dev/drbd0 minor 0;
@@ -57,7 +57,7 @@ export interface VmDrbd {
 
 export function drbdOf(lab: VmLab): VmDrbd {
   const drbd: VmDrbd = {
-    drbdadm: (node, ...args) => lab.must(node, ['drbdadm', ...args], { timeout: PATIENCE_MS }),
+    drbdadm: (node, ...args) => lab.must(node, ['drbdadm', ...args], { timeout: WAIT_MS }),
     state: async (node) => (await lab.must(node, ['cat', '/proc/drbd'])).replaceAll('\n', ' '),
     when: (node, what, fits) =>
       until(
@@ -66,7 +66,7 @@ export function drbdOf(lab: VmLab): VmDrbd {
           const text = await drbd.state(node).catch(() => '');
           return fits.test(text) ? text : undefined;
         },
-        PATIENCE_MS,
+        WAIT_MS,
         async () => `${await drbd.state(node).catch(String)}\n${await lastConsoles(lab)}`,
         500,
       ),

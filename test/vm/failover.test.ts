@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, statusWhen } from './cluster.ts';
+import { bootTogether, createVmCluster, lastConsoles, ownerOf, statusWhen, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 /** Logs where it runs. The service `base` only gives n1 the higher fencing priority. */
@@ -46,7 +46,7 @@ const runs = (where: readonly string[]) =>
   until(
     `the service on ${where.at(-1)}`,
     async () => ((await ranOn()).length >= where.length ? true : undefined),
-    PATIENCE_MS,
+    WAIT_MS,
     async () => `${await ranOn()}\n${await lastConsoles(lab)}`,
     200,
   );

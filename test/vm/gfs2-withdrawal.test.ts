@@ -6,15 +6,15 @@ import {
   createVmCluster,
   lastConsoles,
   ownerOf,
-  PATIENCE_MS,
   startPicket,
   statusWhen,
   together,
+  WAIT_MS,
 } from './cluster.ts';
 import { DESIGNS, GFS2_STORAGE, MAKE_GFS2 } from './designs.ts';
 import { drbdFiles, drbdOf } from './drbd.ts';
 import type { VmLab } from './lab.ts';
-import { ordersOf } from './stories.ts';
+import { ordersOf } from './scenarios.ts';
 
 /** A process stands in for a guest, which would take minutes to start inside an emulated host. */
 const RM = `  <rm auto_failback="off">
@@ -32,8 +32,7 @@ const RM = `  <rm auto_failback="off">
 let lab: VmLab;
 let boots: Readonly<Record<string, string>>;
 
-const shell = (node: string, script: string) =>
-  lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+const shell = (node: string, script: string) => lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
 const runsOn = (node: string) =>
   statusWhen(lab, node, `the service on ${node}`, (status) => ownerOf(status, 'app') === node);
 const allStarted = (node: string) =>
@@ -49,7 +48,7 @@ beforeAll(async () => {
     agent: 'fence_ipmi',
     later: true,
     disks: [DESIGNS.gfs2.size],
-    files: await drbdFiles({ patience: 80, shared: true }),
+    files: await drbdFiles({ fenceTimeout: 80, shared: true }),
   });
   const drbd = drbdOf(lab);
   boots = await boot(lab);
@@ -76,7 +75,7 @@ test('the peer replays the journal, takes over the service, and resets the host'
   await until(
     'the journal replay',
     async () => (await replays('n2')) > before || undefined,
-    PATIENCE_MS,
+    WAIT_MS,
     () => lastConsoles(lab),
     1_000,
   );

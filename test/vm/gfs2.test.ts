@@ -1,4 +1,4 @@
 /** A guest whose disk is a file on GFS2, directly on DRBD. */
-import { tellSharedStories } from './shared-stories.ts';
+import { defineSharedScenarios } from './shared-scenarios.ts';
 
-tellSharedStories('gfs2');
+defineSharedScenarios('gfs2');

@@ -14,8 +14,8 @@ export interface GuestKind {
   readonly console: (name: string) => string;
   /** libvirt's definition. `disk`: path on the host. */
   readonly definition: (name: string, disk: string) => string;
-  /** The initial contents of the guest's disk. `folder` is a working directory. */
-  readonly disk: (folder: string) => Promise<Buffer>;
+  /** The initial contents of the guest's disk. `directory` is a working directory. */
+  readonly disk: (directory: string) => Promise<Buffer>;
 }
 
 const QEMU: GuestKind = {
@@ -23,7 +23,7 @@ const QEMU: GuestKind = {
   console: (name) => `${name}.console`,
   definition: (name, disk) =>
     domainXml(name, { disk, console: `/shared/${name}.console`, isFile: !disk.startsWith('/dev/') }, {}),
-  disk: async (folder) => guestDisk(await readFile(await assembleGuest(folder)), {}),
+  disk: async (directory) => guestDisk(await readFile(await assembleGuest(directory)), {}),
 };
 
 const XEN: GuestKind = {

@@ -4,21 +4,21 @@
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS, statusWhen } from './cluster.ts';
+import { statusWhen, WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
-import { ordersOf, peerOf, tellStories } from './stories.ts';
+import { defineScenarios, ordersOf, peerOf } from './scenarios.ts';
 
 let guest: DrbdGuest;
 let lab: VmLab;
 
-tellStories('drbd', (made) => {
+defineScenarios('drbd', (made) => {
   guest = made;
   lab = made.lab;
 });
 
 const shell = (node: string, script: string): Promise<string> =>
-  lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+  lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
 test('its host loses power: it boots from its disk on the peer once that host is off', async () => {
   const [reached, host] = [await guest.ticks(), await guest.place()];
   const killed = await lab.kill(host);
@@ -70,7 +70,7 @@ test('a daemon is killed during a migration: one copy runs, and no node is fence
       (await lab.exec(peerOf(host), ['virsh', 'domstate', 'web0'])).stdout.startsWith('paused')
         ? true
         : undefined,
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     200,
   );
@@ -83,7 +83,7 @@ test('a daemon is killed during a migration: one copy runs, and no node is fence
       const pid = await shell(host, 'systemctl show -P MainPID picket');
       return ['0', killed].includes(pid.trim()) ? undefined : true;
     },
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     1_000,
   );
@@ -164,10 +164,10 @@ test('after a manually caused split brain, the guest keeps running and status sh
   const output = await until(
     'its explanation',
     async () => {
-      const { stdout } = await lab.exec(host, ['picket', 'status'], { timeout: PATIENCE_MS });
+      const { stdout } = await lab.exec(host, ['picket', 'status'], { timeout: WAIT_MS });
       return /split brain/.test(stdout) ? stdout : undefined;
     },
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     1_000,
   );

@@ -20,7 +20,7 @@ import { followQmp, type QmpEvents } from './qmp.ts';
 import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
 
 export interface VmLab {
-  readonly folder: string;
+  readonly directory: string;
   readonly nodes: readonly string[];
   /** A directory shared with the hosts, which see it as /shared. It survives a host crash. */
   readonly shared: string;
@@ -80,22 +80,22 @@ const BOOT_MS = 900_000;
 /** Builds the network, disks and BMCs, without powering on any host. Cleans up on failure. */
 export async function createVmLab({ password, files, ...hardware }: VmLabOptions): Promise<VmLab> {
   const image = await obtainImage(console.log);
-  const folder = await mkdtemp(join(tmpdir(), 'picket-vm-'));
-  await chmod(folder, 0o755);
-  const prefix = `pv${basename(folder).slice(-6)}`;
-  await mkdir(`${folder}/bin`);
-  await mkdir(`${folder}/shared`);
+  const directory = await mkdtemp(join(tmpdir(), 'picket-vm-'));
+  await chmod(directory, 0o755);
+  const prefix = `pv${basename(directory).slice(-6)}`;
+  await mkdir(`${directory}/bin`);
+  await mkdir(`${directory}/shared`);
   // The scripts from test/lab delegate to power.sh, which has its own version here.
   for (const name of ['chassis.sh', 'guard.sh']) {
-    await cp(join(import.meta.dirname, '../lab', name), `${folder}/bin/${name}`);
+    await cp(join(import.meta.dirname, '../lab', name), `${directory}/bin/${name}`);
   }
-  await cp(join(import.meta.dirname, 'power.sh'), `${folder}/bin/power.sh`);
-  await writeFile(`${folder}/prefix`, prefix);
+  await cp(join(import.meta.dirname, 'power.sh'), `${directory}/bin/power.sh`);
+  await writeFile(`${directory}/prefix`, prefix);
   for (const node of NODES) {
-    await mkdir(`${folder}/nodes/${node}`, { recursive: true });
-    await writeFile(`${folder}/nodes/${node}/power`, '0\n');
+    await mkdir(`${directory}/nodes/${node}`, { recursive: true });
+    await writeFile(`${directory}/nodes/${node}/power`, '0\n');
   }
-  const guard = spawn(`${folder}/bin/guard.sh`, [folder, ...NODES], {
+  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...NODES], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
@@ -103,24 +103,24 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
   const destroy = async (): Promise<void> => {
     guard.stdin.end();
     await gone;
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   };
-  const places = new Map(NODES.map((node, index) => [node, { lab: folder, prefix, node, index }]));
+  const places = new Map(NODES.map((node, index) => [node, { lab: directory, prefix, node, index }]));
   const names = NODES.map((node, index) => `${nodeAddress('lan0', index)} ${node}\n`);
   try {
     await buildVmNetwork(prefix, NODES);
-    await installPicket(`${folder}/picket`);
+    await installPicket(`${directory}/picket`);
     for (const key of ['user', 'host']) {
-      await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', key, '-f', `${folder}/${key}`]);
+      await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', key, '-f', `${directory}/${key}`]);
     }
     const keys = {
-      'ssh/host': await readFile(`${folder}/host`, 'utf8'),
-      'ssh/authorized': await readFile(`${folder}/user.pub`, 'utf8'),
+      'ssh/host': await readFile(`${directory}/host`, 'utf8'),
+      'ssh/authorized': await readFile(`${directory}/user.pub`, 'utf8'),
       hosts: `127.0.0.1 localhost\n${names.join('')}`,
     };
     for (const place of places.values()) {
       const own = { ...keys, ...files(place.node) };
-      await makeMachine(place, { image, program: `${folder}/picket`, files: own, hardware });
+      await makeMachine(place, { image, program: `${directory}/picket`, files: own, hardware });
       const small = hardware.bmcWatchdog ? { hostSocket: bmcSocket(place) } : undefined;
       await startBmc({ ...place, small }, password);
     }
@@ -128,39 +128,39 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     await destroy();
     throw error;
   }
-  return assemble({ folder, prefix, password, places, destroy });
+  return assemble({ directory, prefix, password, places, destroy });
 }
 
 interface Parts {
-  readonly folder: string;
+  readonly directory: string;
   readonly prefix: string;
   readonly password: string;
   readonly places: ReadonlyMap<string, BmcPlace>;
   readonly destroy: () => Promise<void>;
 }
 
-function assemble({ folder, prefix, password, places, destroy }: Parts): VmLab {
+function assemble({ directory, prefix, password, places, destroy }: Parts): VmLab {
   const place = (node: string): BmcPlace => {
     const found = places.get(node);
     if (found === undefined) throw new Error(`the lab has no host ${node}`);
     return found;
   };
-  const own = (node: string, name: string): string => `${folder}/nodes/${place(node).node}/${name}`;
+  const own = (node: string, name: string): string => `${directory}/nodes/${place(node).node}/${name}`;
   const mains = (node: string, word: string): Promise<string> =>
-    must([`${folder}/bin/power.sh`, folder, node, word], { timeout: 60_000 });
+    must([`${directory}/bin/power.sh`, directory, node, word], { timeout: 60_000 });
   const way = (node: string): SshPlace => ({
-    folder: own(node, '.'),
+    directory: own(node, '.'),
     namespace: `${prefix}sw`,
     address: nodeAddress('bmc', place(node).index),
-    identity: `${folder}/user`,
+    identity: `${directory}/user`,
   });
   const link = async (node: string, network: NetworkName, state: 'up' | 'down'): Promise<void> => {
     await must(['ip', '-n', `${prefix}sw`, 'link', 'set', cable(network, place(node).node), state]);
   };
   const lab: VmLab = {
-    folder,
+    directory,
     nodes: [...places.keys()],
-    shared: `${folder}/shared`,
+    shared: `${directory}/shared`,
     address: (node, network) => nodeAddress(network, place(node).index),
     bmcAddress: (node) => bmcAddress(place(node).index),
     async powerOn(node) {

@@ -59,7 +59,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...['-drive', `if=none,id=${id},file=${file},format=raw${more}`],
     ...['-device', `virtio-blk-pci,drive=${id}`],
   ];
-  const folder = (tag: string, path: string): readonly string[] => [
+  const directory = (tag: string, path: string): readonly string[] => [
     ...['-fsdev', `local,id=${tag},path=${path},security_model=none`],
     ...['-device', `virtio-9p-pci,fsdev=${tag},mount_tag=${tag}`],
   ];
@@ -75,8 +75,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...disksOf(hardware).flatMap(({ name }) =>
       drive(name, own(place, name), ',cache=writeback,discard=unmap'),
     ),
-    ...folder('picket', program),
-    ...folder('shared', `${lab}/shared`),
+    ...directory('picket', program),
+    ...directory('shared', `${lab}/shared`),
     ...NETWORKS.flatMap((name) => [
       ...['-netdev', `tap,id=${name},ifname=${cable(name, node)},script=no,downscript=no`],
       ...['-device', `virtio-net-pci,netdev=${name},mac=${macAddress(name, index)},romfile=`],
@@ -122,8 +122,14 @@ export async function makeMachine(place: MachinePlace, machine: Machine): Promis
     addresses: `${NETWORKS.map((name) => `${nodeAddress(name, place.index)}/24`).join('\n')}\n`,
     ...machine.files,
   };
-  const folders = ['picket.conf', 'picket', 'drbd.d', 'ssh', ...(machine.hardware.guests ? ['libvirt'] : [])];
-  for (const name of folders) await mkdir(`${source}/${name}`, { recursive: true });
+  const directories = [
+    'picket.conf',
+    'picket',
+    'drbd.d',
+    'ssh',
+    ...(machine.hardware.guests ? ['libvirt'] : []),
+  ];
+  for (const name of directories) await mkdir(`${source}/${name}`, { recursive: true });
   for (const [path, content] of Object.entries(files)) {
     await writeFile(`${source}/${path}`, content, { mode: 0o600 });
   }

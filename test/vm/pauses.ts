@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { createControlClient } from '#src/api/client.ts';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS } from './cluster.ts';
+import { WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 /** Times in ms, on the clock of the writing host. */
@@ -18,7 +18,7 @@ const KERNEL_STEPS = /helper command|susp\(|dlm_recover \d+ generation|jid=\d+: 
 
 async function writes(lab: VmLab, node: string, ...args: readonly string[]): Promise<readonly Write[]> {
   const program = await readFile(`${import.meta.dirname}/writer.py`, 'utf8');
-  const output = await lab.must(node, ['python3', '-c', program, ...args], { timeout: PATIENCE_MS });
+  const output = await lab.must(node, ['python3', '-c', program, ...args], { timeout: WAIT_MS });
   return [...output.matchAll(/^(\d+) (\d+)$/gm)].map(([, began, done]) => ({
     began: Number(began),
     done: Number(done),
@@ -33,7 +33,7 @@ export async function writeOnce(lab: VmLab, node: string, file: string): Promise
 }
 
 /** Prints the time from the confirmed fence to this write, and the steps in between, if the write waited for a fence. */
-export async function tellRecovery(lab: VmLab, node: string, { began, done }: Write): Promise<void> {
+export async function reportRecovery(lab: VmLab, node: string, { began, done }: Write): Promise<void> {
   const events = await createControlClient(lab.socket(node)).events(0);
   const fenced = events.findLast(({ name, at }) => name === 'fence.succeeded' && at > began)?.at;
   if (fenced === undefined) return;
@@ -60,7 +60,7 @@ export async function pausesDuring(lab: VmLab, what: string, work: () => Promise
     for (const node of lab.nodes) {
       const hasBegun = async (): Promise<true | undefined> =>
         (await lab.exec(node, ['test', '-e', FLAG])).code === 0 ? true : undefined;
-      await until(`writes of ${node}`, hasBegun, PATIENCE_MS, () => lab.console(node), 500);
+      await until(`writes of ${node}`, hasBegun, WAIT_MS, () => lab.console(node), 500);
     }
     await work();
     for (const node of lab.nodes) await lab.must(node, ['rm', FLAG]);

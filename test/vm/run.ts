@@ -6,17 +6,17 @@
  */
 import { spawn } from 'node:child_process';
 import { installPackages } from '../packages.ts';
-import { LONG_STORIES } from '../thorough.ts';
+import { LONG_TESTS } from '../thorough.ts';
 import { obtainImage } from './image/image.ts';
 import { HOST_PACKAGES } from './image/packages.ts';
 
 const names = process.argv.slice(2).filter((word) => !word.startsWith('-'));
-const areAll = (stories: readonly string[]): boolean =>
-  names.length > 0 && names.every((name) => stories.some((story) => story.includes(name)));
+const areAll = (suites: readonly string[]): boolean =>
+  names.length > 0 && names.every((name) => suites.some((suite) => suite.includes(name)));
 /** The web page needs daemons and a browser, and no hosts. */
 const inBrowser = areAll(['browser']);
 /** The first image build takes minutes, and tests that use only namespaces do not need it. */
-const withoutMachines = inBrowser || areAll(LONG_STORIES);
+const withoutMachines = inBrowser || areAll(LONG_TESTS);
 
 installPackages(inBrowser ? ['chromium'] : [...HOST_PACKAGES, 'chromium']);
 try {

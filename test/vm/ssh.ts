@@ -4,7 +4,7 @@ import { type RunOptions, type RunResult, run } from '#test/lab/run.ts';
 
 export interface SshPlace {
   /** The host's directory, which holds the connection's socket. */
-  readonly folder: string;
+  readonly directory: string;
   /** Namespace from which the host is reached. */
   readonly namespace: string;
   readonly address: string;
@@ -30,7 +30,7 @@ function ssh(place: SshPlace, args: readonly string[]): readonly string[] {
     ServerAliveInterval: '10',
     ServerAliveCountMax: '6',
     StreamLocalBindUnlink: 'yes',
-    ControlPath: `${place.folder}/ssh`,
+    ControlPath: `${place.directory}/ssh`,
   };
   const settings = Object.entries(options).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   return ['ip', 'netns', 'exec', place.namespace, 'ssh', '-F', '/dev/null', ...settings, ...args];
@@ -62,7 +62,7 @@ export async function connect(
 /** Closes the connection, if there is one. */
 export async function disconnect(place: SshPlace): Promise<void> {
   await run(ssh(place, ['-O', 'exit', `root@${place.address}`])).catch(() => {});
-  await rm(`${place.folder}/ssh`, { force: true });
+  await rm(`${place.directory}/ssh`, { force: true });
 }
 
 /** Runs a command over the connection. Code 255 means that the host was unreachable or died during the command. */

@@ -6,9 +6,9 @@ import {
   createVmCluster,
   lastConsoles,
   ownerOf,
-  PATIENCE_MS,
   statusOf,
   statusWhen,
+  WAIT_MS,
 } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
@@ -58,7 +58,7 @@ async function anotherDaemon(node: string, before: string): Promise<void> {
       const { MainPID, ActiveState } = await unit(node, 'MainPID', 'ActiveState');
       return ActiveState === 'active' && MainPID !== before ? true : undefined;
     },
-    PATIENCE_MS,
+    WAIT_MS,
     () => lastConsoles(lab),
     500,
   );
@@ -103,7 +103,7 @@ test('a hung daemon is killed after WatchdogSec and restarted', async () => {
 
 test('systemctl restart leaves the services as they are', async () => {
   const [before, process] = [await daemon('n1'), await program('n1')];
-  await lab.must('n1', ['systemctl', 'restart', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n1', ['systemctl', 'restart', 'picket'], { timeout: WAIT_MS });
   await anotherDaemon('n1', before);
   expect(await program('n1')).toBe(process);
   const status = await statusOf(lab, 'n1');
@@ -111,14 +111,14 @@ test('systemctl restart leaves the services as they are', async () => {
 });
 
 test('systemctl stop moves the services to the peer, and the unit stops without a failure', async () => {
-  await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
   await statusWhen(lab, 'n2', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
   expect(await unit('n1', 'ActiveState', 'Result')).toEqual({ ActiveState: 'inactive', Result: 'success' });
   await expectNoFence();
 });
 
 test('a rebooting node leaves cleanly: the service moves, and no node is fenced', async () => {
-  await lab.must('n1', ['systemctl', 'start', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n1', ['systemctl', 'start', 'picket'], { timeout: WAIT_MS });
   await statusWhen(lab, 'n1', 'a view of both', ({ view }) => view?.members.length === 2);
   await lab.exec('n2', ['sh', '-c', 'systemctl reboot >/dev/null 2>&1 &']);
   await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
@@ -130,7 +130,7 @@ test('a rebooting node leaves cleanly: the service moves, and no node is fenced'
 test('picket reboot drains and reboots the host, and waits until it can run services again', async () => {
   const before = boots['n1'];
   const output = await lab.must('n2', ['picket', 'reboot', 'n1', '--timeout', '15m'], {
-    timeout: PATIENCE_MS,
+    timeout: WAIT_MS,
   });
   expect(output).toContain('n1 has rejoined and can run services again');
   expect(output).toContain('service:web is running on n2');

@@ -1,7 +1,7 @@
 /** The hardware watchdog (QEMU's i6300esb with the kernel's driver) resets the host when it must, and only then. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { bootTogether, createVmCluster, lastConsoles, ownerOf, PATIENCE_MS, statusWhen } from './cluster.ts';
+import { bootTogether, createVmCluster, lastConsoles, ownerOf, statusWhen, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 import type { QmpEvents } from './qmp.ts';
 
@@ -49,7 +49,7 @@ async function livesOn(): Promise<void> {
   await until(
     'the host to live on',
     async () => ((await uptime()) > end ? true : undefined),
-    2 * PATIENCE_MS,
+    2 * WAIT_MS,
     () => lastConsoles(lab),
     2_000,
   );
@@ -72,8 +72,8 @@ test('a daemon that is killed and restarted by systemd keeps feeding the watchdo
 
 test('a daemon hangs while it owns a service: the host is reset, and the service is recovered', async () => {
   await lab.must('n1', ['systemctl', 'kill', '--kill-whom=main', '--signal=STOP', 'picket']);
-  expect((await machine.wait('WATCHDOG', PATIENCE_MS)).data).toEqual({ action: 'reset' });
-  await machine.wait('RESET', PATIENCE_MS);
+  expect((await machine.wait('WATCHDOG', WAIT_MS)).data).toEqual({ action: 'reset' });
+  await machine.wait('RESET', WAIT_MS);
   expect(await lab.orders('n1')).toEqual([]);
   expect(await lab.reach('n1', boot)).not.toBe(boot);
   await statusWhen(lab, 'n1', 'a view of both', ({ view }) => view?.members.length === 2);
@@ -81,7 +81,7 @@ test('a daemon hangs while it owns a service: the host is reset, and the service
 });
 
 test('a daemon that has handed over all services disarms the watchdog when it exits', async () => {
-  await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: PATIENCE_MS });
+  await lab.must('n1', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
   await statusWhen(lab, 'n2', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
   expect(await state()).toBe('inactive');
   await livesOn();

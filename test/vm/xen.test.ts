@@ -5,22 +5,22 @@
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS, statusWhen } from './cluster.ts';
+import { statusWhen, WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import { XEN_GUEST } from './image/image.ts';
 import type { VmLab } from './lab.ts';
-import { peerOf, tellStories } from './stories.ts';
+import { defineScenarios, peerOf } from './scenarios.ts';
 
 let guest: DrbdGuest;
 let lab: VmLab;
 
-tellStories('xen', (made) => {
+defineScenarios('xen', (made) => {
   guest = made;
   lab = made.lab;
 });
 
 const shell = (node: string, script: string): Promise<string> =>
-  lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+  lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
 const orders = async (): Promise<readonly string[]> =>
   (await Promise.all(lab.nodes.map((node) => lab.orders(node)))).flat().map(({ order }) => order);
 
@@ -29,7 +29,7 @@ const startsAgain = (starts: number): Promise<true> =>
   until(
     'another start of the guest',
     async () => ((await guest.starts()) > starts ? (true as const) : undefined),
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     500,
   );
@@ -39,7 +39,7 @@ const goneFrom = (node: string): Promise<true> =>
   until(
     `no guest on ${node}`,
     async () => ((await shell(node, 'xl list')).includes('web0') ? undefined : (true as const)),
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     500,
   );
@@ -52,7 +52,7 @@ const arrives = (node: string): Promise<true> =>
       const { stdout } = await lab.exec(node, ['virsh', '-c', 'xen:///', 'domjobinfo', 'web0']);
       return stdout.includes('Unbounded') ? (true as const) : undefined;
     },
-    PATIENCE_MS,
+    WAIT_MS,
     () => guest.findings(),
     200,
   );

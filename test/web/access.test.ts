@@ -5,19 +5,19 @@ import { expect, test } from 'vitest';
 import { type Access, openAccess } from '#src/apps/web/access.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
-import { tempFolder } from '#test/api/serve.ts';
-import { handClock } from '../host/hand-clock.ts';
+import { tempDirectory } from '#test/api/serve.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '../host/silent-log.ts';
 
 const HOUR = 3_600_000;
-const clock = handClock();
+const clock = manualClock();
 
 async function openAt(path: string): Promise<Access> {
   return openAccess(path, { files: createFiles(), random: createRandom(), clock, log: SILENT });
 }
 
 test('a link survives a restart, and its token is not stored', async () => {
-  const path = join(await tempFolder(), 'links');
+  const path = join(await tempDirectory(), 'links');
   const first = await openAt(path);
   const { token } = await first.grant('look', 'erika', HOUR);
   const text = await readFile(path, 'utf8');
@@ -33,7 +33,7 @@ test('a link survives a restart, and its token is not stored', async () => {
 });
 
 test('a link expires, and can be revoked earlier', async () => {
-  const path = join(await tempFolder(), 'links');
+  const path = join(await tempDirectory(), 'links');
   const access = await openAt(path);
   const short = await access.grant('command', 'erika', HOUR);
   const long = await access.grant('command', 'erika', 3 * HOUR);
@@ -49,7 +49,7 @@ test('a link expires, and can be revoked earlier', async () => {
 test.each(['', '{', '[]', '{"cookie":"x; Path=/","passes":{}}', '{"cookie":"picket-1","passes":{"a":null}}'])(
   'a damaged file (%s) grants no access, and new links work',
   async (text) => {
-    const path = join(await tempFolder(), 'links');
+    const path = join(await tempDirectory(), 'links');
     await writeFile(path, text);
     const access = await openAt(path);
     expect(access.inUse()).toBe(false);

@@ -16,7 +16,7 @@ interface Link {
 }
 
 const PROGRAM = 'bin/picket-web';
-const LOOK = { right: 'look', length: 60_000, who: 'erika' } as const;
+const READ_ONLY = { right: 'look', length: 60_000, who: 'erika' } as const;
 
 /** Starts picket-web with its socket next to the daemon's, and kills it when the test ends. */
 function startWeb(socket: string, ...args: readonly string[]): ChildProcess {
@@ -26,9 +26,9 @@ function startWeb(socket: string, ...args: readonly string[]): ChildProcess {
 }
 
 test('picket web prints a link that opens the page, even after a restart, until it is revoked', async () => {
-  const { socketPath: socket, folder } = await serve();
+  const { socketPath: socket, directory } = await serve();
   const first = startWeb(socket, '--listen', '127.0.0.1:0');
-  await until('picket-web', () => askForLink(join(folder, 'web.sock'), LOOK));
+  await until('picket-web', () => askForLink(join(directory, 'web.sock'), READ_ONLY));
   const { stdout, stderr } = await runCli('picket', ['web', '--look', '--hours', '2'], { socket });
   const { origin, hash } = new URL(stdout.trim());
   expect(stderr).toContain('read-only');
@@ -40,12 +40,12 @@ test('picket web prints a link that opens the page, even after a restart, until 
   expect(await enter(origin)).toBe(200);
   // The token appears neither in the process arguments nor in the stored links.
   expect(await readFile(`/proc/${first.pid}/cmdline`, 'latin1')).not.toContain(hash.slice(1));
-  expect(await readFile(join(folder, 'web-links'), 'utf8')).not.toContain(hash.slice(1));
+  expect(await readFile(join(directory, 'web-links'), 'utf8')).not.toContain(hash.slice(1));
 
   first.kill('SIGKILL');
   await until('its end', () => first.signalCode ?? undefined);
   startWeb(socket, '--listen', '127.0.0.1:0');
-  const again = await until('the next one', () => askForLink(join(folder, 'web.sock'), LOOK));
+  const again = await until('the next one', () => askForLink(join(directory, 'web.sock'), READ_ONLY));
   const next = new URL(again.url).origin;
   expect(await enter(next)).toBe(200);
   expect(await runCli('picket', ['web', '--revoke'], { socket })).toMatchObject({
@@ -56,7 +56,7 @@ test('picket web prints a link that opens the page, even after a restart, until 
 });
 
 test('picket web starts picket-web if necessary, and reports why it cannot', async () => {
-  const { socketPath: socket, folder } = await serve();
+  const { socketPath: socket, directory } = await serve();
   const refused = await runCli('picket', ['web', '--listen', '0.0.0.0:0'], { socket });
   expect(refused).toMatchObject({
     code: 1,
@@ -67,13 +67,13 @@ test('picket web starts picket-web if necessary, and reports why it cannot', asy
   const { url, right } = JSON.parse(stdout) as Link;
   expect(right).toBe('command');
   expect((await fetch(new URL(url).origin)).status).toBe(200);
-  const [pid] = /(?<="pid":)\d+/.exec(await readFile(join(folder, 'web.log'), 'utf8')) ?? [];
+  const [pid] = /(?<="pid":)\d+/.exec(await readFile(join(directory, 'web.log'), 'utf8')) ?? [];
   process.kill(Number(pid), 'SIGKILL');
 });
 
 test('on a non-loopback address it uses TLS, and accepts only the names in its certificate', async () => {
-  const { socketPath: socket, folder } = await serve();
-  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const { socketPath: socket, directory } = await serve();
+  const [cert, key] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   await promisify(execFile)('openssl', [
     ...['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '2'],
     ...[
@@ -88,7 +88,7 @@ test('on a non-loopback address it uses TLS, and accepts only the names in its c
     ],
   ]);
   startWeb(socket, '--listen', '0.0.0.0:0', '--certificate', cert, '--key', key);
-  const { url, port } = await until('picket-web', () => askForLink(join(folder, 'web.sock'), LOOK));
+  const { url, port } = await until('picket-web', () => askForLink(join(directory, 'web.sock'), READ_ONLY));
   expect(url).toMatch(/^https:\/\/node1\.example\.org:\d+\/#/);
   expect(port).toBeNull();
   const ca = await readFile(cert);

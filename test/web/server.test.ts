@@ -26,7 +26,7 @@ test('an unauthenticated client receives the page but no cluster data', async ()
       body: { detail: expect.stringContaining('picket web') },
     });
   expect(await site.post('/orders', { words: ['picket', 'lock'] })).toMatchObject({ status: 401 });
-  expect(site.cluster.told).toEqual([]);
+  expect(site.cluster.received).toEqual([]);
 });
 
 test('a link is exchanged for an HttpOnly, SameSite cookie', async () => {
@@ -62,7 +62,7 @@ test('unknown host names and foreign origins are refused', async () => {
   expect(await site.ask('/live', { headers: { cookie, origin: 'http://evil.example' } })).toMatchObject({
     status: 403,
   });
-  expect(site.cluster.told).toEqual([]);
+  expect(site.cluster.received).toEqual([]);
 });
 
 test('a read-only link shows everything and allows no commands', async () => {
@@ -81,7 +81,7 @@ test('a read-only link shows everything and allows no commands', async () => {
     status: 403,
     body: { detail: expect.stringContaining('read-only') },
   });
-  expect(site.cluster.told.filter(({ kind }) => kind !== 'explain')).toEqual([]);
+  expect(site.cluster.received.filter(({ kind }) => kind !== 'explain')).toEqual([]);
 });
 
 test('running the doctor checks requires a link that allows commands', async () => {
@@ -109,21 +109,21 @@ test('a failed simulation reports the reason', async () => {
 test('a fence requires typing the node name, as at the terminal', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
-  const words = ['picket', 'fence', 'node2'];
-  expect(await site.post('/orders', { words }, cookie)).toMatchObject({
+  const message = ['picket', 'fence', 'node2'];
+  expect(await site.post('/orders', { words: message }, cookie)).toMatchObject({
     status: 200,
     body: {
       question: { name: 'node2', text: 'node2 will be powered off and on again. It owns service:db.' },
     },
   });
   for (const answer of ['yes', 'node1'])
-    expect(await site.post('/orders', { words, answer }, cookie)).toMatchObject({ status: 409 });
-  expect(site.cluster.told).toEqual([]);
-  expect(await site.post('/orders', { words, answer: 'node2' }, cookie)).toMatchObject({
+    expect(await site.post('/orders', { words: message, answer }, cookie)).toMatchObject({ status: 409 });
+  expect(site.cluster.received).toEqual([]);
+  expect(await site.post('/orders', { words: message, answer: 'node2' }, cookie)).toMatchObject({
     body: { question: null },
   });
-  const told = await until('picketd has the command', () => site.cluster.told[0]);
-  expect(told).toEqual({ kind: 'fence', node: 'node2', action: 'reboot' });
+  const reports = await until('picketd has the command', () => site.cluster.received[0]);
+  expect(reports).toEqual({ kind: 'fence', node: 'node2', action: 'reboot' });
 });
 
 test("a command runs in the background under the link owner's name, and its result is shown", async () => {
@@ -139,8 +139,8 @@ test("a command runs in the background under the link owner's name, and its resu
       steps: [{ command: ['picket', 'online', 'node2'] }],
     };
   };
-  const words = ['picket', 'migrate', 'vm:guest1', 'node2'];
-  expect(await site.post('/orders', { words }, cookie)).toMatchObject({ body: { question: null } });
+  const message = ['picket', 'migrate', 'vm:guest1', 'node2'];
+  expect(await site.post('/orders', { words: message }, cookie)).toMatchObject({ body: { question: null } });
   const { orders } = await site.live(cookie, (live) => live.orders.length > 0);
   expect(orders).toMatchObject([{ line: 'picket migrate vm:guest1 node2', who: 'erika', state: 'running' }]);
   done.resolve();
@@ -149,7 +149,7 @@ test("a command runs in the background under the link owner's name, and its resu
     'vm:guest1: node2 is in standby: ',
     { line: 'picket online node2', words: ['picket', 'online', 'node2'], given: true },
   ]);
-  expect(site.cluster.told).toEqual([
+  expect(site.cluster.received).toEqual([
     { kind: 'service', verb: 'migrate', service: 'vm:guest1', node: 'node2', who: 'erika' },
   ]);
 });
@@ -158,8 +158,8 @@ test('oversized and malformed requests are rejected', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
   expect(await site.post('/orders', { words: ['x'.repeat(10_000)] }, cookie)).toMatchObject({ status: 413 });
-  for (const words of [[], 'picket lock', [1], ['']])
-    expect(await site.post('/orders', { words }, cookie)).toMatchObject({ status: 400 });
+  for (const message of [[], 'picket lock', [1], ['']])
+    expect(await site.post('/orders', { words: message }, cookie)).toMatchObject({ status: 400 });
   for (const line of [
     'rm -rf /',
     'picket config push /x',
@@ -179,7 +179,7 @@ test('oversized and malformed requests are rejected', async () => {
     'GET http://[ HTTP/1.1\r\nHost: [\r\nConnection: close\r\n\r\n',
   ])
     expect(await raw(site.port, text)).not.toContain('200 OK');
-  expect(site.cluster.told).toEqual([]);
+  expect(site.cluster.received).toEqual([]);
   expect(await site.ask('/')).toMatchObject({ status: 200 });
 });
 

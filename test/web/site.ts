@@ -50,7 +50,7 @@ const HOUR = 3_600_000;
 export async function openPage(clock: Clock = createClock()): Promise<Site> {
   const served = await serve();
   const ports = { files: createFiles(), random: createRandom(), clock, log: SILENT };
-  const access = await openAccess(join(served.folder, 'links'), ports);
+  const access = await openAccess(join(served.directory, 'links'), ports);
   const client = createControlClient(served.socketPath);
   const server = await openSite({
     place: { scheme: 'http', isOurs: isLoopback },

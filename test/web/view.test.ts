@@ -8,11 +8,11 @@ import { richTextOf } from '#src/views/web/rich-text.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
 
-const plain = (words: RichText): string =>
-  words.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
+const plain = (message: RichText): string =>
+  message.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
 
 /** A problem as plain lines of text. */
-const told = ({ tone, what, ways }: Trouble): readonly string[] => [
+const reports = ({ tone, what, ways }: Trouble): readonly string[] => [
   `${tone}: ${plain(what)}`,
   ...ways.map(({ title, text }) => `${title} ${plain(text)}`.trimStart()),
 ];
@@ -25,7 +25,7 @@ test('the lost node comes first with its remedy, followed by earlier failures', 
     '1 service failed: service:old',
     expect.stringMatching(/^no redundancy: node2 offline since/),
   ]);
-  expect(view.troubles.map(told)).toEqual([
+  expect(view.troubles.map(reports)).toEqual([
     [
       'bad: node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
       'Until: the next try, in 4 s, succeeds',
@@ -70,7 +70,7 @@ test('a node that was fenced because of a full disk is not expected to rejoin au
     why: 'cannot write /var/lib/picket/ledger: no space left on device (ENOSPC)',
   };
   const { troubles } = pageView({ ...status, nodes, lastFailover, waits: [], advice: [] }, []);
-  expect(troubles.flatMap(told)).toContainEqual(
+  expect(troubles.flatMap(reports)).toContainEqual(
     expect.stringMatching(/its disk was full.*\[picket status\]/),
   );
 });
@@ -159,8 +159,8 @@ test('an earlier failover is described like the most recent one', () => {
 
 test('commands are matched in full, and a command that the text does not mention is appended', () => {
   const steps = [picket('enable', 'service:web'), picket('enable', 'service:web2'), picket('unlock')];
-  const words = richTextOf('try picket enable service:web2, then picket enable service:web.', steps);
-  expect(plain(words)).toBe(
+  const message = richTextOf('try picket enable service:web2, then picket enable service:web.', steps);
+  expect(plain(message)).toBe(
     'try [picket enable service:web2], then [picket enable service:web].[picket unlock]',
   );
   const [, command] = richTextOf('on node2: systemctl start picket', [
@@ -209,7 +209,7 @@ test('a completed failover is listed for an hour with follow-up commands, and is
       [],
     );
   expect(after(60_000).tone).toBe('good');
-  expect(after(60_000).troubles.map(told)).toEqual([
+  expect(after(60_000).troubles.map(reports)).toEqual([
     [
       expect.stringMatching(/^plain: node2 stopped responding/),
       expect.stringMatching(/rejoined at.*\[picket why node2\].*\[journalctl /),

@@ -72,8 +72,8 @@ describe('a syntax error reports its position and the expected input', () => {
     ],
     ['power off node2 at 100h', 'at most 24h after the start'],
     ['', 'empty event'],
-  ])('%j', (text, words) => {
-    expect(refused(text)).toContain(words);
+  ])('%j', (text, message) => {
+    expect(refused(text)).toContain(message);
   });
 
   test('or, for an unknown first word, how to list all events', () => {
@@ -91,8 +91,8 @@ test('every form is parsed with the names from a file, regardless of whitespace'
     TARGET: '10.0.0.254',
     CHECK: 'lan',
   };
-  const written = FORMS.map(({ syntax: words }) =>
-    words
+  const written = FORMS.map(({ syntax: message }) =>
+    message
       .split(' ')
       .map((word) => (word in names ? names[word as keyof typeof names] : word))
       .join(' '),
@@ -112,7 +112,7 @@ test('every form is parsed with the names from a file, regardless of whitespace'
 
 test('any text is either parsed or rejected with a message', () => {
   const word = fc.constantFrom(
-    ...FORMS.flatMap(({ syntax: words }) => words.split(' ')),
+    ...FORMS.flatMap(({ syntax: message }) => message.split(' ')),
     'node1',
     'web',
     'at',
@@ -121,8 +121,8 @@ test('any text is either parsed or rejected with a message', () => {
     '\u0000',
   );
   fc.assert(
-    fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 8 }), (words) => {
-      expect(refused(words.join(' ')).length).toBeGreaterThan(0);
+    fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 8 }), (message) => {
+      expect(refused(message.join(' ')).length).toBeGreaterThan(0);
     }),
     { numRuns: 300 },
   );

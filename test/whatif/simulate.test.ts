@@ -1,7 +1,7 @@
 /** The predictions of `picket simulate` for small clusters: where services end up, and what an operator must do. */
 import { describe, expect, test } from 'vitest';
 import type { Today } from '#src/sim/whatif/today.ts';
-import { clusterXml, played, read, serviceOf, told } from './support.ts';
+import { clusterXml, read, serviceOf, simulated, timelineText } from './support.ts';
 
 const TWO_OUTLETS = {
   fence: (node: number) =>
@@ -28,7 +28,7 @@ function today(services: Readonly<Record<string, string>>, away: readonly string
 
 describe('a node that loses power', () => {
   test('is fenced, and its services start on the peer', async () => {
-    const result = await played({}, ['power off node1 at 10s']);
+    const result = await simulated({}, ['power off node1 at 10s']);
     const moved = result.services.filter(({ before }) => before === 'node1');
     expect(moved.length).toBeGreaterThan(0);
     for (const { after, lost, down } of moved) {
@@ -36,12 +36,12 @@ describe('a node that loses power', () => {
       expect(down).toBeGreaterThan(5_000);
     }
     for (const { down } of result.services.filter(({ before }) => before === 'node2')) expect(down).toBe(0);
-    const [asked, ...rest] = told(result).filter((line) => !line.startsWith('fence.'));
+    const [asked, ...rest] = timelineText(result).filter((line) => !line.startsWith('fence.'));
     expect([asked, ...rest.slice(0, 2)]).toEqual(['event', 'peer.dead node1', 'node.fenced node1']);
   });
 
   test('together with its BMC needs an operator if there is no other fence method', async () => {
-    const result = await played({}, ['unplug node1']);
+    const result = await simulated({}, ['unplug node1']);
     const stuck = result.services.filter(({ before }) => before === 'node1');
     expect(stuck.length).toBeGreaterThan(0);
     for (const { lost, why } of stuck) {
@@ -53,18 +53,18 @@ describe('a node that loses power', () => {
   });
 
   test('is fenced through its PDU outlets only if all of them work', async () => {
-    const result = await played(TWO_OUTLETS, ['unplug node1']);
+    const result = await simulated(TWO_OUTLETS, ['unplug node1']);
     expect(result.services.filter(({ lost }) => lost)).toEqual([]);
-    const one = await played(TWO_OUTLETS, ['fence device pdu2 fails', 'unplug node1']);
+    const one = await simulated(TWO_OUTLETS, ['fence device pdu2 fails', 'unplug node1']);
     expect(one.services.filter(({ lost }) => lost).length).toBeGreaterThan(0);
   });
 });
 
 test('losing one of two links is harmless, and losing both causes a fence race that one node wins', async () => {
-  const one = await played({}, ['cut link sn']);
+  const one = await simulated({}, ['cut link sn']);
   expect(one.services.filter(({ down }) => down > 0)).toEqual([]);
   expect(one.nodes.map(({ standing }) => standing)).toEqual(['member', 'member']);
-  const both = await played({}, ['cut all links']);
+  const both = await simulated({}, ['cut all links']);
   expect(both.story.filter(({ name }) => name === 'node.fenced')).toHaveLength(1);
   expect(both.services.filter(({ lost, twice }) => lost || twice)).toEqual([]);
 });
@@ -72,15 +72,15 @@ test('losing one of two links is harmless, and losing both causes a fence race t
 describe('a service', () => {
   test('with an address on a network that its node has lost moves to the peer', async () => {
     const rm = '<service name="web"><ip address="10.0.0.80/24"/></service>';
-    const result = await played({ rm }, ['cut link lan of node1']);
+    const result = await simulated({ rm }, ['cut link lan of node1']);
     expect(serviceOf(result, 'service:web')).toMatchObject({ before: 'node1', after: 'node2', lost: false });
     const deaf = rm.replace('/24"', '/24" monitor_link="no"');
-    const other = await played({ rm: deaf }, ['cut link lan of node1']);
+    const other = await simulated({ rm: deaf }, ['cut link lan of node1']);
     expect(serviceOf(other, 'service:web')).toMatchObject({ after: 'node1', down: 0 });
   });
 
   test('that fails is restarted in place', async () => {
-    const result = await played({}, ['web fails']);
+    const result = await simulated({}, ['web fails']);
     const { before, after, down } = serviceOf(result, 'service:web');
     expect(after).toBe(before);
     expect(down).toBeGreaterThan(0);
@@ -88,16 +88,16 @@ describe('a service', () => {
 
   test('that no longer starts on its node moves to the peer, and is down if it starts nowhere', async () => {
     const there = today({ 'service:web': 'node1', 'vm:web0': 'node1' });
-    const moved = await played({}, ['web does not start on node1'], there);
+    const moved = await simulated({}, ['web does not start on node1'], there);
     expect(serviceOf(moved, 'service:web')).toMatchObject({ before: 'node1', after: 'node2' });
-    const stuck = serviceOf(await played({}, ['web does not start'], there), 'service:web');
+    const stuck = serviceOf(await simulated({}, ['web does not start'], there), 'service:web');
     expect(stuck).toMatchObject({ before: 'node1', after: null, lost: true });
     expect(stuck.why.join('; ')).toContain('simulated start failure');
   });
 
   test('that cannot be stopped needs an operator', async () => {
     const there = today({ 'service:web': 'node1', 'vm:web0': 'node1' });
-    const result = await played({}, ['web does not stop', 'standby node1'], there);
+    const result = await simulated({}, ['web does not stop', 'standby node1'], there);
     expect(serviceOf(result, 'service:web')).toMatchObject({ after: 'node1', state: 'failed', lost: true });
     expect(result.todo.flatMap(({ steps }) => steps.map(({ command }) => command.join(' ')))).toContain(
       'picket disable service:web',
@@ -106,7 +106,7 @@ describe('a service', () => {
 
   test('that migrates is never down', async () => {
     const there = today({ 'service:web': 'node1', 'vm:web0': 'node1' });
-    const result = await played({}, ['migrate web0 to node2'], there);
+    const result = await simulated({}, ['migrate web0 to node2'], there);
     expect(serviceOf(result, 'vm:web0')).toMatchObject({ before: 'node1', after: 'node2', down: 0 });
   });
 
@@ -123,11 +123,11 @@ describe('a service', () => {
 
 test('the simulation starts from the current state of the cluster', async () => {
   const there = today({ 'service:web': 'disabled', 'vm:web0': 'node2' });
-  const result = await played({}, ['power off node2'], there);
+  const result = await simulated({}, ['power off node2'], there);
   expect(result.notes).toEqual([]);
   expect(serviceOf(result, 'service:web')).toMatchObject({ before: null, after: null, lost: false, down: 0 });
   expect(serviceOf(result, 'vm:web0')).toMatchObject({ before: 'node2', after: 'node1' });
-  const alone = await played(
+  const alone = await simulated(
     {},
     ['node2 crashes'],
     today({ 'service:web': 'node2', 'vm:web0': 'node2' }, ['node1']),
@@ -138,7 +138,7 @@ test('the simulation starts from the current state of the cluster', async () => 
 
 test('the same file and events give the same result, and no password is in it', async () => {
   const events = ['cut all links of node1 at 5s', 'web fails at 5s'];
-  const [one, other] = [await played(TWO_OUTLETS, events), await played(TWO_OUTLETS, events)];
+  const [one, other] = [await simulated(TWO_OUTLETS, events), await simulated(TWO_OUTLETS, events)];
   expect(other).toEqual(one);
   expect(JSON.stringify(one)).not.toContain('geheim');
 });

@@ -61,7 +61,7 @@ export function read(xml: string): ClusterConfig {
   return config;
 }
 
-export function played(written: Written, events: readonly string[], today?: Today): Promise<Simulated> {
+export function simulated(written: Written, events: readonly string[], today?: Today): Promise<Simulated> {
   const config = read(clusterXml(written));
   return simulate({ config, today, events: readEvents(events, config) });
 }
@@ -73,8 +73,8 @@ export function serviceOf({ services }: Simulated, id: string): ServiceOutcome {
 }
 
 /** The names of the events in the timeline, in order. */
-export function told({ story }: Simulated): readonly string[] {
-  return story.map(({ name, node = '', service = '' }) =>
+export function timelineText({ story: timeline }: Simulated): readonly string[] {
+  return timeline.map(({ name, node = '', service = '' }) =>
     `${name} ${service === '' ? node : service}`.trim(),
   );
 }

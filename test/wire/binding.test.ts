@@ -2,18 +2,18 @@
 import { expect, test } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
 import { BIND_RETRY_MS, createBinding } from '#src/wire/binding.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 /** Advances the clock and waits for the resulting work. */
-async function pass(clock: ReturnType<typeof handClock>): Promise<void> {
+async function pass(clock: ReturnType<typeof manualClock>): Promise<void> {
   clock.advance(BIND_RETRY_MS);
   await new Promise((done) => setImmediate(done));
 }
 
 /** `answers` holds the current bind result for each link. */
 function bound(answers: ('ok' | 'EADDRNOTAVAIL' | 'EADDRINUSE' | 'EACCES')[]) {
-  const clock = handClock();
+  const clock = manualClock();
   const open = new Set<number>();
   const binding = createBinding({
     count: answers.length,

@@ -12,15 +12,15 @@ import {
 } from '#src/wire/frames.ts';
 import { picket } from '#src/wire/messages.js';
 import { member } from '../membership/support/samples.ts';
-import { epoch, incarnation, ledgerRecord, members, nodeId, words } from './support.ts';
+import { epoch, incarnation, ledgerRecord, members, nodeId, shortText } from './support.ts';
 
 const ledger = fc.array(ledgerRecord, { maxLength: 8 });
 const version = fc.nat();
 const state = fc.constantFrom('stopped', 'running', 'may-run');
 const part = fc.record({
-  resource: words,
+  resource: shortText,
   state: fc.constantFrom('stopped' as const, 'retried' as const, 'may-run' as const),
-  why: words,
+  why: shortText,
 });
 const type = <T extends string>(name: T): fc.Arbitrary<T> => fc.constant(name);
 
@@ -33,7 +33,7 @@ const request: fc.Arbitrary<Request> = fc.oneof(
     type: type('perform'),
     epoch,
     version,
-    service: words,
+    service: shortText,
     operation: fc.constantFrom(
       'start',
       'stop',
@@ -44,16 +44,16 @@ const request: fc.Arbitrary<Request> = fc.oneof(
       'convalesce',
     ),
   }),
-  fc.record({ type: type('report'), epoch, service: words, resource: words, reason: words }),
+  fc.record({ type: type('report'), epoch, service: shortText, resource: shortText, reason: shortText }),
   fc.record({
     type: type('report'),
     epoch,
-    service: words,
-    resource: words,
-    reason: words,
+    service: shortText,
+    resource: shortText,
+    reason: shortText,
     partial: fc.array(part),
   }),
-  fc.record({ type: type('forward'), command: words, argument: words }),
+  fc.record({ type: type('forward'), command: shortText, argument: shortText }),
   fc.record({ type: type('confirm'), epoch }),
   fc.record({ type: type('restarting') }),
   fc.record({ type: type('configure'), epoch, step: fc.string(), argument: fc.string() }),
@@ -61,15 +61,15 @@ const request: fc.Arbitrary<Request> = fc.oneof(
     type: type('fence'),
     epoch,
     version,
-    id: words,
+    id: shortText,
     node: nodeId,
     step: fc.constantFrom('off', 'power-on'),
     action: fc.constantFrom('configured', 'off', 'reboot'),
-    method: words,
+    method: shortText,
   }),
 );
 
-const services = fc.array(fc.record({ service: words, state, reason: words }), { maxLength: 8 });
+const services = fc.array(fc.record({ service: shortText, state, reason: shortText }), { maxLength: 8 });
 const reply: fc.Arbitrary<Reply> = fc.oneof(
   fc.record({
     type: type('accept'),
@@ -81,18 +81,18 @@ const reply: fc.Arbitrary<Reply> = fc.oneof(
   }),
   fc.record({ type: type('installed'), epoch }),
   fc.record({ type: type('replicated'), epoch, version }),
-  fc.record({ type: type('performed'), epoch, ok: fc.boolean(), reason: words, state }),
+  fc.record({ type: type('performed'), epoch, ok: fc.boolean(), reason: shortText, state }),
   fc.record({ type: type('done') }),
-  fc.record({ type: type('refused'), reason: words, promised: version }),
-  fc.record({ type: type('forwarded'), result: words }),
+  fc.record({ type: type('refused'), reason: shortText, promised: version }),
+  fc.record({ type: type('forwarded'), result: shortText }),
   fc.record({
     type: type('fenced'),
     epoch,
     ok: fc.boolean(),
-    reason: words,
-    device: words,
-    method: words,
-    evidence: words,
+    reason: shortText,
+    device: shortText,
+    method: shortText,
+    evidence: shortText,
     verified: fc.boolean(),
     powerOn: fc.boolean(),
     agentMs: nodeId,
@@ -102,8 +102,8 @@ const reply: fc.Arbitrary<Reply> = fc.oneof(
 
 const hello: fc.Arbitrary<Hello> = fc.record({
   type: type('hello'),
-  cluster: words,
-  version: words,
+  cluster: shortText,
+  version: shortText,
   abilities: fc.constantFrom([], ['refuses-unknown'] as const),
 });
 

@@ -117,7 +117,7 @@ describe('a session', () => {
     };
     const [one, two] = await connected({}, { handle });
     const open = one.remoteOf(2);
-    const inHand = one.request(member(2), ASK, 5_000);
+    const inProgress = one.request(member(2), ASK, 5_000);
     const later = { type: 'perform', epoch: epoch(1), version: 1, service: 'web', operation: 'defrost' };
     expect(await one.request(member(2), later as unknown as Request, 5_000)).toEqual({
       type: 'refused',
@@ -125,7 +125,7 @@ describe('a session', () => {
       promised: 0,
     });
     first.resolve();
-    await expect(inHand).rejects.toThrow('node 2 sent a reply that requires a newer version of Picket');
+    await expect(inProgress).rejects.toThrow('node 2 sent a reply that requires a newer version of Picket');
     expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
     expect([one.remoteOf(2), two.openTo(1)]).toEqual([open, member(1).incarnation]);
   });

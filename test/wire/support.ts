@@ -5,7 +5,7 @@ import type { Echo, Epoch, Heartbeat, Incarnation, LedgerRecord, Member } from '
 const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 export const nodeId = fc.integer({ min: 1, max: 255 });
-export const words = fc.string({ maxLength: 40 });
+export const shortText = fc.string({ maxLength: 40 });
 
 export const incarnation: fc.Arbitrary<Incarnation> = fc.record({
   boot: fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('hex')),

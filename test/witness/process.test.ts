@@ -147,10 +147,10 @@ test('a node of another cluster gets no answer', async () => {
 });
 
 test.each([
-  { args: [], code: 2, said: '--cluster is required' },
-  { args: ['--cluster', 'a', '--port', '0'], code: 2, said: '--port must be between 1 and 65535' },
-  { args: ['--cluster', 'a', '--key', '/nowhere/key'], code: 78, said: 'key file /nowhere/key is missing' },
-])('invalid settings are reported in one line: $said', async ({ args, code, said: output }) => {
+  { args: [], code: 2, output: '--cluster is required' },
+  { args: ['--cluster', 'a', '--port', '0'], code: 2, output: '--port must be between 1 and 65535' },
+  { args: ['--cluster', 'a', '--key', '/nowhere/key'], code: 78, output: 'key file /nowhere/key is missing' },
+])('invalid settings are reported in one line: $output', async ({ args, code, output }) => {
   const failure = await run(PROGRAM, args).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code, stderr: expect.stringContaining(`picket-witness: ${output}`) });
   expect((failure as { stderr: string }).stderr.trimEnd().split('\n')).toHaveLength(1);

@@ -105,7 +105,7 @@ describe('the vote', () => {
       after: fc.integer({ min: 1, max: LEASE }),
       node: fc.integer({ min: 1, max: 2 }),
       // The node forms a new view alone, or keeps its current view.
-      anew: fc.boolean(),
+      restarted: fc.boolean(),
     });
     fc.assert(
       fc.property(fc.array(request, { maxLength: 40 }), (requests) => {
@@ -113,7 +113,7 @@ describe('the vote', () => {
         let highest = 0;
         let held: Holder | undefined;
         const counts = new Map<number, { readonly number: number; readonly until: number }>();
-        for (const { after, node, anew } of requests) {
+        for (const { after, node, restarted: anew } of requests) {
           now += after;
           const own = counts.get(node);
           // Each partition continues alone with its own state.

@@ -7,7 +7,7 @@ const all = names.length === 0;
 const { trials, summary } = await runSabotages(all ? ['all'] : names, {
   jobs: 1,
   forgetSeeds: true,
-  told: (line) => console.log(line),
+  onProgress: (line) => console.log(line),
 });
 const found = trials.flatMap(({ name, seed }) => (seed === undefined ? [] : [[name, seed] as const]));
 const kept = new Map([...(all ? [] : Object.entries(readSeeds())), ...found]);

@@ -15,7 +15,7 @@ export interface SabotageOptions {
   /** Ignores seeds.json and starts at seed 1. */
   readonly forgetSeeds?: boolean;
   /** Called with the result line of each finished sabotage. */
-  readonly told?: (line: string) => void;
+  readonly onProgress?: (line: string) => void;
 }
 
 /** The last line of `npm run sim -- --sabotage`. */
@@ -47,7 +47,7 @@ export async function runSabotages(
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const trial = await tryOne(next, seeds[next.name]);
       trials.push(trial);
-      options.told?.(trialLine(trial));
+      options.onProgress?.(trialLine(trial));
     }
   };
   await Promise.all(Array.from({ length: options.jobs ?? 1 }, work));

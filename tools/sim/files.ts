@@ -21,7 +21,7 @@ export interface FileOutcome extends ScenarioOutcome {
 }
 
 /** Runs a scenario file. Throws ScenarioError if the file cannot be read or parsed. */
-export async function playFile(path: string, options?: WorldOptions): Promise<FileOutcome> {
+export async function runFile(path: string, options?: WorldOptions): Promise<FileOutcome> {
   const scenario = parseScenario(read(path), path, (name) => {
     const found = clustersOf(path).find((directory) => readdirSync(directory).includes(name));
     return found === undefined ? undefined : readFileSync(join(found, name), 'utf8');
@@ -35,14 +35,14 @@ export async function playFile(path: string, options?: WorldOptions): Promise<Fi
 }
 
 /** Runs the given files, or all files if `paths` is empty. Resolves with the exit code. */
-export async function playFiles(
+export async function runFiles(
   paths: readonly string[],
   { update }: { readonly update: boolean },
 ): Promise<number> {
   let bad = 0;
   for (const path of paths.length === 0 ? scenarioFiles() : paths) {
     try {
-      const { complaints, violation, refuted, log } = await playFile(path);
+      const { complaints, violation, refuted, log } = await runFile(path);
       const isRecorded = update && violation === undefined && refuted.length === 0;
       if (isRecorded && complaints.length > 0) {
         writeFileSync(path, withExpected(read(path), log));

@@ -31,7 +31,7 @@ export interface Asked {
 }
 
 /** A worker's reply. */
-export interface Played extends Outcome {
+export interface SeedResult extends Outcome {
   readonly seed: number;
 }
 
@@ -61,11 +61,11 @@ interface Totals {
   migrations: number;
   startsRefused: number;
   readonly faults: Map<string, number>;
-  readonly broken: Played[];
+  readonly broken: SeedResult[];
 }
 
 /** Runs the seeds and reports violations. Resolves with the exit code. */
-export async function playSeeds(options: SeedOptions): Promise<number> {
+export async function runSeeds(options: SeedOptions): Promise<number> {
   const began = performance.now();
   const totals: Totals = {
     seeds: 0,
@@ -99,7 +99,7 @@ export async function playSeeds(options: SeedOptions): Promise<number> {
   await Promise.all(workers).finally(() => clearInterval(progress));
   const wallSeconds = (performance.now() - began) / 1000;
   totals.broken.sort((a, b) => a.seed - b.seed);
-  for (const played of totals.broken.slice(0, SHOWN)) await show(played, options);
+  for (const result of totals.broken.slice(0, SHOWN)) await show(result, options);
   console.log(summary(totals, wallSeconds));
   return totals.broken.length === 0 ? 0 : 1;
 }
@@ -114,27 +114,27 @@ async function work(options: SeedOptions, take: () => number | undefined, totals
       worker = undefined;
     }
     worker ??= fork(new URL('../sim-worker.ts', import.meta.url), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
-    const played = await ask(worker, { seed, nodes: options.nodes, trace: options.trace });
-    if (played.violation?.rule === 'hang') {
+    const result = await ask(worker, { seed, nodes: options.nodes, trace: options.trace });
+    if (result.violation?.rule === 'hang') {
       worker.kill('SIGKILL');
       worker = undefined;
     }
-    count(totals, played);
-    if (options.trace) console.log(simulation(played, options.nodes));
-    if (played.violation === undefined) continue;
-    const { rule, at, detail: what } = played.violation;
+    count(totals, result);
+    if (options.trace) console.log(simulation(result, options.nodes));
+    if (result.violation === undefined) continue;
+    const { rule, at, detail: what } = result.violation;
     console.log(`seed ${seed}: ${rule} broken at ${(at / 1000).toFixed(1)}s: ${what}`);
   }
   worker?.disconnect();
 }
 
-function ask(worker: ChildProcess, asked: Asked): Promise<Played> {
+function ask(worker: ChildProcess, asked: Asked): Promise<SeedResult> {
   return new Promise((resolve) => {
-    const done = (played: Played): void => {
+    const done = (result: SeedResult): void => {
       clearTimeout(timer);
       worker.off('message', done);
       worker.off('exit', died);
-      resolve(played);
+      resolve(result);
     };
     const died = (code: number | null, signal: string | null): void =>
       done(hung(asked.seed, `the worker exited (${signal ?? `exit code ${code}`})`));
@@ -163,7 +163,7 @@ function cpuMs({ pid }: ChildProcess): number {
   }
 }
 
-function hung(seed: number, what: string): Played {
+function hung(seed: number, what: string): SeedResult {
   return {
     seed,
     violation: { rule: 'hang', at: 0, detail: what },
@@ -174,7 +174,7 @@ function hung(seed: number, what: string): Played {
   };
 }
 
-function count(totals: Totals, { faults, counts, simulatedMs, ...played }: Played): void {
+function count(totals: Totals, { faults, counts, simulatedMs, ...result }: SeedResult): void {
   totals.seeds += 1;
   totals.simulatedMs += simulatedMs;
   totals.failovers += counts.failovers;
@@ -183,7 +183,7 @@ function count(totals: Totals, { faults, counts, simulatedMs, ...played }: Playe
   for (const [kind, number] of Object.entries(faults)) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + number);
   }
-  if (played.violation !== undefined) totals.broken.push({ faults, counts, simulatedMs, ...played });
+  if (result.violation !== undefined) totals.broken.push({ faults, counts, simulatedMs, ...result });
 }
 
 function progressLine({ seeds, simulatedMs, failovers, broken }: Totals, began: number): string {
@@ -210,12 +210,12 @@ function simulationOf(seed: number, nodes: number | undefined): Simulation {
   return randomSimulation(seed, nodes === undefined ? {} : { nodes });
 }
 
-function simulation({ seed, log }: Played, nodes: number | undefined): string {
+function simulation({ seed, log }: SeedResult, nodes: number | undefined): string {
   return `${printSimulation(simulationOf(seed, nodes), `Seed ${seed}.`)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
 }
 
 /** Prints the smallest scenario found that violates the same rule, and the end of its log. */
-async function show({ seed, violation }: Played, { nodes, shrinkSeconds }: SeedOptions): Promise<void> {
+async function show({ seed, violation }: SeedResult, { nodes, shrinkSeconds }: SeedOptions): Promise<void> {
   if (violation === undefined || violation.rule === 'hang') return;
   const end = performance.now() + 1_000 * shrinkSeconds;
   const small = await shrink(simulationOf(seed, nodes), {

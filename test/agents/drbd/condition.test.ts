@@ -37,9 +37,9 @@ describe('a resource may become Primary', () => {
   });
 
   test('next to another Primary only if two Primaries are requested', () => {
-    const beside = { ...WELL, connections: [{ ...PEER, peerRole: 'Primary' }] };
-    expect(mayPromote(beside, true)).toEqual({ kind: 'yes' });
-    expect(mayPromote({ ...beside, disks: ['Inconsistent'] }, true).kind).toBe('no');
+    const secondary = { ...WELL, connections: [{ ...PEER, peerRole: 'Primary' }] };
+    expect(mayPromote(secondary, true)).toEqual({ kind: 'yes' });
+    expect(mayPromote({ ...secondary, disks: ['Inconsistent'] }, true).kind).toBe('no');
   });
 });
 
@@ -80,8 +80,8 @@ describe('a device in use', () => {
     ['is StandAlone', { connections: [] }, 'drbdadm connect --discard-my-data r0'],
     ['is not replicated', { connections: [AWAY] }, 'the peer is not connected (Connecting)'],
     ['is frozen', { suspended: ['fencing'] }, 'I/O is suspended (fencing)'],
-  ])('%s', (_what, state, words) => {
-    expect(used(state)?.reason).toContain(words);
+  ])('%s', (_what, state, message) => {
+    expect(used(state)?.reason).toContain(message);
   });
 
   test('is being resynced', () => {

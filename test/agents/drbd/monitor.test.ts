@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 test('an unresponsive DRBD does not stop the resources that use it', async () => {
-  const clock = handClock();
+  const clock = manualClock();
   const commands = { run: () => new Promise(() => {}), follow: () => () => {} };
-  const look = createDrbdAgent().monitor(
+  const check = createDrbdAgent().monitor(
     {
       resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0' } },
       ports: { clock, commands },
@@ -19,5 +19,5 @@ test('an unresponsive DRBD does not stop the resources that use it', async () =>
     0,
   );
   clock.advance(10_000);
-  expect(await look).toMatchObject({ status: 'degraded', reason: 'DRBD did not respond within 10s' });
+  expect(await check).toMatchObject({ status: 'degraded', reason: 'DRBD did not respond within 10s' });
 });

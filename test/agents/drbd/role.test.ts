@@ -11,10 +11,10 @@ const ALONE = 'r0 role:Secondary\n  disk:UpToDate\n  peer connection:Connecting\
 async function start(off: string): Promise<{ readonly ok: boolean; readonly promoted: boolean }> {
   let promoted = false;
   const run = ({ file, args }: Command): Promise<CommandOutcome> => {
-    const said = file === 'drbdsetup' && args[0] === 'status' ? ALONE : '';
+    const output = file === 'drbdsetup' && args[0] === 'status' ? ALONE : '';
     const isJson = args.includes('--json');
     if (args[0] === 'primary') promoted = true;
-    const outcome = { kind: 'exited', code: isJson ? 20 : 0, stdout: isJson ? '' : said, stderr: '' };
+    const outcome = { kind: 'exited', code: isJson ? 20 : 0, stdout: isJson ? '' : output, stderr: '' };
     return Promise.resolve(outcome as unknown as CommandOutcome);
   };
   const texts = new Map([

@@ -17,7 +17,7 @@ function resource(name: string, done?: number): DrbdResource {
 function followed() {
   const timeline = createTimeline();
   const clock = createClock(timeline, () => 0, { over: false });
-  const state = { looks: 0, followers: 0, done: undefined as number | undefined };
+  const state = { probes: 0, followers: 0, done: undefined as number | undefined };
   let line: (text: string) => void = () => {};
   let ended: (how: string) => void = () => {};
   const commands = {
@@ -31,7 +31,7 @@ function followed() {
   };
   const drbd = {
     query: () => {
-      state.looks += 1;
+      state.probes += 1;
       return Promise.resolve(NAMES.map((name) => resource(name, name === 'r0' ? state.done : undefined)));
     },
   };
@@ -56,7 +56,7 @@ test('thirty idle devices need one status query per hour, however often each is 
     await updateAll();
     await run(60_000);
   }
-  expect(state).toMatchObject({ looks: 1, followers: 1 });
+  expect(state).toMatchObject({ probes: 1, followers: 1 });
 });
 
 test('a change is reported once to each listener, and all listeners share one query', async () => {
@@ -71,7 +71,7 @@ test('a change is reported once to each listener, and all listeners share one qu
   for (let lines = 0; lines < 5; lines += 1) report();
   await run(100);
   await updateAll();
-  expect([reports, state.looks]).toEqual([1, 2]);
+  expect([reports, state.probes]).toEqual([1, 2]);
   leave();
   report();
   await run(100);
@@ -85,9 +85,9 @@ test('a changed device is queried again, and the others are cached', async () =>
   await watch.query('r1');
   report('change connection name:r0 peer-node-id:1 connection:Connecting');
   await watch.query('r1');
-  expect(state.looks).toBe(1);
+  expect(state.probes).toBe(1);
   await watch.query('r0');
-  expect(state.looks).toBe(2);
+  expect(state.probes).toBe(2);
 });
 
 test('without events, each round queries the status, and the event program is restarted', async () => {
@@ -95,7 +95,7 @@ test('without events, each round queries the status, and the event program is re
   die();
   await updateAll();
   await updateAll();
-  expect(state.looks).toBe(2);
+  expect(state.probes).toBe(2);
   await run(1_000);
   expect(state.followers).toBe(2);
 });

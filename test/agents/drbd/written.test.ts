@@ -28,11 +28,11 @@ test.each([
     '<service name="a"><drbd name="a"/></service>',
     'drbd "a": attribute "resource" is missing',
   ],
-])('%s', (_what, services, said) => {
+])('%s', (_what, services, output) => {
   const text = `<cluster name="lab" config_version="1"><fence_daemon allow_none="yes"/>
     <clusternodes><clusternode name="n1" nodeid="1" address="10.0.0.1"/></clusternodes>
     <rm>${services}</rm></cluster>`;
   const { problems } = loadConfig(text, 'cluster.xml', agents);
   const errors = problems.filter(({ severity }) => severity === 'error').map((one) => formatProblem(one));
-  expect(errors).toEqual(said === undefined ? [] : [expect.stringContaining(said)]);
+  expect(errors).toEqual(output === undefined ? [] : [expect.stringContaining(output)]);
 });

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { Operation } from '#src/agents/agent.ts';
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
 
 /** RFC 2544 reserves 198.18.0.0/15 for tests. Each run has its own network, as a killed run leaves interfaces. */
@@ -21,7 +21,7 @@ function run(...args: readonly string[]): string {
   return execFileSync('ip', args, { encoding: 'utf8' });
 }
 
-let bed: Bed;
+let fixture: Fixture;
 beforeAll(() => {
   run('link', 'add', HERE, 'type', 'veth', 'peer', 'name', THERE);
   for (const name of [HERE, THERE]) run('link', 'set', name, 'up');
@@ -32,16 +32,20 @@ afterAll(() => {
   run('link', 'delete', HERE);
 });
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
 afterEach(() => {
   for (const name of [HERE, THERE]) run('link', 'set', name, 'up');
-  bed.clear();
+  fixture.clear();
 });
 
 const at = (address: string, rest: Record<string, string> = {}): Operation => {
   const attributes = { address, ...rest };
-  return bed.operation({ timeout: 20_000, attributes, resource: { type: 'ip', name: address, attributes } });
+  return fixture.operation({
+    timeout: 20_000,
+    attributes,
+    resource: { type: 'ip', name: address, attributes },
+  });
 };
 
 const addresses = (): string => run('-brief', 'address', 'show', 'dev', HERE);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { Agent } from '#src/agents/agent.ts';
 import { preservingLocks } from '#src/agents/mapped/export-locks.ts';
 import { agents } from '#src/agents/registry.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 const FILES: Readonly<Record<string, string>> = {

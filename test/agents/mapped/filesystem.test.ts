@@ -5,37 +5,37 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { parseMounts } from '#src/agents/mapped/mount-table.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 const devices: string[] = [];
 const visitors: ChildProcess[] = [];
 
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
 afterEach(() => {
   for (const visitor of visitors.splice(0)) visitor.kill('SIGKILL');
   for (const mount of mounts().toReversed()) execFileSync('umount', ['--lazy', mount]);
   for (const device of devices.splice(0)) execFileSync('losetup', ['--detach', device]);
-  bed.clear();
+  fixture.clear();
 });
 
 /** The mounts below the test directory. */
 function mounts(): readonly string[] {
   const listed = parseMounts(readFileSync('/proc/self/mountinfo', 'utf8'));
-  return listed.map(({ path }) => path).filter((path) => path.startsWith(`${bed.folder}/`));
+  return listed.map(({ path }) => path).filter((path) => path.startsWith(`${fixture.directory}/`));
 }
 
 /** Starts a program with this working directory. */
 function visit(directory: string): ChildProcess {
-  const visitor = spawn('sleep', ['1000'], { cwd: bed.path(directory), stdio: 'ignore' });
+  const visitor = spawn('sleep', ['1000'], { cwd: fixture.path(directory), stdio: 'ignore' });
   visitors.push(visitor);
   return visitor;
 }
 
 function disk(name: string): string {
-  const image = bed.path(`${name}.img`);
+  const image = fixture.path(`${name}.img`);
   execFileSync('truncate', ['--size=8M', image]);
   execFileSync('mkfs.ext4', ['-q', image]);
   const device = execFileSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).trim();
@@ -50,7 +50,7 @@ function agentOf(type: string): Agent {
 }
 
 const of = (type: string, service: string, attributes: Record<string, string>, timeout = 20_000): Operation =>
-  bed.operation({ attributes, service, timeout, resource: { type, name: 'data', attributes } });
+  fixture.operation({ attributes, service, timeout, resource: { type, name: 'data', attributes } });
 
 describe('fs', () => {
   const fs = agentOf('fs');
@@ -58,13 +58,13 @@ describe('fs', () => {
   it('mounts, detects the mount, and unmounts; start and stop are idempotent', async () => {
     const operation = of('fs', 'service:web', {
       device: disk('a'),
-      mountpoint: bed.path('srv'),
+      mountpoint: fixture.path('srv'),
       fstype: 'ext4',
     });
     expect(await fs.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'not-running' });
     expect(await fs.start(operation)).toEqual({ ok: true });
     expect(await fs.start(operation)).toEqual({ ok: true });
-    expect(mounts()).toEqual([bed.path('srv')]);
+    expect(mounts()).toEqual([fixture.path('srv')]);
     expect(await fs.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
     expect(await fs.stop(operation)).toEqual({ ok: true });
     expect(await fs.stop(operation)).toEqual({ ok: true });
@@ -73,7 +73,7 @@ describe('fs', () => {
   });
 
   it('is detected and unmounted at a mount point that the agent interprets as a pattern', async () => {
-    const attributes = { device: disk('a'), mountpoint: bed.path('a[b] *'), fstype: 'ext4' };
+    const attributes = { device: disk('a'), mountpoint: fixture.path('a[b] *'), fstype: 'ext4' };
     const operation = of('fs', 'service:web', attributes);
     expect(await fs.start(operation)).toEqual({ ok: true });
     expect(await fs.monitor(operation, 0)).toEqual({ status: 'running', reason: '' });
@@ -91,18 +91,18 @@ describe('fs', () => {
   it('detects the type automatically, and mounts read-only if the options request it', async () => {
     const operation = of('fs', 'service:web', {
       device: disk('a'),
-      mountpoint: bed.path('srv'),
+      mountpoint: fixture.path('srv'),
       options: 'ro',
     });
     expect(await fs.start(operation)).toEqual({ ok: true });
-    expect(() => writeFileSync(bed.path('srv/file'), '')).toThrow(/EROFS/);
+    expect(() => writeFileSync(fixture.path('srv/file'), '')).toThrow(/EROFS/);
   });
 
   it('without force_unmount, a stop fails while the mount is in use, and kills no process', async () => {
     const operation = of(
       'fs',
       'service:web',
-      { device: disk('a'), mountpoint: bed.path('srv'), fstype: 'ext4' },
+      { device: disk('a'), mountpoint: fixture.path('srv'), fstype: 'ext4' },
       3_000,
     );
     await fs.start(operation);
@@ -110,11 +110,16 @@ describe('fs', () => {
     expect(await fs.stop(operation)).toMatchObject({ ok: false });
     expect(user.exitCode).toBeNull();
     expect(user.signalCode).toBeNull();
-    expect(mounts()).toEqual([bed.path('srv')]);
+    expect(mounts()).toEqual([fixture.path('srv')]);
   });
 
   it('with force_unmount, a stop kills the processes that use the mount', async () => {
-    const attributes = { device: disk('a'), mountpoint: bed.path('srv'), fstype: 'ext4', force_unmount: '1' };
+    const attributes = {
+      device: disk('a'),
+      mountpoint: fixture.path('srv'),
+      fstype: 'ext4',
+      force_unmount: '1',
+    };
     const operation = of('fs', 'service:web', attributes);
     await fs.start(operation);
     const user = visit('srv');
@@ -127,7 +132,7 @@ describe('fs', () => {
   it('reports why it cannot mount', async () => {
     const operation = of('fs', 'service:web', {
       device: '/dev/nowhere',
-      mountpoint: bed.path('srv'),
+      mountpoint: fixture.path('srv'),
       fstype: 'ext4',
     });
     expect(await fs.start(operation)).toMatchObject({
@@ -149,29 +154,27 @@ describe('fs', () => {
 describe('bind-mount', () => {
   it('mounts a directory at a second path', async () => {
     const agent = agentOf('bind-mount');
-    mkdirSync(bed.path('source'));
-    writeFileSync(bed.path('source/file'), '');
+    mkdirSync(fixture.path('source'));
+    writeFileSync(fixture.path('source/file'), '');
     const operation = of('bind-mount', 'service:web', {
-      source: bed.path('source'),
-      mountpoint: bed.path('seen'),
+      source: fixture.path('source'),
+      mountpoint: fixture.path('seen'),
     });
     expect(await agent.start(operation)).toEqual({ ok: true });
-    expect(readdirSync(bed.path('seen'))).toEqual(['file']);
+    expect(readdirSync(fixture.path('seen'))).toEqual(['file']);
     expect(await agent.stop(operation)).toEqual({ ok: true });
-    expect(existsSync(bed.path('source/file'))).toBe(true);
+    expect(existsSync(fixture.path('source/file'))).toBe(true);
   });
 });
 
 describe('another service on the same disk', () => {
   /** Starts a program in each directory, and returns the directories whose programs survive the stop. */
   async function leftAfter(stop: () => Promise<unknown>, directories: readonly string[]): Promise<string[]> {
-    const users = directories.map((directory) => ({ folder: directory, program: visit(directory) }));
+    const users = directories.map((directory) => ({ directory, program: visit(directory) }));
     expect(await stop()).toEqual({ ok: true });
     // Once a later signal has arrived, any earlier signal has arrived too.
     await Promise.all(users.map(({ program }) => signalled(program)));
-    return users
-      .filter(({ program }) => program.signalCode === 'SIGUSR1')
-      .map(({ folder: directory }) => directory);
+    return users.filter(({ program }) => program.signalCode === 'SIGUSR1').map(({ directory }) => directory);
   }
 
   function signalled(program: ChildProcess): Promise<void> {
@@ -182,43 +185,51 @@ describe('another service on the same disk', () => {
   }
 
   it('keeps its programs when a bind-mount with force_unmount stops', async () => {
-    const disks = of('fs', 'service:db', { device: disk('a'), mountpoint: bed.path('disk'), fstype: 'ext4' });
+    const disks = of('fs', 'service:db', {
+      device: disk('a'),
+      mountpoint: fixture.path('disk'),
+      fstype: 'ext4',
+    });
     expect(await agentOf('fs').start(disks)).toEqual({ ok: true });
-    mkdirSync(bed.path('disk/db'));
-    mkdirSync(bed.path('disk/www'));
+    mkdirSync(fixture.path('disk/db'));
+    mkdirSync(fixture.path('disk/www'));
     const www = of('bind-mount', 'service:www', {
-      source: bed.path('disk/www'),
-      mountpoint: bed.path('my data'),
+      source: fixture.path('disk/www'),
+      mountpoint: fixture.path('my data'),
       force_unmount: '1',
     });
     expect(await agentOf('bind-mount').start(www)).toEqual({ ok: true });
     const left = await leftAfter(() => agentOf('bind-mount').stop(www), ['disk/db', 'my data']);
     expect(left).toEqual(['disk/db']);
-    expect(mounts()).toEqual([bed.path('disk')]);
+    expect(mounts()).toEqual([fixture.path('disk')]);
   });
 
   it('keeps its own disk, whose name starts with the name of this disk', async () => {
     const [web, other] = ['vg-web', 'vg-web2'].map((name) => {
       // These are device mapper names. The kernel shows a device by the name that was passed to mount.
       const numbers = execFileSync('stat', ['--format=%Hr %Lr', disk(name)], { encoding: 'utf8' });
-      execFileSync('mknod', [bed.path(name), 'b', ...numbers.trim().split(' ')]);
-      const attributes = { device: bed.path(name), mountpoint: bed.path(`on-${name}`), fstype: 'ext4' };
+      execFileSync('mknod', [fixture.path(name), 'b', ...numbers.trim().split(' ')]);
+      const attributes = {
+        device: fixture.path(name),
+        mountpoint: fixture.path(`on-${name}`),
+        fstype: 'ext4',
+      };
       return of('fs', `service:${name}`, { ...attributes, force_unmount: '1' });
     }) as [Operation, Operation];
     for (const each of [web, other]) expect(await agentOf('fs').start(each)).toEqual({ ok: true });
     const left = await leftAfter(() => agentOf('fs').stop(web), ['on-vg-web', 'on-vg-web2']);
     expect(left).toEqual(['on-vg-web2']);
-    expect(mounts()).toEqual([bed.path('on-vg-web2')]);
+    expect(mounts()).toEqual([fixture.path('on-vg-web2')]);
   });
 
   it('a disk that is also mounted elsewhere is either free after the stop, or the stop fails', async () => {
     const fs = agentOf('fs');
-    const attributes = { device: disk('a'), mountpoint: bed.path('srv'), fstype: 'ext4' };
+    const attributes = { device: disk('a'), mountpoint: fixture.path('srv'), fstype: 'ext4' };
     const operation = of('fs', 'service:web', attributes);
     await fs.start(operation);
-    mkdirSync(bed.path('srv/b'));
-    mkdirSync(bed.path('seen'));
-    execFileSync('mount', ['--bind', bed.path('srv/b'), bed.path('seen')]);
+    mkdirSync(fixture.path('srv/b'));
+    mkdirSync(fixture.path('seen'));
+    execFileSync('mount', ['--bind', fixture.path('srv/b'), fixture.path('seen')]);
     const user = visit('seen');
     for (const _attempt of [1, 2])
       expect(await fs.stop({ ...operation, timeout: 2_000 })).toMatchObject({ ok: false });
@@ -233,7 +244,7 @@ describe('a cluster file system', () => {
   const clusterfs = agentOf('clusterfs');
   const users = (rest: Record<string, string>): readonly [Operation, Operation] => {
     // The type is not tested here, because a kernel without a lock manager cannot mount gfs2.
-    const attributes = { device: disk('g'), mountpoint: bed.path('g'), fstype: 'ext4', ...rest };
+    const attributes = { device: disk('g'), mountpoint: fixture.path('g'), fstype: 'ext4', ...rest };
     return [of('clusterfs', 'service:a', attributes), of('clusterfs', 'service:b', attributes)];
   };
 
@@ -254,7 +265,7 @@ describe('a cluster file system', () => {
     const [a] = users({});
     await clusterfs.start(a);
     expect(await clusterfs.stop(a)).toEqual({ ok: true });
-    expect(mounts()).toEqual([bed.path('g')]);
+    expect(mounts()).toEqual([fixture.path('g')]);
     expect(await clusterfs.monitor({ ...a, probe: true }, 0)).toEqual({ status: 'not-running', reason: '' });
   });
 
@@ -263,13 +274,13 @@ describe('a cluster file system', () => {
     await clusterfs.start(a);
     const results = await Promise.all([clusterfs.stop(a), clusterfs.start(b)]);
     expect(results).toEqual([{ ok: true }, { ok: true }]);
-    expect(mounts()).toEqual([bed.path('g')]);
+    expect(mounts()).toEqual([fixture.path('g')]);
     expect(await clusterfs.monitor(b, 0)).toEqual({ status: 'running', reason: '' });
   });
 
   it('fails to stop if its users cannot be determined', async () => {
     const [a] = users({ force_unmount: '1' });
-    writeFileSync(bed.path('run'), 'a file where a folder should be');
+    writeFileSync(fixture.path('run'), 'a file where a folder should be');
     expect(await clusterfs.start(a)).toMatchObject({ ok: false });
     expect(await clusterfs.stop(a)).toMatchObject({ ok: false });
     expect(await clusterfs.monitor(a, 0)).toMatchObject({ status: 'unknown' });

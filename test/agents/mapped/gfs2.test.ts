@@ -71,9 +71,9 @@ it.each<[string, Superblock, string]>([
     { protocol: 'lock_nolock', table: '' },
     'created for a single node (lock_nolock)',
   ],
-])('rejects %s, and suggests the command that fixes it', async (_, superblock, said) => {
+])('rejects %s, and suggests the command that fixes it', async (_, superblock, output) => {
   const { result, options } = await start({ device: '/dev/drbd0' }, superblock);
-  expect(result).toMatchObject({ ok: false, unable: 6, reason: expect.stringContaining(said) });
+  expect(result).toMatchObject({ ok: false, unable: 6, reason: expect.stringContaining(output) });
   expect(result).toMatchObject({ reason: expect.stringContaining('lockproto=lock_dlm,locktable=vm:images') });
   expect(options).toBeUndefined();
 });

@@ -5,13 +5,13 @@ import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
-let bed: Bed;
+let fixture: Fixture;
 beforeEach(() => {
-  bed = makeBed();
+  fixture = makeFixture();
 });
-afterEach(() => bed.clear());
+afterEach(() => fixture.clear());
 
 function agentOf(type: string): Agent {
   const agent = agents.find(type);
@@ -24,7 +24,8 @@ const of = (
   name: string,
   attributes: Record<string, string>,
   service = 'service:web',
-): Operation => bed.operation({ timeout: 40_000, service, attributes, resource: { type, name, attributes } });
+): Operation =>
+  fixture.operation({ timeout: 40_000, service, attributes, resource: { type, name, attributes } });
 
 function freePort(): Promise<number> {
   const { promise, resolve } = Promise.withResolvers<number>();
@@ -51,7 +52,7 @@ describe('apache', () => {
 
   it('serves the configured content until it is stopped', async () => {
     const port = await freePort();
-    mkdirSync(bed.path('www/conf'), { recursive: true });
+    mkdirSync(fixture.path('www/conf'), { recursive: true });
     const modules = ['mpm_event', 'authz_core', 'authz_host', 'status'].map(
       (name) => `LoadModule ${name}_module /usr/lib/apache2/modules/mod_${name}.so`,
     );
@@ -59,14 +60,14 @@ describe('apache', () => {
       ...modules,
       `Listen 127.0.0.1:${port}`,
       'ServerName localhost',
-      `PidFile ${bed.path('www/pid')}`,
-      `ErrorLog ${bed.path('www/error.log')}`,
+      `PidFile ${fixture.path('www/pid')}`,
+      `ErrorLog ${fixture.path('www/error.log')}`,
       '<Location /server-status>',
       'SetHandler server-status',
       '</Location>',
     ];
-    writeFileSync(bed.path('www/conf/httpd.conf'), `${lines.join('\n')}\n`);
-    const operation = of('apache', 'www', { server_root: bed.path('www'), httpd: '/usr/sbin/apache2' });
+    writeFileSync(fixture.path('www/conf/httpd.conf'), `${lines.join('\n')}\n`);
+    const operation = of('apache', 'www', { server_root: fixture.path('www'), httpd: '/usr/sbin/apache2' });
     expect(await apache.monitor({ ...operation, probe: true }, 0)).toMatchObject({ status: 'not-running' });
     expect(await apache.start(operation)).toEqual({ ok: true });
     expect(await answers(port)).toBe(true);
@@ -82,19 +83,19 @@ describe('nfsclient', () => {
   const exported = (): string => execFileSync('exportfs', ['-v'], { encoding: 'utf8' });
 
   it('exports a directory to its client, and two directories to one client', async () => {
-    for (const name of ['a', 'b']) mkdirSync(bed.path(name));
+    for (const name of ['a', 'b']) mkdirSync(fixture.path(name));
     const share = (name: string): Operation =>
-      of('nfsclient', 'User group', { target: '192.0.2.0/24', path: bed.path(name), options: 'ro,sync' });
+      of('nfsclient', 'User group', { target: '192.0.2.0/24', path: fixture.path(name), options: 'ro,sync' });
     expect(await nfsclient.monitor({ ...share('a'), probe: true }, 0)).toMatchObject({
       status: 'not-running',
     });
     expect(await nfsclient.start(share('a'))).toEqual({ ok: true });
     expect(await nfsclient.start(share('b'))).toEqual({ ok: true });
-    expect(exported()).toContain(bed.path('a'));
+    expect(exported()).toContain(fixture.path('a'));
     expect(exported()).toMatch(/fsid=\d+/);
     expect(await nfsclient.stop(share('a'))).toEqual({ ok: true });
-    expect(exported()).not.toContain(bed.path('a'));
-    expect(exported()).toContain(bed.path('b'));
+    expect(exported()).not.toContain(fixture.path('a'));
+    expect(exported()).toContain(fixture.path('b'));
     expect(await nfsclient.monitor(share('b'), 0)).toEqual({ status: 'running', reason: '' });
     expect(await nfsclient.stop(share('b'))).toEqual({ ok: true });
     expect(await nfsclient.monitor(share('b'), 0)).toMatchObject({ status: 'not-running' });

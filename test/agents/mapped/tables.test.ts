@@ -4,7 +4,7 @@ import { asOcf } from '#src/agents/mapped/create-mapped.ts';
 import { type MappedType, parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { agents } from '#src/agents/registry.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
-import { type Bed, makeBed } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
 type Attributes = Record<string, string>;
 
@@ -313,21 +313,21 @@ describe('resource identity', () => {
 });
 
 describe('the instance name', () => {
-  const bed: Bed = makeBed();
+  const fixture: Fixture = makeFixture();
   const nameOf = (attributes: Attributes): string =>
-    asOcf(table('nfsclient'), bed.operation({ attributes })).resource.name;
+    asOcf(table('nfsclient'), fixture.operation({ attributes })).resource.name;
 
   it('differs for one client that two file systems of a service export to', () => {
     expect(nameOf({ target: '*', path: '/a' })).not.toBe(nameOf({ target: '*', path: '/b' }));
-    bed.clear();
+    fixture.clear();
   });
 });
 
 it('the timeout includes any wait that an attribute requests', async () => {
-  const bed = makeBed();
+  const fixture = makeFixture();
   const times = await agents
     .find('mysql')
-    ?.timingOf?.(bed.operation({ attributes: { startup_wait: '600', shutdown_wait: '2m' } }));
-  bed.clear();
+    ?.timingOf?.(fixture.operation({ attributes: { startup_wait: '600', shutdown_wait: '2m' } }));
+  fixture.clear();
   expect(times).toMatchObject({ startTimeout: 610_000, stopTimeout: 130_000 });
 });

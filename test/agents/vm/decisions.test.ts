@@ -130,9 +130,9 @@ describe('/proc', () => {
       list: async () => ['cpuinfo', ...Object.keys(processes)],
       read: async (path: string) => {
         const [, , pid = '', file] = path.split('/');
-        const [name, ...words] = processes[pid] ?? [''];
+        const [name, ...args] = processes[pid] ?? [''];
         if (processes[pid] === undefined) return undefined;
-        return bytes(file === 'comm' ? `${name}\n` : words.map((word) => `${word}\0`).join(''));
+        return bytes(file === 'comm' ? `${name}\n` : args.map((word) => `${word}\0`).join(''));
       },
     };
   }

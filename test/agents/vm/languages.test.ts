@@ -1,7 +1,7 @@
 /** With a German locale, libvirt errors are recognized by their codes or by the state of the guest. */
 import { expect, it } from 'vitest';
 import { migrationText } from '#src/libvirt/virsh-errors.ts';
-import { LATE, type Play, play, type Reply } from './play.ts';
+import { LATE, type Reply, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off (shutdown)';
 const RUNS = 'running (booted)';
@@ -12,23 +12,23 @@ const UNSUPPORTED: Reply = { error: 'Operation nicht unterstützt: nur auf dem Q
 const OUTGOING = 'Job type:         Unbounded   \nOperation:        Outgoing migration\n';
 
 it('an unknown guest is recognized', async () => {
-  const { agent, operation, during } = play({ domstate: [ABSENT] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [ABSENT] });
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'not-running' });
 });
 
 it('a guest that was started concurrently is recognized', async () => {
-  const { agent, operation, during } = play({ domstate: [OFF, RUNS], start: [INVALID] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [OFF, RUNS], start: [INVALID] });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
 });
 
 it('a rejected queued request shows that all earlier requests have finished', async () => {
-  const { agent, operation, calls, during } = play({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
+  const { agent, operation, calls, during } = scriptLibvirt({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
   expect(await during(agent.stop(operation))).toEqual({ ok: true });
   expect(calls.filter((call) => call.startsWith('shutdown'))).toHaveLength(1);
 });
 
 it('an incoming migration is not mistaken for a hung QEMU', async () => {
-  const { agent, operation, during } = play({
+  const { agent, operation, during } = scriptLibvirt({
     domstate: [RUNS],
     domstats: [OUT_OF_TURN],
     domjobinfo: [UNSUPPORTED],
@@ -40,7 +40,7 @@ it('an incoming migration is not mistaken for a hung QEMU', async () => {
 });
 
 it('a migration is not canceled once the guest is running on the target', async () => {
-  const { agent, operation, calls, during } = play({
+  const { agent, operation, calls, during } = scriptLibvirt({
     domstate: [RUNS, 'paused (post-copy)'],
     domjobinfo: [OUTGOING],
     domjobabort: [INVALID],
@@ -52,7 +52,7 @@ it('a migration is not canceled once the guest is running on the target', async 
   expect(calls.filter((call) => call.startsWith('domjobabort'))).toHaveLength(1);
 });
 
-async function migrate({ agent, operation, during }: Play) {
+async function migrate({ agent, operation, during }: ScriptedLibvirt) {
   const target = { nodeName: 'n2', addresses: ['10.0.0.2', '10.0.1.2'] };
   return during(
     agent.migration?.migrate(operation, target, () => {}) ??
@@ -65,7 +65,7 @@ it.each<[string, Reply, boolean]>([
   ['reaches it, and the target refuses the guest', 'qemu:///system', false],
 ])('%s', async (_, uri, ok) => {
   const error = 'Operation fehlgeschlagen: keine Verbindung zu qemu+ssh://10.0.0.2/system';
-  const world = play({
+  const world = scriptLibvirt({
     domstate: [RUNS, RUNS, 'shut off (unknown)'],
     migrate: [{ error, code: 9 }, ''],
     uri: [uri],

@@ -1,7 +1,14 @@
 /** Slow, rejected and orphaned migrations, and the monitor results on their source. */
 import { describe, expect, it } from 'vitest';
 import type { MigrationProgress } from '#src/agents/agent.ts';
-import { LATE, type Play, play, type Reply, type Script, SILENCE } from './play.ts';
+import {
+  LATE,
+  type Reply,
+  type Script,
+  type ScriptedLibvirt,
+  SILENCE,
+  scriptLibvirt,
+} from './scripted-libvirt.ts';
 
 const RUNS = 'running (booted)';
 const OFF = 'shut off (migrated)';
@@ -10,13 +17,13 @@ const JOB = 'Job type:         Unbounded   \nOperation:        Outgoing migratio
 const SENDING = `${JOB}Data processed:   6.500 MiB\nData remaining:   62.000 MiB\nData total:       68.500 MiB\n`;
 const TARGET = { nodeName: 'n2', addresses: ['10.0.0.2', '10.0.1.2'] };
 
-async function migrate({ agent, operation, during, now }: Play) {
+async function migrate({ agent, operation, during, now }: ScriptedLibvirt) {
   const reports: (MigrationProgress & { readonly at: number })[] = [];
   const result = await during(
     agent.migration?.migrate(operation, TARGET, (progress) => reports.push({ ...progress, at: now() })) ??
       Promise.reject(new Error('the agent cannot migrate')),
   );
-  return { result, told: reports };
+  return { result, reports };
 }
 
 /** `virsh migrate` returns only when the job finishes or is canceled. */
@@ -48,14 +55,18 @@ describe('the target', () => {
     ],
   ])(
     'that rejects the connection is not mistaken for an unresponsive local libvirt: %s',
-    async (error, words) => {
-      const both = play({ domstate: [RUNS], migrate: [{ error }] });
+    async (error, message) => {
+      const both = scriptLibvirt({ domstate: [RUNS], migrate: [{ error }] });
       expect((await migrate(both)).result).toEqual({
         ok: false,
         timedOut: false,
-        reason: expect.stringMatching(words),
+        reason: expect.stringMatching(message),
       });
-      const second = play({ domstate: [RUNS, RUNS, OFF], domjobinfo: [NO_JOB], migrate: [{ error }, ''] });
+      const second = scriptLibvirt({
+        domstate: [RUNS, RUNS, OFF],
+        domjobinfo: [NO_JOB],
+        migrate: [{ error }, ''],
+      });
       expect((await migrate(second)).result).toEqual({ ok: true });
     },
   );
@@ -66,13 +77,17 @@ describe('the target', () => {
     ['the target does not respond', [RUNS, RUNS, SILENCE]],
     ['the source is still paused', [RUNS, 'paused (migrating)']],
   ])('is not tried at its next address if %s', async (_case, domstate) => {
-    const world = play({ domstate, domjobinfo: [NO_JOB], migrate: [{ error: 'No route to host' }, ''] });
+    const world = scriptLibvirt({
+      domstate,
+      domjobinfo: [NO_JOB],
+      migrate: [{ error: 'No route to host' }, ''],
+    });
     expect((await migrate(world)).result).toMatchObject({ ok: false });
     expect(world.calls.filter((call) => call.startsWith('migrate '))).toHaveLength(1);
   });
 
   it('whose libvirt hangs is abandoned quickly, and the guest stays on the source', async () => {
-    const world = play(longJob({ domjobinfo: [JOB], uri: [LATE] }), {}, { timeout: 660_000 });
+    const world = scriptLibvirt(longJob({ domjobinfo: [JOB], uri: [LATE] }), {}, { timeout: 660_000 });
     expect((await migrate(world)).result).toEqual({
       ok: false,
       timedOut: false,
@@ -86,7 +101,7 @@ describe('the target', () => {
       domjobinfo: [(now) => (now < 100_000 ? JOB : SENDING)],
       uri: ['qemu:///system'],
     });
-    const world = play(script, { migrate_timeout: '3m' }, { timeout: 240_000 });
+    const world = scriptLibvirt(script, { migrate_timeout: '3m' }, { timeout: 240_000 });
     // The migration runs until its own timeout.
     expect((await migrate(world)).result).toMatchObject({
       reason: expect.stringMatching(/^the migration timed out after 180 s/),
@@ -95,7 +110,7 @@ describe('the target', () => {
 });
 
 it('reports its progress every two seconds, however slow libvirt is', async () => {
-  const world = play(
+  const world = scriptLibvirt(
     longJob({
       domjobinfo: [LATE, LATE, SENDING],
       domjobabort: [''],
@@ -103,7 +118,7 @@ it('reports its progress every two seconds, however slow libvirt is', async () =
     { migrate_timeout: '40s' },
     { timeout: 100_000 },
   );
-  const { told: reports } = await migrate(world);
+  const { reports } = await migrate(world);
   const gaps = reports.slice(1).map(({ at }, index) => at - (reports[index]?.at ?? 0));
   expect(gaps.length).toBeGreaterThan(15);
   expect(Math.max(...gaps)).toBeLessThanOrEqual(2_000);
@@ -113,7 +128,7 @@ it('reports its progress every two seconds, however slow libvirt is', async () =
 
 describe('post-copy', () => {
   /** The first attempt never converges. The second one switches at request number `switchesAt`. */
-  function postcopy(switchesAt: number): Play {
+  function postcopy(switchesAt: number): ScriptedLibvirt {
     let job = NO_JOB;
     let requests = 0;
     const afterAbort = [RUNS, OFF];
@@ -139,7 +154,7 @@ describe('post-copy', () => {
       ],
       domstate: [RUNS, () => afterAbort.shift() ?? (requests >= switchesAt ? 'paused (post-copy)' : RUNS)],
     };
-    return play(script, { migrate_timeout: '10s', postcopy: 'yes' }, { timeout: 120_000 });
+    return scriptLibvirt(script, { migrate_timeout: '10s', postcopy: 'yes' }, { timeout: 120_000 });
   }
 
   it('is a second attempt, because the first one must arrive paused', async () => {
@@ -153,7 +168,7 @@ describe('post-copy', () => {
 
   it('is requested until the state of the guest confirms it, and never canceled after that', async () => {
     const world = postcopy(3);
-    const { result, told: reports } = await migrate(world);
+    const { result, reports } = await migrate(world);
     expect(result).toEqual({
       ok: false,
       timedOut: true,
@@ -161,7 +176,9 @@ describe('post-copy', () => {
     });
     expect(world.calls.filter((call) => call.startsWith('migrate-postcopy'))).toHaveLength(3);
     expect(world.calls.filter((call) => call === 'domjobabort g')).toHaveLength(1);
-    expect(reports.map(({ words }) => words)).toContainEqual(expect.stringMatching(/^running on the target/));
+    expect(reports.map(({ words: message }) => message)).toContainEqual(
+      expect.stringMatching(/^running on the target/),
+    );
   });
 
   it('is canceled if it does not switch, before it can complete unpaused', async () => {
@@ -175,7 +192,7 @@ describe('post-copy', () => {
 
 describe('the handover', () => {
   const CURRENT = { coordinatorResumes: true } as const;
-  const probe = ({ agent, operation, during }: Play) =>
+  const probe = ({ agent, operation, during }: ScriptedLibvirt) =>
     during(agent.monitor({ ...operation, probe: true }, 0));
 
   it.each([
@@ -191,7 +208,7 @@ describe('the handover', () => {
     ],
     ['libvirt reported success and resumed the source', [RUNS, RUNS, 'shut off (shutdown)'], '', undefined],
   ])('is reported correctly when %s', async (_case, domstate, reply, handover) => {
-    const world = play({ domstate, migrate: [reply] }, {}, CURRENT);
+    const world = scriptLibvirt({ domstate, migrate: [reply] }, {}, CURRENT);
     await migrate(world);
     const found = await probe(world);
     expect([found.status, found.handover]).toEqual(['not-running', handover]);
@@ -205,14 +222,14 @@ describe('the handover', () => {
     ['running (migrated)', { status: 'running' }],
   ])('is complete only when the target has all of the memory: %s', async (state, expected) => {
     const script = { domstate: [state], domjobinfo: [NO_JOB] };
-    expect(await probe(play(script, {}, CURRENT))).toMatchObject(expected);
+    expect(await probe(scriptLibvirt(script, {}, CURRENT))).toMatchObject(expected);
   });
 
   it.each([
     [RUNS, true],
     ['paused (user)', false],
   ])('is completed by the source in a half-upgraded cluster: %s', async (state, resumes) => {
-    const world = play({ domstate: [state, OFF] });
+    const world = scriptLibvirt({ domstate: [state, OFF] });
     await migrate(world);
     expect(await probe(world)).not.toHaveProperty('handover');
     expect(world.calls.includes('resume g')).toBe(resumes);
@@ -225,7 +242,7 @@ describe('the handover', () => {
     'that fails in a half-upgraded cluster leaves no paused copy on the target: %s',
     async (copy, destroys) => {
       // The first four answers are the source's.
-      const world = play({
+      const world = scriptLibvirt({
         domstate: [RUNS, RUNS, RUNS, RUNS, copy],
         migrate: [{ error: 'lost' }],
         domjobinfo: [SENDING, NO_JOB],
@@ -237,8 +254,8 @@ describe('the handover', () => {
     },
   );
 
-  async function arrived(...later: string[]): Promise<Play> {
-    const world = play({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' }, CURRENT);
+  async function arrived(...later: string[]): Promise<ScriptedLibvirt> {
+    const world = scriptLibvirt({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' }, CURRENT);
     const prepared = world.agent.migration?.prepare(world.operation);
     expect(prepared && (await world.during(prepared))).toEqual({ ok: true });
     return world;
@@ -270,7 +287,7 @@ describe('an orphaned migration', () => {
   const first = { probe: true } as const;
 
   it('is canceled before the first probe reports the guest as running', async () => {
-    const { agent, operation, calls, during } = play(longJob(), {}, first);
+    const { agent, operation, calls, during } = scriptLibvirt(longJob(), {}, first);
     expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'running', reason: '' });
     expect(calls).toContain('domjobabort g');
   });
@@ -281,9 +298,13 @@ describe('an orphaned migration', () => {
       domjobabort: [{ error: 'no job is active' }],
       domjobinfo: [SENDING, NO_JOB],
     });
-    const { agent, operation, during } = play(script, {}, first);
+    const { agent, operation, during } = scriptLibvirt(script, {}, first);
     expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'not-running' });
-    const late = play({ ...script, domstate: [RUNS, 'shut off (migrated)'], domjobinfo: [SENDING, NO_JOB] });
+    const late = scriptLibvirt({
+      ...script,
+      domstate: [RUNS, 'shut off (migrated)'],
+      domjobinfo: [SENDING, NO_JOB],
+    });
     expect(await late.during(late.agent.start(late.operation))).toMatchObject({
       ok: false,
       reason: 'the guest has just migrated to another host',
@@ -292,7 +313,7 @@ describe('an orphaned migration', () => {
   });
 
   it('is treated as finished once libvirt has accepted the cancellation and sends no more data', async () => {
-    const { agent, operation, during, now } = play(longJob({ domjobabort: [''] }), {}, first);
+    const { agent, operation, during, now } = scriptLibvirt(longJob({ domjobabort: [''] }), {}, first);
     expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'running', reason: '' });
     expect(now()).toBeGreaterThanOrEqual(3_000);
     expect(now()).toBeLessThan(6_000);
@@ -310,13 +331,13 @@ describe('an orphaned migration', () => {
       ],
     });
     for (const script of [sending, longJob({ domjobinfo: [SILENCE] })]) {
-      const { agent, operation, during } = play(script, {}, { ...first, timeout: 30_000 });
+      const { agent, operation, during } = scriptLibvirt(script, {}, { ...first, timeout: 30_000 });
       expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'unknown' });
     }
   });
 
   it('is not canceled by a monitor of a guest that is known to be running', async () => {
-    const { agent, operation, calls, during } = play(longJob());
+    const { agent, operation, calls, during } = scriptLibvirt(longJob());
     expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
     expect(calls).not.toContain('domjobabort g');
   });
@@ -327,7 +348,11 @@ describe('an unresponsive QEMU', () => {
     [NO_JOB, 'failed'],
     ['Job type:         Unbounded   \nOperation:        Snapshot\n', 'degraded'],
   ])('while libvirt reports %j: %s', async (job, status) => {
-    const { agent, operation, during } = play({ domstate: [RUNS], domstats: [LATE], domjobinfo: [job] });
+    const { agent, operation, during } = scriptLibvirt({
+      domstate: [RUNS],
+      domstats: [LATE],
+      domjobinfo: [job],
+    });
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status });
   });
 });

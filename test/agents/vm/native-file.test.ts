@@ -1,6 +1,6 @@
 /** Files for xm and xl are converted to the same libvirt guest each time, or rejected with a remedy. */
 import { describe, expect, it } from 'vitest';
-import { play, type Script } from './play.ts';
+import { type Script, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off (shutdown)';
 const RUNS = 'running (booted)';
@@ -25,7 +25,7 @@ describe('an xl configuration', () => {
     attributes = {},
     defined: string[] = [],
   ) => {
-    const { operation, ...world } = play(
+    const { operation, ...world } = scriptLibvirt(
       {
         domstate: [{ error: "failed to get domain 'g'" }, RUNS],
         'domxml-from-native': [DEFINED],

@@ -2,13 +2,13 @@
 
 import { expect, it } from 'vitest';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
-import { play } from './play.ts';
+import { scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off';
 const ACTIVE = { error: 'Domain is already active' };
 
 it('a migration copy that arrives during a start is not mistaken for the guest', async () => {
-  const { agent, operation, calls, during } = play({
+  const { agent, operation, calls, during } = scriptLibvirt({
     domstate: [OFF, 'paused (migrating)', OFF, 'running (booted)'],
     start: [ACTIVE, ''],
   });
@@ -21,13 +21,16 @@ it('a migration copy that arrives during a start is not mistaken for the guest',
 });
 
 it('a start succeeds if another client started the guest first', async () => {
-  const { agent, operation, calls, during } = play({ domstate: [OFF, 'running (booted)'], start: [ACTIVE] });
+  const { agent, operation, calls, during } = scriptLibvirt({
+    domstate: [OFF, 'running (booted)'],
+    start: [ACTIVE],
+  });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
   expect(calls).not.toContain('destroy g');
 });
 
 it('a start fails if the guest disappears after virsh started it', async () => {
-  const { agent, operation, during } = play({ domstate: [OFF, 'shut off (crashed)'] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [OFF, 'shut off (crashed)'] });
   expect(await during(agent.start(operation))).toEqual({
     ok: false,
     timedOut: false,
@@ -36,7 +39,7 @@ it('a start fails if the guest disappears after virsh started it', async () => {
 });
 
 it('a start waits for a guest that is already shutting down', async () => {
-  const { agent, operation, calls, during } = play({
+  const { agent, operation, calls, during } = scriptLibvirt({
     domstate: ['in shutdown', 'in shutdown', OFF, 'running (booted)'],
   });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
@@ -44,7 +47,7 @@ it('a start waits for a guest that is already shutting down', async () => {
 });
 
 it('a guest that halted on a disk error is destroyed and then started', async () => {
-  const { agent, operation, calls, during } = play({
+  const { agent, operation, calls, during } = scriptLibvirt({
     domstate: ['paused (I/O error)', OFF, 'running (booted)'],
   });
   expect(await during(agent.start(operation))).toEqual({ ok: true });
@@ -55,7 +58,7 @@ it('a guest that halted on a disk error is destroyed and then started', async ()
 });
 
 it('saved memory is removed under Xen, which has no --force-boot', async () => {
-  const { agent, operation, calls, during } = play(
+  const { agent, operation, calls, during } = scriptLibvirt(
     { domstate: [OFF, OFF, 'running'] },
     { hypervisor: 'xen' },
   );
@@ -65,12 +68,12 @@ it('saved memory is removed under Xen, which has no --force-boot', async () => {
 
 it('a guest that was migrated away manually is neither running here nor stopped', async () => {
   let state = 'running (booted)';
-  const { agent, operation, during } = play({ domstate: [() => state] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [() => state] });
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
   state = 'shut off (migrated)';
-  const words = expect.stringMatching(/^the guest was migrated to another host, and not by Picket/);
-  expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'unknown', reason: words });
-  expect(await during(agent.stop(operation))).toMatchObject({ ok: false, reason: words });
+  const message = expect.stringMatching(/^the guest was migrated to another host, and not by Picket/);
+  expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'unknown', reason: message });
+  expect(await during(agent.stop(operation))).toMatchObject({ ok: false, reason: message });
   expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({
     status: 'not-running',
   });
@@ -80,7 +83,7 @@ it('a guest that was migrated away manually is neither running here nor stopped'
 
 it('a later daemon also detects that a guest was migrated away manually', async () => {
   let state = 'running (booted)';
-  const { agent, operation, during } = play({ domstate: [() => state] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [() => state] });
   await during(agent.monitor(operation, 0));
   state = 'shut off (migrated)';
   const later = createVmAgent();
@@ -93,7 +96,7 @@ it('a later daemon also detects that a guest was migrated away manually', async 
 
 it('a later daemon does not report such a guest as stopped, even before its first probe', async () => {
   let state = 'running (booted)';
-  const { agent, operation, during } = play({
+  const { agent, operation, during } = scriptLibvirt({
     domstate: [() => state],
     shutdown: [{ error: 'domain is not running' }],
   });
@@ -103,13 +106,13 @@ it('a later daemon does not report such a guest as stopped, even before its firs
 });
 
 it('a stop does not exceed its timeout if the guest is off and libvirt stops responding', async () => {
-  const { agent, operation, during } = play({ domstate: [OFF], shutdown: [{ late: true }] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: [OFF], shutdown: [{ late: true }] });
   expect(await during(agent.stop(operation))).toMatchObject({ ok: false, timedOut: true });
 });
 
 it('a start clears the record of a manual migration, so the guest is stopped here if the start fails', async () => {
   let state = 'running (booted)';
-  const { agent, operation, during } = play({
+  const { agent, operation, during } = scriptLibvirt({
     domstate: [() => state],
     start: [{ error: 'no memory' }],
     shutdown: [{ error: 'domain is not running' }],
@@ -122,7 +125,7 @@ it('a start clears the record of a manual migration, so the guest is stopped her
 
 it('a guest that Picket migrated away may be started here again', async () => {
   let state = 'running (booted)';
-  const { agent, operation, during } = play({
+  const { agent, operation, during } = scriptLibvirt({
     domstate: [() => state],
     start: [
       () => {
@@ -151,7 +154,7 @@ it.each([
   // It was stopped inside the guest.
   ['disconnected', NO_ANSWER, 'running'],
 ] as const)('a guest agent that is %s and returns %j: %s', async (state, answer, status) => {
-  const { agent, operation, during } = play({
+  const { agent, operation, during } = scriptLibvirt({
     domstate: ['running (booted)'],
     dumpxml: [AGENT.replace('STATE', state)],
     domtime: [answer],
@@ -163,7 +166,7 @@ it.each([
   ['7', 'a number'],
   ['3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11', 'a uuid'],
 ])('a guest named %s, which virsh interprets as %s, is not touched', async (name) => {
-  const { agent, operation, during } = play({ domstate: ['running (booted)'] });
+  const { agent, operation, during } = scriptLibvirt({ domstate: ['running (booted)'] });
   const odd = { ...operation, timeout: 200, resource: { ...operation.resource, name } };
   expect(await during(agent.monitor(odd, 0))).toMatchObject({
     status: expect.stringMatching(/unknown|not-running/),

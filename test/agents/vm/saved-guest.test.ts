@@ -1,7 +1,7 @@
 /** With rgmanager's `snapshot`, saved memory is restored only once, and never after the disk has changed. */
 import { expect, it } from 'vitest';
 import { HostError } from '#src/host/ports.ts';
-import { LATE, type Play, play, type Script } from './play.ts';
+import { LATE, type Script, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off';
 const RUNS = 'running (booted)';
@@ -14,7 +14,7 @@ function withDirectory(
   denied: readonly ('stat' | 'rename')[] = [],
 ) {
   const there = new Set(names);
-  const world = play(script, { snapshot: '/srv/saved' });
+  const world = scriptLibvirt(script, { snapshot: '/srv/saved' });
   const deny = (what: 'stat' | 'rename'): void => {
     if (denied.includes(what)) throw new HostError('EACCES', 'permission denied');
   };
@@ -43,7 +43,8 @@ function withDirectory(
   return { ...world, operation: { ...world.operation, ports: { ...ports, files } }, there };
 }
 
-const begun = ({ calls }: Play): readonly string[] => calls.filter((call) => /^(start|restore)/.test(call));
+const begun = ({ calls }: ScriptedLibvirt): readonly string[] =>
+  calls.filter((call) => /^(start|restore)/.test(call));
 
 it('resumes from its image, which is then removed', async () => {
   const world = withDirectory({ domstate: [OFF, RUNS] }, ['/srv/saved', IMAGE]);

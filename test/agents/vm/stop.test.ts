@@ -1,6 +1,6 @@
 /** How the `vm` agent stops a guest when libvirt is unresponsive, busy, or has queued requests. */
 import { describe, expect, it } from 'vitest';
-import { LATE, play, type Script, SILENCE } from './play.ts';
+import { LATE, type Script, SILENCE, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off (shutdown)';
 const RUNS = 'running (booted)';
@@ -32,7 +32,7 @@ function heeding(takes: number, from = 0): Script {
 
 describe('a libvirt that does not respond at first', () => {
   it('does not shorten the shutdown timeout', async () => {
-    const { agent, operation, calls, during, now } = play(heeding(100_000, 15_000));
+    const { agent, operation, calls, during, now } = scriptLibvirt(heeding(100_000, 15_000));
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
     expect(now()).toBeGreaterThan(115_000);
     expect(calls).not.toContain('destroy g');
@@ -40,7 +40,10 @@ describe('a libvirt that does not respond at first', () => {
 
   it('does not cause a guest with no_kill to be destroyed', async () => {
     const script = { ...heeding(1e9, 15_000) };
-    const { agent, operation, calls, during } = play(script, { no_kill: 'yes', shutdown_timeout: '20s' });
+    const { agent, operation, calls, during } = scriptLibvirt(script, {
+      no_kill: 'yes',
+      shutdown_timeout: '20s',
+    });
     expect(await during(agent.stop(operation))).toMatchObject({
       ok: false,
       reason: `the guest is ${RUNS} after 20 s, and no_kill prevents destroying it`,
@@ -52,7 +55,7 @@ describe('a libvirt that does not respond at first', () => {
   it('delays the shutdown timeout until it accepts the power button press', async () => {
     let silent = false;
     const script = heeding(100_000);
-    const { agent, operation, calls, during } = play(
+    const { agent, operation, calls, during } = scriptLibvirt(
       {
         ...script,
         domstate: [
@@ -83,7 +86,7 @@ function answer(script: Script, verb: string, now: number, line: string) {
 describe('a libvirt job', () => {
   it('that migrates the guest is canceled first', async () => {
     let job = jobOf('Outgoing migration');
-    const { agent, operation, calls, during } = play({
+    const { agent, operation, calls, during } = scriptLibvirt({
       ...heeding(1_000),
       domjobinfo: [() => job],
       domjobabort: [
@@ -101,7 +104,7 @@ describe('a libvirt job', () => {
 
   it('that remains after its cancellation does not delay the power button', async () => {
     const script = heeding(1_000);
-    const { agent, operation, calls, during } = play({
+    const { agent, operation, calls, during } = scriptLibvirt({
       ...script,
       domjobinfo: [jobOf('Outgoing migration')],
       'qemu-monitor-command': [(now, line) => answer(script, 'shutdown', now, line)],
@@ -117,7 +120,7 @@ describe('a libvirt job', () => {
     { error: 'Operation not supported: migration statistics are available only on the source host' },
   ])('is not mistaken for a hung QEMU: %j', async (job) => {
     const script = heeding(1_000);
-    const { agent, operation, calls, during } = play({
+    const { agent, operation, calls, during } = scriptLibvirt({
       ...script,
       domjobinfo: [job],
       'qemu-monitor-command': [LATE, (now, line) => answer(script, 'shutdown', now, line)],
@@ -130,7 +133,7 @@ describe('a libvirt job', () => {
     'is not assumed if QEMU does not accept the power button press: %j',
     async (job) => {
       let ended = false;
-      const { agent, operation, during, now } = play({
+      const { agent, operation, during, now } = scriptLibvirt({
         domstate: [() => (ended ? 'shut off (destroyed)' : RUNS)],
         domjobinfo: [job],
         shutdown: [LATE],
@@ -151,7 +154,7 @@ describe('a migration in its post-copy phase', () => {
   const HERE = 'paused (post-copy)';
 
   it('is awaited on the source', async () => {
-    const { agent, operation, calls, during } = play({
+    const { agent, operation, calls, during } = scriptLibvirt({
       domstate: [(now) => (now < 60_000 ? HERE : 'shut off (migrated)')],
     });
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
@@ -159,7 +162,7 @@ describe('a migration in its post-copy phase', () => {
   });
 
   it('is never aborted on the source', async () => {
-    const { agent, operation, calls, during } = play({ domstate: [HERE] });
+    const { agent, operation, calls, during } = scriptLibvirt({ domstate: [HERE] });
     expect(await during(agent.stop(operation))).toMatchObject({
       ok: false,
       timedOut: true,
@@ -173,7 +176,7 @@ describe('a migration in its post-copy phase', () => {
 describe('an abandoned start', () => {
   it('that is still queued in libvirt is detected, and the guest is stopped', async () => {
     let state = OFF;
-    const { agent, operation, calls, during } = play({
+    const { agent, operation, calls, during } = scriptLibvirt({
       domstate: [() => state],
       domjobinfo: [NO_JOB],
       // The queued start runs as soon as the first press returns.
@@ -195,7 +198,7 @@ describe('an abandoned start', () => {
   });
 
   it('is no longer pending once libvirt rejects a later request', async () => {
-    const { agent, operation, calls, during } = play({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
+    const { agent, operation, calls, during } = scriptLibvirt({ domstate: [OFF], shutdown: [OUT_OF_TURN] });
     expect(await during(agent.stop(operation))).toEqual({ ok: true });
     expect(calls.filter((call) => call.startsWith('shutdown'))).toHaveLength(1);
   });

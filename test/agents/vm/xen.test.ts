@@ -3,7 +3,7 @@
  * or rebooting is reported as off.
  */
 import { describe, expect, it } from 'vitest';
-import { LATE, play, type Reply, type Script, SILENCE } from './play.ts';
+import { LATE, type Reply, type Script, SILENCE, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off (shutdown)';
 const RUNS = 'running (booted)';
@@ -21,7 +21,7 @@ function xen(script: Script, until = 0, then = RUNS, before = then, timeout = 60
     domjobinfo: [at(JOB, NO_JOB)],
     domjobabort: [{ error: 'this function is not supported by the connection driver: virDomainAbortJob' }],
   };
-  return play({ ...common, ...script }, { hypervisor: 'xen' }, { timeout });
+  return scriptLibvirt({ ...common, ...script }, { hypervisor: 'xen' }, { timeout });
 }
 
 describe('a migration', () => {

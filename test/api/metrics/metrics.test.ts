@@ -9,7 +9,7 @@ import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import { serveMetrics } from '#src/api/metrics/metrics-server.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { memoryCluster } from '../memory-cluster.ts';
 import { healthy, NOW, node, service, wounded } from '../sample-status.ts';
@@ -19,13 +19,13 @@ const linesOf = async (document: StatusDocument): Promise<readonly string[]> =>
   (await renderMetrics(memoryCluster(document))).split('\n');
 
 /** Samples that are not 0, without the counters of events. */
-const told = async (document: StatusDocument, about: RegExp): Promise<readonly string[]> =>
+const reports = async (document: StatusDocument, about: RegExp): Promise<readonly string[]> =>
   (await linesOf(document)).filter(
     (line) => about.test(line) && !line.startsWith('#') && !line.endsWith(' 0'),
   );
 
 test('reports a lost node, its fence and its services', async () => {
-  expect(await told(wounded(), /"node2"|^picket_(?:quorate|members|warnings)/)).toEqual([
+  expect(await reports(wounded(), /"node2"|^picket_(?:quorate|members|warnings)/)).toEqual([
     'picket_warnings 1',
     'picket_quorate 1',
     'picket_members 1',
@@ -39,7 +39,7 @@ test('reports a lost node, its fence and its services', async () => {
     'picket_heartbeat_age_seconds{node="node2",link="bcn"} 12.3',
     'picket_heartbeat_age_seconds{node="node2",link="sn"} 12.3',
   ]);
-  expect(await told(wounded(), /service:old/)).toEqual([
+  expect(await reports(wounded(), /service:old/)).toEqual([
     'picket_service_state{service="service:old",state="failed"} 1',
     'picket_service_owner{service="service:old",node="node1"} 1',
   ]);
@@ -63,7 +63,7 @@ test('the node that uses a disk reports its resync', async () => {
     { service: 'vm:a', resource: 'drbd:r0', why: 'it is being resynced', percent: 40 },
     { service: 'vm:b', resource: 'drbd:r1', why: 'it is written here alone', percent: null },
   ];
-  expect(await told(healthy({ degraded }), /degraded|resync/)).toEqual([
+  expect(await reports(healthy({ degraded }), /degraded|resync/)).toEqual([
     'picket_resource_degraded{service="vm:a",resource="drbd:r0"} 1',
     'picket_resource_degraded{service="vm:b",resource="drbd:r1"} 1',
     'picket_drbd_resync_ratio{service="vm:a",resource="drbd:r0"} 0.4',
@@ -81,7 +81,7 @@ test('heartbeat lateness is reported for each node and link, in seconds', async 
     links: [{ node: 'node2', link: 'bcn', roundTrip: times, late: times }],
     proposal: null,
   };
-  expect(await told(healthy({ timing }), /late_seconds|limit|unsent|pause/)).toEqual([
+  expect(await reports(healthy({ timing }), /late_seconds|limit|unsent|pause/)).toEqual([
     'picket_heartbeat_late_seconds{node="node2",link="bcn",percentile="50"} 0.001',
     'picket_heartbeat_late_seconds{node="node2",link="bcn",percentile="99"} 0.02',
     'picket_heartbeat_late_seconds{node="node2",link="bcn",percentile="100"} 1.5',
@@ -214,8 +214,8 @@ test('every metric in the catalog is reported if it has a value', async () => {
       proposal: null,
     },
   });
-  const told = (await renderMetrics(memoryCluster(document))).matchAll(/^# TYPE picket_(\S+)/gm);
-  expect([...told].map(([, name]) => name).sort()).toEqual(Object.keys(METRICS).sort());
+  const reports = (await renderMetrics(memoryCluster(document))).matchAll(/^# TYPE picket_(\S+)/gm);
+  expect([...reports].map(([, name]) => name).sort()).toEqual(Object.keys(METRICS).sort());
 });
 
 test('everyone on the host may read them', async () => {
@@ -237,7 +237,7 @@ async function takenPort(): Promise<{ readonly port: number; readonly free: () =
 
 test('the TCP server serves only metrics, and retries an address that is in use', async () => {
   const { port, free } = await takenPort();
-  const clock = handClock();
+  const clock = manualClock();
   const warnings: string[] = [];
   const log = { ...SILENT, warn: (_fields: object, message: string) => warnings.push(message) };
   const server = serveMetrics({

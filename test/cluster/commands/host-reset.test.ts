@@ -25,7 +25,7 @@ async function withdrawn(plan: ClusterPlan): Promise<World> {
 }
 
 function powerCommands(world: World): readonly string[] {
-  return world.power.powerCommands.filter((shot) => shot.startsWith('off'));
+  return world.power.powerCommands.filter((command) => command.startsWith('off'));
 }
 
 function isToBeReset(world: World): boolean {

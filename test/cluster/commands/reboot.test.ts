@@ -53,7 +53,7 @@ function waits(world: World, node: number): string {
 /** Expects that no node was fenced and that no other node lost power. */
 function expectReboots(world: World, ...reboots: readonly number[]): void {
   expect(world.hosts.map(({ losses }) => losses)).toEqual(reboots);
-  expect(world.power.powerCommands.filter((shot) => !shot.startsWith('status'))).toEqual([]);
+  expect(world.power.powerCommands.filter((command) => !command.startsWith('status'))).toEqual([]);
 }
 
 describe('picket reboot', () => {

@@ -5,7 +5,7 @@ import type { Agreement } from '#src/membership/agreement.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
@@ -39,7 +39,7 @@ describe('a member that follows the ledger', () => {
     const adopted: string[] = [];
     const released: string[] = [];
     const reports: string[] = [];
-    const clock = handClock();
+    const clock = manualClock();
     const local = {
       setFrozen() {},
       adopt: (id: string) => void adopted.push(id),
@@ -69,7 +69,7 @@ describe('a member that follows the ledger', () => {
     return {
       adopted,
       released,
-      told: reports,
+      reports,
       fails: (service: string) => executor.failed(service, 'sim:httpd', 'gone'),
       async run(ms: number) {
         clock.advance(ms);
@@ -113,11 +113,11 @@ describe('a member that follows the ledger', () => {
       node.fails('service:web');
       await node.run(300);
     }
-    node.told.length = 0;
+    node.reports.length = 0;
     for (let tenths = 0; tenths < 50; tenths++) await node.run(100);
-    expect(node.told).toHaveLength(5);
+    expect(node.reports).toHaveLength(5);
     node.follow(['recovering']);
     await node.run(1_000);
-    expect(node.told).toHaveLength(5);
+    expect(node.reports).toHaveLength(5);
   });
 });

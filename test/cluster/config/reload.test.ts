@@ -22,9 +22,9 @@ const stillStops = (world: World): boolean =>
   [1, 2].some((node) => world.services.active('service:web', node).has('httpd'));
 
 test('returns when the services are updated, or without a wait when the version is active', async () => {
-  const patient = await slowToFollow();
-  expect(await asked(patient, patient.host(2).daemon?.reload())).toMatchObject({ ok: true });
-  expect(stillStops(patient)).toBe(false);
+  const tolerant = await slowToFollow();
+  expect(await asked(tolerant, tolerant.host(2).daemon?.reload())).toMatchObject({ ok: true });
+  expect(stillStops(tolerant)).toBe(false);
 
   const world = await slowToFollow();
   const result = await asked(world, world.host(2).daemon?.reload(false));

@@ -34,7 +34,7 @@ const cases: readonly (readonly [string, Partial<ClusterConfig>, readonly RegExp
 test.each(cases)('%s', (_, change, objections) => {
   const found = restartObjections(OLD, { ...OLD, ...change });
   expect(found).toHaveLength(objections.length);
-  for (const [index, words] of objections.entries()) expect(found[index]).toMatch(words);
+  for (const [index, message] of objections.entries()) expect(found[index]).toMatch(message);
 });
 
 test('until it restarts, a daemon keeps its timings and addresses and applies everything else', () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createFiles } from '#src/host/files.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { makeBed } from '#test/agents/bed.ts';
+import { makeFixture } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 const entry = (version: number, text: string) => {
@@ -11,22 +11,22 @@ const entry = (version: number, text: string) => {
 };
 
 test('a text is found by its digest, unless it is corrupt', async () => {
-  const bed = makeBed();
+  const fixture = makeFixture();
   const files = createFiles();
-  const store = createConfigStore(files, bed.path('config'), SILENT);
+  const store = createConfigStore(files, fixture.path('config'), SILENT);
   expect(await store.get(checksum('a'))).toBeUndefined();
   await store.put(1, checksum('a'), 'a');
   expect(await store.get(checksum('a'))).toBe('a');
-  const [name = ''] = await files.list(bed.path('config'));
-  expect((await files.stat(`${bed.path('config')}/${name}`))?.mode).toBe(0o600);
-  await files.writeDurably(`${bed.path('config')}/${name}`, Buffer.from('b'));
+  const [name = ''] = await files.list(fixture.path('config'));
+  expect((await files.stat(`${fixture.path('config')}/${name}`))?.mode).toBe(0o600);
+  await files.writeDurably(`${fixture.path('config')}/${name}`, Buffer.from('b'));
   expect(await store.get(checksum('a'))).toBeUndefined();
-  bed.clear();
+  fixture.clear();
 });
 
 test('the history lists author and reason, newest first, and prunes old texts but not a pending one', async () => {
-  const bed = makeBed();
-  const store = createConfigStore(createFiles(), bed.path('config'), SILENT);
+  const fixture = makeFixture();
+  const store = createConfigStore(createFiles(), fixture.path('config'), SILENT);
   for (let version = 1; version <= 25; version++) {
     const text = `text ${version}`;
     await store.put(version, checksum(text), text);
@@ -40,7 +40,7 @@ test('the history lists author and reason, newest first, and prunes old texts bu
   expect(await store.get(checksum('text 5'))).toBeUndefined();
   expect(await store.get(checksum('text 6'))).toBe('text 6');
   expect(await store.get(checksum('next'))).toBe('next');
-  bed.clear();
+  fixture.clear();
 });
 
 test.each([
@@ -51,36 +51,36 @@ test.each([
   ['{"version":2,"entries":[]}', []],
   [JSON.stringify([entry(3, 'text 3'), null]), [3]],
 ])('a history of %s does not affect other entries, and old texts are still pruned', async (text, left) => {
-  const bed = makeBed();
+  const fixture = makeFixture();
   const files = createFiles();
-  const store = createConfigStore(files, bed.path('config'), SILENT);
+  const store = createConfigStore(files, fixture.path('config'), SILENT);
   const push = async (version: number) => {
     await store.put(version, checksum(`text ${version}`), `text ${version}`);
     await store.note(entry(version, `text ${version}`));
   };
   for (let version = 1; version <= 20; version++) await push(version);
-  await files.writeDurably(bed.path('config/history.json'), Buffer.from(text));
+  await files.writeDurably(fixture.path('config/history.json'), Buffer.from(text));
   expect((await store.history()).map(({ version }) => version)).toEqual(left);
   for (let version = 21; version <= 25; version++) await push(version);
   expect((await store.history()).map(({ version }) => version)).toEqual([25, 24, 23, 22, 21, ...left]);
-  expect((await files.list(bed.path('config'))).filter((name) => name.endsWith('.xml')).length).toBe(20);
+  expect((await files.list(fixture.path('config'))).filter((name) => name.endsWith('.xml')).length).toBe(20);
   expect(await store.get(checksum('text 12'))).toBe('text 12');
-  bed.clear();
+  fixture.clear();
 });
 
 test.each(['{"version":2,"entries":[]}', '[{"format":2,"picket":"0.3.0","digest":"x"}]'])(
   'a history in a newer format prevents startup: %s',
   async (text) => {
-    const bed = makeBed();
+    const fixture = makeFixture();
     const files = createFiles();
-    const store = createConfigStore(files, bed.path('config'), SILENT);
+    const store = createConfigStore(files, fixture.path('config'), SILENT);
     await store.open();
     await store.note(entry(1, 'text 1'));
     await store.open();
-    await files.writeDurably(bed.path('config/history.json'), Buffer.from(text));
+    await files.writeDurably(fixture.path('config/history.json'), Buffer.from(text));
     await expect(store.open()).rejects.toThrow(
       /history\.json was written in format 2 by .*, but Picket .* reads only format 1/,
     );
-    bed.clear();
+    fixture.clear();
   },
 );

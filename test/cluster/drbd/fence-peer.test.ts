@@ -1,7 +1,7 @@
 /** DRBD loses its peer: which node is fenced, what the handler returns, and when I/O resumes. */
 import { expect, test } from 'vitest';
 import { confirmDown, eventsOf, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
-import { clusterWithDrbd, PATIENCE, type SimDrbd } from '#test/cluster/support/drbd.ts';
+import { clusterWithDrbd, HANDLER_TIMEOUT, type SimDrbd } from '#test/cluster/support/drbd.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'web', domain: 'first' }], domains: [prefers('first', 1, 2)] };
 const THREE = { ...TWO, nodes: 3 };
@@ -30,7 +30,7 @@ test('a dead peer is fenced once for thirty resources, and all of them resume', 
   await answered(drbd, ...names.map((name) => `${name}@1 fenced`));
   expect(names.filter((name) => drbd.frozen(name, 1))).toEqual([]);
   await drbd.world.run(15_000);
-  expect(drbd.world.power.powerCommands.filter((shot) => shot === 'off node2')).toHaveLength(1);
+  expect(drbd.world.power.powerCommands.filter((command) => command === 'off node2')).toHaveLength(1);
   expect(waits(drbd, 1)).toEqual([]);
   expect(drbd.resumed).toEqual([]);
 });
@@ -66,7 +66,9 @@ test('the coordinator is also fenced if it is the peer that DRBD lost', async ()
     drbd.primary('r0', 2);
     drbd.cut('r0');
     await answered(drbd, 'r0@2 fenced');
-    expect(drbd.world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual(['off node1']);
+    expect(drbd.world.power.powerCommands.filter((command) => command.startsWith('off'))).toEqual([
+      'off node1',
+    ]);
   }
 });
 
@@ -82,7 +84,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     drbd.cut('r0');
     await world.until('the survivor continues', () => drbd.answers.length > 0, 120_000);
     expect(drbd.answers).toEqual([`r0@${heavier} fenced`]);
-    expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([
+    expect(world.power.powerCommands.filter((command) => command.startsWith('off'))).toEqual([
       `off node${3 - heavier}`,
     ]);
     expect(world.host(heavier).powered).toBe(true);
@@ -125,7 +127,7 @@ test('if the fence outlasts the handler, I/O stays suspended until it is confirm
   world.host(2).powerOff();
   drbd.cut('r0');
   await answered(drbd, 'r0@1 frozen');
-  expect(world.now).toBeGreaterThan(PATIENCE);
+  expect(world.now).toBeGreaterThan(HANDLER_TIMEOUT);
   await world.run(60_000);
   expect(drbd.frozen('r0', 1)).toBe(true);
   expect(waits(drbd, 1)[0]).toContain(

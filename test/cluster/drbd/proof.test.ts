@@ -5,7 +5,7 @@ import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Incarnation, NodeRecord } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
 
 interface Case {
@@ -33,13 +33,13 @@ function proof({
   standing = 'fenced',
   heard,
   before,
-  reportedProof: told,
+  reportedProof: reports,
   own,
   fence = 'fenced',
   connectedSince,
   byTime = false,
   guards = false,
-  saidLeft = false,
+  saidLeft: announcedLeave = false,
   isConfigured = true,
 }: Case): string | undefined {
   const how = { asked: false, lookFirst: false };
@@ -48,7 +48,7 @@ function proof({
     record('watchdog:2', { boot: OLD.boot, armed: true, patience: 1, timeout: 1, guardsDisks: guards }),
     record(fenceKey('7-2'), { ...newFence(2, 1, how, 0), state: fence, method: byTime ? 'self' : 'ipmi' }),
   );
-  const peers = saidLeft
+  const peers = announcedLeave
     ? { silentFor: 0, state: 'left', incarnation: OLD, heartbeat: { state: 'left' } }
     : { silentFor: 0, state: heard === undefined ? 'dead' : 'up', incarnation: heard };
   const membership = { agreement: { ledger, ledgerBeforeDoubt: undefined }, peer: () => peers };
@@ -57,11 +57,11 @@ function proof({
   const note = { resource: 'r0', names: ['node2'], address: '' };
   const deps = {
     membership: () => membership as unknown as Membership,
-    reportedProof: () => told,
+    reportedProof: () => reports,
     connectedSince: () => connectedSince,
     fencedAt: () => 0,
     isConfigured: () => isConfigured,
-    clock: handClock(),
+    clock: manualClock(),
     config: () => clusterConfig({ nodes: 2, services: [] }),
   };
   return drbdProof(deps, { note, peer, before, proof: own })?.id;

@@ -6,8 +6,8 @@ import { createEventLog, type EventFields, type EventLog } from '#src/cluster/ba
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files, Log } from '#src/host/ports.ts';
-import { tempFolder } from '#test/api/serve.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { tempDirectory } from '#test/api/serve.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 /** Content that makes the next event rotate the file. */
@@ -41,15 +41,15 @@ const link = (message: string): EventFields => ({ name: 'link.ok', message });
 /** n2 is up, stops responding, is lost and is fenced. */
 function loseN2(events: EventLog, failover: string): readonly string[] {
   const n2 = { node: 'n2' };
-  const story: readonly EventFields[] = [
+  const history: readonly EventFields[] = [
     { ...n2, name: 'peer.late', message: `${failover}: late`, data: { silentFor: 2000 } },
     { ...n2, name: 'peer.dead', message: `${failover}: dead`, data: { silentFor: 5000 } },
     { ...n2, name: 'node.lost', message: `${failover}: lost`, failover },
     { ...n2, name: 'node.fenced', message: `${failover}: fenced`, failover },
   ];
   events.emit({ ...n2, name: 'peer.up', message: 'n2 is up' });
-  for (const event of story) events.emit(event);
-  return story.map(({ message }) => message);
+  for (const event of history) events.emit(event);
+  return history.map(({ message }) => message);
 }
 
 function restartOften(events: EventLog, times: number): void {
@@ -60,7 +60,7 @@ function restartOften(events: EventLog, times: number): void {
 }
 
 test('events outlive the daemon, and their numbers keep increasing', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('one'));
   first.emit(link('two'));
@@ -84,7 +84,7 @@ test('events outlive the daemon, and their numbers keep increasing', async () =>
 });
 
 test('events that happen while the file is being read come after those in it', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('before'));
   await first.flush();
@@ -101,7 +101,7 @@ test('events that happen while the file is being read come after those in it', a
 });
 
 test('only corrupt lines are skipped', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('whole'));
   await first.flush();
@@ -117,7 +117,7 @@ test('only corrupt lines are skipped', async () => {
 });
 
 test('a file from version 0.1.0 is read completely, although its numbers restart with each run', async () => {
-  const directory = await tempFolder();
+  const directory = await tempDirectory();
   execFileSync('tar', ['xzf', 'test/released/state-0.1.0.tar.gz', '-C', directory]);
   const path = `${directory}/var/lib/picket/events.jsonl`;
   const lines = (await readFile(path, 'utf8')).trim().split('\n');
@@ -129,7 +129,7 @@ test('a file from version 0.1.0 is read completely, although its numbers restart
 });
 
 test('an inaccessible file causes a warning, and the events of this run are kept', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   await mkdir(path);
   const warnings: string[] = [];
   const log: Log = { ...SILENT, warn: (_, message) => void warnings.push(message) };
@@ -144,7 +144,7 @@ test('an inaccessible file causes a warning, and the events of this run are kept
 });
 
 test('an unreadable file does not affect the other files', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   const first = await run(path, 1);
   first.emit(link('here'));
   await first.flush();
@@ -155,7 +155,7 @@ test('an unreadable file does not affect the other files', async () => {
 test('a hung disk does not block callers', async () => {
   const never = new Promise<never>(() => {});
   const files: Files = { ...createFiles(), read: () => never, append: () => never };
-  const clock = handClock();
+  const clock = manualClock();
   const events = createEventLog({ clock, files, log: SILENT, path: '/nowhere/events.jsonl' });
   events.emit(link('here'));
   const answered = Promise.all([events.recalled(0), events.flush()]);
@@ -165,11 +165,11 @@ test('a hung disk does not block callers', async () => {
 });
 
 test('a service that keeps restarting does not evict a failover from memory or from the files', async () => {
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   const first = await run(path, 1);
-  const story = loseN2(first, '2-2');
+  const history = loseN2(first, '2-2');
   restartOften(first, 5_000);
-  expect(messages(first, '2-2')).toEqual(story);
+  expect(messages(first, '2-2')).toEqual(history);
   for (let files = 0; files < 3; files++) {
     first.emit(link(FULL));
     await first.flush();
@@ -177,48 +177,48 @@ test('a service that keeps restarting does not evict a failover from memory or f
     await first.flush();
   }
   const second = await run(path, 2);
-  expect(messages(second, '2-2')).toEqual(story);
+  expect(messages(second, '2-2')).toEqual(history);
   expect(messages(second).at(-1)).toBe('web ended for the 1999th time');
   const later = loseN2(second, '9-2');
   restartOften(second, 5_000);
-  expect(messages(second, '2-2')).toEqual(story);
+  expect(messages(second, '2-2')).toEqual(history);
   expect(messages(second, '9-2')).toEqual(later);
 });
 
 test('a fence that fails all night evicts neither its first events nor other failovers', async () => {
-  const events = await run(`${await tempFolder()}/events.jsonl`, 1);
+  const events = await run(`${await tempDirectory()}/events.jsonl`, 1);
   const before = loseN2(events, '2-2');
-  const story = loseN2(events, '9-2');
+  const history = loseN2(events, '9-2');
   for (let tries = 0; tries < 5_000; tries++)
     events.emit({ name: 'fence.failed', node: 'n2', failover: '9-2', message: 'no answer from the BMC' });
   expect(messages(events, '2-2')).toEqual(before);
-  expect(messages(events, '9-2').slice(0, 5)).toEqual([...story, 'no answer from the BMC']);
+  expect(messages(events, '9-2').slice(0, 5)).toEqual([...history, 'no answer from the BMC']);
 });
 
 test('the log is bounded, and the oldest events are dropped', async () => {
-  const events = await run(`${await tempFolder()}/events.jsonl`, 1);
+  const events = await run(`${await tempDirectory()}/events.jsonl`, 1);
   for (let count = 0; count < 4_000; count++)
     events.emit({ name: 'service.started', service: `vm:g${count}`, failover: '2-2', message: `g${count}` });
   expect(messages(events)).toEqual(Array.from({ length: 3_000 }, (_, index) => `g${index + 1_000}`));
 });
 
 test('missed heartbeats belong to a failover only if a loss follows', async () => {
-  const events = await run(`${await tempFolder()}/events.jsonl`, 1);
+  const events = await run(`${await tempDirectory()}/events.jsonl`, 1);
   const n2 = { node: 'n2' };
   events.emit({ ...n2, name: 'peer.late', message: 'late, but well' });
   events.emit({ ...n2, name: 'peer.up', message: 'up again' });
   events.emit({ node: 'n3', name: 'peer.late', message: 'another node' });
-  const story = loseN2(events, '2-2');
+  const history = loseN2(events, '2-2');
   events.emit({ ...n2, name: 'peer.dead', message: 'noticed by this node only now' });
   events.emit({ ...n2, name: 'peer.up', message: 'back' });
   events.emit({ ...n2, name: 'peer.late', message: 'late once more' });
-  expect(messages(events, '2-2')).toEqual([...story, 'noticed by this node only now']);
+  expect(messages(events, '2-2')).toEqual([...history, 'noticed by this node only now']);
 });
 
 test('an event records the clock adjustment that preceded it', async () => {
   let wall = 1_000_000;
   const clock = { ...createClock(), now: () => 5, wall: () => wall };
-  const path = `${await tempFolder()}/events.jsonl`;
+  const path = `${await tempDirectory()}/events.jsonl`;
   await writeFile(path, '');
   const events = createEventLog({ clock, files: createFiles(), log: SILENT, path });
   events.emit(link('one'));

@@ -19,14 +19,14 @@ import { eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/host/until.ts';
 
-interface Bed {
-  readonly folder: string;
+interface Fixture {
+  readonly directory: string;
   readonly events: EventLog;
   readonly notifier: Notifier;
   readonly names: () => readonly string[];
 }
 
-async function bed(notify: (directory: string) => NotifyConfig, isCoordinator = true): Promise<Bed> {
+async function fixture(notify: (directory: string) => NotifyConfig, isCoordinator = true): Promise<Fixture> {
   const directory = await mkdtemp(join(tmpdir(), 'picket-notify-'));
   const clock = createClock();
   const files = createFiles();
@@ -46,7 +46,7 @@ async function bed(notify: (directory: string) => NotifyConfig, isCoordinator = 
     await events.flush();
     await rm(directory, { recursive: true, force: true });
   });
-  return { folder: directory, events, notifier, names: () => events.after(0).map(({ name }) => name) };
+  return { directory, events, notifier, names: () => events.after(0).map(({ name }) => name) };
 }
 
 async function script(directory: string, text: string): Promise<void> {
@@ -100,7 +100,7 @@ async function server(status: (count: number) => number) {
     http.close();
   });
   const { port } = http.address() as AddressInfo;
-  return { told: received, url: `http://127.0.0.1:${port}/secret-path` };
+  return { received, url: `http://127.0.0.1:${port}/secret-path` };
 }
 
 const LOST = {
@@ -111,7 +111,7 @@ const LOST = {
 } as const;
 
 test('a program gets the event on its standard input and in its environment, and nothing else', async () => {
-  const { folder: directory, events } = await bed(program(['node.*']));
+  const { directory, events } = await fixture(program(['node.*']));
   await script(
     directory,
     `cat >>${directory}/in; env | sort | grep -v '^PWD=\\|^_=\\|^SHLVL=\\|^OLDPWD=' >>${directory}/env`,
@@ -138,7 +138,7 @@ test('a program gets the event on its standard input and in its environment, and
 });
 
 test('only the coordinator sends cluster-wide events, and each node sends its local events', async () => {
-  const { folder: directory, events } = await bed(program(['*']), false);
+  const { directory, events } = await fixture(program(['*']), false);
   await script(directory, `echo $PICKET_EVENT >>${directory}/told`);
   events.emit(LOST, 'cluster');
   events.emit({ name: 'link.fault', message: 'a cable' });
@@ -146,7 +146,7 @@ test('only the coordinator sends cluster-wide events, and each node sends its lo
 });
 
 test('a failing program causes one warning and one event, and is not notified of its own failure', async () => {
-  const { folder: directory, events, names, notifier } = await bed(program(['*']));
+  const { directory, events, names, notifier } = await fixture(program(['*']));
   await script(
     directory,
     `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told; test -e ${directory}/mended`,
@@ -169,7 +169,7 @@ test('a failing program causes one warning and one event, and is not notified of
 });
 
 test('a hanging program is killed with its children and blocks nothing', async () => {
-  const { folder: directory, events, notifier } = await bed(program(['*'], 300));
+  const { directory, events, notifier } = await fixture(program(['*'], 300));
   await script(
     directory,
     `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told\ntest $PICKET_EVENT = peer.up || sleep 1000`,
@@ -184,8 +184,8 @@ test('a hanging program is killed with its children and blocks nothing', async (
 });
 
 test('a webhook is sent by POST and retried on server errors, and its path is hidden', async () => {
-  const { told: received, url } = await server((count) => (count === 1 ? 503 : 200));
-  const { events, notifier } = await bed(() => ({
+  const { received, url } = await server((count) => (count === 1 ? 503 : 200));
+  const { events, notifier } = await fixture(() => ({
     kind: 'url',
     target: url,
     events: ['node.lost'],
@@ -201,8 +201,8 @@ test.each([
   [404, 'the server returned HTTP status 404'],
   [302, 'the server returned HTTP status 302'],
 ])('a webhook that returns %i is not retried', async (status, cause) => {
-  const { told: received, url } = await server(() => status);
-  const { events, notifier, names } = await bed(() => ({
+  const { received, url } = await server(() => status);
+  const { events, notifier, names } = await fixture(() => ({
     kind: 'url',
     target: url,
     events: ['*'],

@@ -8,12 +8,12 @@ import type { UnfenceNote } from '#src/cluster/fence-devices/unfence-note.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
-import { type HandClock, handClock } from '#test/host/hand-clock.ts';
+import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 interface Stage {
   readonly controller: UnfenceController;
-  readonly clock: HandClock;
+  readonly clock: ManualClock;
   /** The times at which the agent was called. */
   readonly calls: readonly number[];
   readonly events: readonly string[];
@@ -31,7 +31,7 @@ function device(name: string): FenceDevice {
 }
 
 function stage(note?: UnfenceNote): Stage {
-  const clock = handClock();
+  const clock = manualClock();
   const calls: number[] = [];
   const events: string[] = [];
   const run = (_command: unknown, cancel?: AbortSignal): Promise<CommandOutcome> => {
@@ -84,7 +84,7 @@ function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-async function wind(clock: HandClock, seconds: number): Promise<void> {
+async function wind(clock: ManualClock, seconds: number): Promise<void> {
   for (let each = 0; each < seconds * 2; each += 1) {
     clock.advance(500);
     await settled();

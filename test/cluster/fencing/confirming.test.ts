@@ -4,7 +4,7 @@ import { createWorld } from '#src/sim/world.ts';
 import { confirmDown, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 /** initdead is long enough that no node continues without the missing ones during these tests. */
-const PATIENT = { nodes: 3, services: [{ name: 'a' }], heartbeat: { initdead: 60_000 } };
+const TOLERANT = { nodes: 3, services: [{ name: 'a' }], heartbeat: { initdead: 60_000 } };
 
 const peerOf = (document: ReturnType<typeof statusOf>, name: string) =>
   document.nodes.find((node) => node.name === name);
@@ -38,7 +38,7 @@ describe('confirm-down is refused', () => {
 });
 
 test('a node that shows up after an operator confirmed it is waited for, not fenced', async () => {
-  const world = createWorld(1, PATIENT);
+  const world = createWorld(1, TOLERANT);
   world.network.cut(1, 3);
   world.network.cut(2, 3);
   world.host(1).powerOn();
@@ -59,7 +59,7 @@ test('a node that shows up after an operator confirmed it is waited for, not fen
 });
 
 test('an old confirmation does not apply to a node that reappears and is lost again', async () => {
-  const world = createWorld(1, PATIENT);
+  const world = createWorld(1, TOLERANT);
   world.host(1).powerOn();
   await world.until('node 1 waits', () => world.host(1).daemon !== undefined);
   world.confirmOff(2);

@@ -11,7 +11,7 @@ import type { Ledger } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Request } from '#src/wire/frames.ts';
 import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
@@ -30,7 +30,9 @@ const ORDER: Extract<Request, { type: 'fence' }> = {
 };
 
 /** Node 2 in view 9 of coordinator 1, with agents that exit when the test allows it. */
-function bed(given: { readonly ledger?: Ledger; readonly version?: number; readonly dies?: boolean } = {}) {
+function fixture(
+  given: { readonly ledger?: Ledger; readonly version?: number; readonly dies?: boolean } = {},
+) {
   let ledger = given.ledger ?? LOST;
   const asked: string[] = [];
   const ends: ((outcome: CommandOutcome) => void)[] = [];
@@ -44,7 +46,7 @@ function bed(given: { readonly ledger?: Ledger; readonly version?: number; reado
     if (given.dies !== false) cancel?.addEventListener('abort', stop);
     return promise;
   };
-  const clock = handClock();
+  const clock = manualClock();
   const ports = { commands: { run } as Commands, clock, log: SILENT };
   const agreement = {
     obeys: (from: { readonly id: number }, of: typeof ORDER.epoch) =>
@@ -82,7 +84,7 @@ function bed(given: { readonly ledger?: Ledger; readonly version?: number; reado
 }
 
 test('a request from the coordinator of the active view is executed and returns the evidence', async () => {
-  const { deps, asked, end, turn } = bed();
+  const { deps, asked, end, turn } = fixture();
   const answer = createFenceHelper(deps).answer(member(1), ORDER);
   await turn();
   end(0);
@@ -129,7 +131,7 @@ test.each([
     /not recorded as fenced/,
   ],
 ])('a request is refused for %s', async (_, given, from, order, reason) => {
-  const { deps, asked } = bed(given);
+  const { deps, asked } = fixture(given);
   expect(await createFenceHelper(deps).answer(from, order)).toMatchObject({
     type: 'refused',
     reason: expect.stringMatching(reason),
@@ -138,7 +140,7 @@ test.each([
 });
 
 test('a confirmation that the node is down cancels the attempt', async () => {
-  const { deps, asked, became, turn } = bed();
+  const { deps, asked, became, turn } = fixture();
   const helper = createFenceHelper(deps);
   const answer = helper.answer(member(1), ORDER);
   await turn();
@@ -149,7 +151,7 @@ test('a confirmation that the node is down cancels the attempt', async () => {
 });
 
 test('the end of the view cancels the attempt, and the node joins a new view after its agent exits', async () => {
-  const { deps, asked, end, turn } = bed({ dies: false });
+  const { deps, asked, end, turn } = fixture({ dies: false });
   const room = createFenceAgentRuns(deps);
   expect(room.quiet()).toBeUndefined();
   const answer = room.answer(member(1), ORDER);
@@ -168,7 +170,7 @@ test('the end of the view cancels the attempt, and the node joins a new view aft
 });
 
 test('an agent that cannot be killed does not keep this node out of a view', async () => {
-  const { deps, clock, turn } = bed({ dies: false });
+  const { deps, clock, turn } = fixture({ dies: false });
   const room = createFenceAgentRuns(deps);
   void room.answer(member(1), ORDER);
   await turn();

@@ -6,14 +6,14 @@ import { expect, test } from 'vitest';
 import { findUnfed, type PeerWatchdogDeps } from '#src/cluster/fencing/race-controller.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 const { heartbeat } = clusterConfig({ nodes: 2, services: [] });
 const DEAD = { silentFor: 10_500, knowsFor: 500 };
 
 function find(answer: BmcTimer | string, more: Partial<PeerWatchdogDeps> = {}): ReturnType<typeof findUnfed> {
   const timing = () => ({ ...heartbeat, keepalive: 1_000, deadtime: 10_000 });
-  const deps = { read: async () => answer, silence: () => DEAD, timing, clock: handClock(), ...more };
+  const deps = { read: async () => answer, silence: () => DEAD, timing, clock: manualClock(), ...more };
   return findUnfed(deps, new AbortController().signal);
 }
 

@@ -29,7 +29,9 @@ test.each([
     await world.until('somebody fences', () => world.power.powerCommands.length > 0);
     expect(world.now - cut).toBeGreaterThanOrEqual(DELAY_MS);
     await world.run(60_000);
-    expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([`off node${light}`]);
+    expect(world.power.powerCommands.filter((command) => command.startsWith('off'))).toEqual([
+      `off node${light}`,
+    ]);
     expect(world.where('service:big')).toEqual([heavy]);
   },
 );

@@ -6,7 +6,7 @@ import { pause } from '#src/host/ports.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { type HandClock, handClock } from '#test/host/hand-clock.ts';
+import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 
 const incarnation = (boot: string): { boot: string; count: number } => ({ boot, count: 1 });
 const EPOCH = { number: 2, proposer: 1, incarnation: incarnation('a') };
@@ -29,15 +29,15 @@ interface Case {
 }
 
 interface Waited {
-  readonly clock: HandClock;
+  readonly clock: ManualClock;
   /** When node 3 was treated as fenced, in ms since the start. */
   fencedAt: number | undefined;
-  readonly told: string[];
+  readonly reports: string[];
   go(ms: number): Promise<void>;
 }
 
 function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: Case): Waited {
-  const clock = handClock();
+  const clock = manualClock();
   const record = (key: string, value: unknown): [string, LedgerRecord] => [
     key,
     { key, stamp: { epoch: EPOCH, version: 0 }, value },
@@ -54,7 +54,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
   const waited: Waited = {
     clock,
     fencedAt: undefined,
-    told: [],
+    reports: [],
     async go(ms) {
       for (const end = clock.now() + ms; clock.now() < end; clock.advance(100))
         for (let turn = 0; turn < 20; turn++) await Promise.resolve();
@@ -74,7 +74,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
         waited.fencedAt = clock.now();
         return true;
       },
-      awaitingTimeout: (_node, why) => void waited.told.push(why),
+      awaitingTimeout: (_node, why) => void waited.reports.push(why),
     },
     async echoAge({ id }) {
       const reported = silence[id - 1];
@@ -119,7 +119,7 @@ it.each<[string, Case]>([
   const waited = begin({ silence: [1e6, 1e6], ...given });
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
-  expect(waited.told).toEqual([
+  expect(waited.reports).toEqual([
     'node3 has not reported an armed watchdog, so a timeout cannot prove that it is off',
   ]);
 });
@@ -128,5 +128,5 @@ it('a member that does not report its last heartbeat from the node blocks the fe
   const waited = begin({ silence: [1e6, undefined] });
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
-  expect(waited.told.at(-1)).toContain('they are no longer acknowledged');
+  expect(waited.reports.at(-1)).toContain('they are no longer acknowledged');
 });

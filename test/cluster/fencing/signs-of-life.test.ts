@@ -55,13 +55,13 @@ test.each([
     /ping -c 3/,
   ],
 ] as const)('a node that is %s', (_what, seen, what, wayOut) => {
-  const sight = { self: 1, config, peers: [{ ...peer, ...seen }], view: undefined };
-  const sign = signOfLife(2, sight);
+  const observation = { self: 1, config, peers: [{ ...peer, ...seen }], view: undefined };
+  const sign = signOfLife(2, observation);
   expect(sign?.what).toMatch(what);
   expect(sign?.wayOut.text).toMatch(wayOut);
   const inView = { epoch: epoch(1), members: [member(1), member(2)] };
   if (wayOut === SAME && 'silentFor' in seen)
-    expect(signOfLife(2, { ...sight, view: inView })?.wayOut.text).toBe('');
+    expect(signOfLife(2, { ...observation, view: inView })?.wayOut.text).toBe('');
 });
 
 const DARK = { self: 1, config, peers: [peer], view: undefined, silent: new Set([2]) };
@@ -76,14 +76,14 @@ test('an unreachable host is not proof, so the operator is asked to check the ho
 });
 
 test('a host that reports a closed port has power, so confirm-down is not suggested', () => {
-  const sight = { ...DARK, peers: [{ ...peer, refusedFor: 1 }] };
-  expect(observationsOf(2, sight).join()).toContain('picketd is not running there');
-  expect(manualConfirmation(2, sight).text).toBe('');
+  const observation = { ...DARK, peers: [{ ...peer, refusedFor: 1 }] };
+  expect(observationsOf(2, observation).join()).toContain('picketd is not running there');
+  expect(manualConfirmation(2, observation).text).toBe('');
 });
 
 test('a node whose own links are down reports that first', () => {
   const deaf = new Map(config.heartbeat.links.map((_, link) => [link, 'no carrier']));
   expect(observationsOf(2, { ...DARK, deaf }).join()).toMatch(/all links on node1 are down .*no carrier/);
-  const [look] = repairOwnLinks({ ...DARK, deaf }).steps;
-  expect(look).toEqual({ command: ['ip', '-brief', 'link'], on: 'node1' });
+  const [check] = repairOwnLinks({ ...DARK, deaf }).steps;
+  expect(check).toEqual({ command: ['ip', '-brief', 'link'], on: 'node1' });
 });

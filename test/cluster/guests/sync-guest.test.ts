@@ -4,11 +4,11 @@ import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
-import { play } from '#test/agents/vm/play.ts';
+import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
 test('the snapshots of a guest that was undefined here are no longer treated as current', async () => {
-  const { operation, during } = play({ dumpxml: [{ error: "failed to get domain 'g'" }] });
+  const { operation, during } = scriptLibvirt({ dumpxml: [{ error: "failed to get domain 'g'" }] });
   let baseline: Baseline = { snapshots: { cluster: 'a', local: 'a' } };
   const context = {
     self: 1,
@@ -31,7 +31,7 @@ test('the snapshots of a guest that was undefined here are no longer treated as 
 const RUNNING = "<domain type='kvm' id='3'><name>g</name><devices></devices></domain>";
 
 async function syncRunning(records: Record<string, object>, more: object) {
-  const { operation, during } = play({ dumpxml: [RUNNING], domstate: ['running'] });
+  const { operation, during } = scriptLibvirt({ dumpxml: [RUNNING], domstate: ['running'] });
   const updates: Baseline[] = [];
   const context = {
     self: 1,

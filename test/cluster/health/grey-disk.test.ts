@@ -36,7 +36,9 @@ describe.each(['fail', 'hang'] as const)('a disk whose writes %s', (writes) => {
       await world.until('it is off', () => !world.host(grey).powered);
       await world.until('web runs elsewhere', () => world.where('service:web').some((node) => node !== grey));
       expect(world.where('service:db')).toEqual([other]);
-      expect(world.power.powerCommands.filter((shot) => shot.startsWith('off'))).toEqual([`off node${grey}`]);
+      expect(world.power.powerCommands.filter((command) => command.startsWith('off'))).toEqual([
+        `off node${grey}`,
+      ]);
       world.host(grey).disk.writes = 'ok';
       await world.until('it is back with a new disk', () => isWhole(world), 90_000);
     },

@@ -54,14 +54,14 @@ const SUBJECTS: readonly Subject[] = [
 
 /** The directives that a node has seen, and those of them that were lifted. */
 interface Heard {
-  readonly said: readonly number[];
+  readonly issued: readonly number[];
   readonly lifted: readonly number[];
 }
 
-const NOTHING: Heard = { said: [], lifted: [] };
+const NOTHING: Heard = { issued: [], lifted: [] };
 
 function together(all: readonly Heard[]): Heard {
-  return { said: all.flatMap(({ said: issued }) => issued), lifted: all.flatMap(({ lifted }) => lifted) };
+  return { issued: all.flatMap(({ issued }) => issued), lifted: all.flatMap(({ lifted }) => lifted) };
 }
 
 interface Node {
@@ -90,13 +90,13 @@ function counts(node: Node, present: ReadonlyMap<number, Node>): Heard {
     ([id, { view, heard }]) =>
       node.members.has(id) &&
       compareEpochs(view, node.view) > 0 &&
-      !(['said', 'lifted'] as const).every((what) =>
+      !(['issued', 'lifted'] as const).every((what) =>
         node.heard[what].every((word) => heard[what].includes(word)),
       ),
   );
   if (missed.length === 0) return node.heard;
   if (missed.some(([id, { life }]) => node.members.get(id) === life)) return node.before;
-  return { said: node.heard.said.filter((word) => !node.heard.lifted.includes(word)), lifted: [] };
+  return { issued: node.heard.issued.filter((word) => !node.heard.lifted.includes(word)), lifted: [] };
 }
 
 /** Simulates one history. Throws if a ledger disagrees with the directives that its node has seen. */
@@ -134,13 +134,13 @@ function simulate(dice: Dice, { restricts, key, isOn, value }: Subject): void {
         ],
       );
       const after = on
-        ? { ...node.heard, said: [...node.heard.said, step * 10 + version] }
-        : { ...node.heard, lifted: node.heard.said };
+        ? { ...node.heard, issued: [...node.heard.issued, step * 10 + version] }
+        : { ...node.heard, lifted: node.heard.issued };
       node = { ...node, ledger: new Map([...node.ledger, ...changes]), heard: after, before: node.heard };
     }
     for (const { ledger, heard: directives } of nodes.values())
       expect(isOn(ledger), `step ${step}`).toBe(
-        directives.said.some((word) => !directives.lifted.includes(word)),
+        directives.issued.some((word) => !directives.lifted.includes(word)),
       );
   }
 }

@@ -10,7 +10,7 @@ import { testDisk } from '#test/membership/support/disk.ts';
 import { boot, epoch } from '#test/membership/support/samples.ts';
 
 const EPOCH = epoch(1);
-const LOOK: LockspaceOrder = { epoch: EPOCH, step: 'look' };
+const INSPECT: LockspaceOrder = { epoch: EPOCH, step: 'look' };
 const START: Extract<LockspaceOrder, { step: 'start' }> = {
   epoch: EPOCH,
   step: 'start',
@@ -59,12 +59,12 @@ test('if the holder process exits, the node keeps its lockspaces and takes them 
 
   followed[0]?.('it was killed');
   await timeline.run(1_000, () => {});
-  expect(await done(keeper.answer(LOOK))).toEqual({ problem: 'it has not taken over its lockspaces yet' });
+  expect(await done(keeper.answer(INSPECT))).toEqual({ problem: 'it has not taken over its lockspaces yet' });
   await done(keeper.follow());
   expect(followed).toHaveLength(1);
   await timeline.run(5_000, () => {});
   expect(followed).toHaveLength(2);
-  expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
+  expect(await done(keeper.answer(INSPECT))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
 });
 
 test.each([
@@ -93,7 +93,7 @@ test.each([
   });
   expect(keeper.mayHaveAny()).toBe(true);
   await done(keeper.follow());
-  expect(await done(keeper.answer(LOOK))).toMatchObject(answer);
+  expect(await done(keeper.answer(INSPECT))).toMatchObject(answer);
   // Otherwise the watchdog would reset a node that left cleanly.
   expect(keeper.mayHaveAny()).toBe(false);
 });
@@ -112,7 +112,7 @@ test('unheld lockspaces are still treated as stopped after a retry, even if that
       0o600,
     ),
   );
-  let looks = 0;
+  let probes = 0;
   let isFull = false;
   const lockManager = {
     isDlmControldInUse: async () => false,
@@ -123,8 +123,8 @@ test('unheld lockspaces are still treated as stopped after a retry, even if that
     replaysOnLeave: async () => false,
     // A check also starts holding the lockspaces, so only the first check finds them unheld.
     follow: async () => {
-      isFull = looks === 0;
-      return { held: looks++ > 0, end: () => {} };
+      isFull = probes === 0;
+      return { held: probes++ > 0, end: () => {} };
     },
   } as unknown as LockManager;
   const full: Files = {
@@ -152,8 +152,8 @@ test('unheld lockspaces are still treated as stopped after a retry, even if that
   ]);
   isFull = false;
   await timeline.run(10_000, () => {});
-  expect(looks).toBe(2);
-  expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
+  expect(probes).toBe(2);
+  expect(await done(keeper.answer(INSPECT))).toMatchObject({ lockspaces: [{ phase: 'in', stopped: true }] });
 });
 
 /** Keepers of one boot, in which a mount has begun. */
@@ -213,7 +213,7 @@ test('if a daemon exits before it lets a mount continue, its successor notifies 
   for (const _ of ['next', 'last']) {
     const keeper = keeperWith(async (_name, how) => void answers.push(how), [1]);
     await done(keeper.follow());
-    expect(await done(keeper.answer(LOOK))).toMatchObject({ lockspaces: [{ phase: 'in' }] });
+    expect(await done(keeper.answer(INSPECT))).toMatchObject({ lockspaces: [{ phase: 'in' }] });
   }
   expect(answers).toEqual(['joined']);
 });

@@ -10,7 +10,7 @@ import { testDisk } from '#test/membership/support/disk.ts';
 import { boot, epoch } from '#test/membership/support/samples.ts';
 
 const EPOCH = epoch(1);
-const LOOK: LockspaceOrder = { epoch: EPOCH, step: 'look' };
+const INSPECT: LockspaceOrder = { epoch: EPOCH, step: 'look' };
 const STOP: LockspaceOrder = { epoch: EPOCH, step: 'stop', lockspaces: ['images'], boots: [] };
 const WITHDRAWN = { lockspaces: [{ name: 'images', phase: 'withdrawn' }] };
 
@@ -97,14 +97,14 @@ async function mounted(replays = true) {
 test('a withdrawal outlasts the timeout of the leave, a restart and a new mount, until the coordinator releases it', async () => {
   const node = await mounted();
   node.emit({ joins: false, withdrawn: true });
-  expect(await node.answer(LOOK)).toMatchObject(WITHDRAWN);
+  expect(await node.answer(INSPECT)).toMatchObject(WITHDRAWN);
   await node.wait(11_000);
   expect(node.kernel.lockspaces.size).toBe(0);
   await node.restart();
-  expect(await node.answer(LOOK)).toMatchObject(WITHDRAWN);
+  expect(await node.answer(INSPECT)).toMatchObject(WITHDRAWN);
   expect(node.names()).toEqual(['images']);
   node.emit({ joins: true });
-  expect(await node.answer(LOOK)).toMatchObject(WITHDRAWN);
+  expect(await node.answer(INSPECT)).toMatchObject(WITHDRAWN);
   expect(await node.answer(start({}))).toHaveProperty('problem');
   expect(await node.answer(start({ members: [2], left: [1] }))).toMatchObject({
     lockspaces: [{ phase: 'joining' }],
@@ -117,13 +117,13 @@ test('a daemon that cannot take the lock manager over does not deny a withdrawal
   await node.wait(11_000);
   node.kernel.fails = true;
   await node.restart();
-  expect(await node.answer(LOOK)).toEqual({ problem: 'the check timed out' });
+  expect(await node.answer(INSPECT)).toEqual({ problem: 'the check timed out' });
 });
 
 test('a normal unmount is reported as clean', async () => {
   const node = await mounted();
   node.emit({ joins: false });
-  expect(await node.answer(LOOK)).toMatchObject({ lockspaces: [{ phase: 'leaving', clean: true }] });
+  expect(await node.answer(INSPECT)).toMatchObject({ lockspaces: [{ phase: 'leaving', clean: true }] });
 });
 
 test.each([
@@ -133,7 +133,7 @@ test.each([
   const node = await mounted(replays);
   node.kernel.lockspaces.clear();
   await node.restart();
-  expect(await node.answer(LOOK)).toMatchObject(answer);
+  expect(await node.answer(INSPECT)).toMatchObject(answer);
   expect(node.names()).toEqual(names);
 });
 

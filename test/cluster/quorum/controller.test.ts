@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createQuorumController, type QuorumControllerDeps } from '#src/cluster/quorum/controller.ts';
 import { createRandom } from '#src/host/random.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
 import { KEYS, settle, wayTo, witnessServer } from '#test/witness/support.ts';
@@ -18,8 +18,8 @@ const WITNESSED = clusterConfig({
   },
 });
 
-function bed(config = WITNESSED) {
-  const clock = handClock();
+function fixture(config = WITNESSED) {
+  const clock = manualClock();
   const witness = witnessServer(clock);
   let up = true;
   let given = 0;
@@ -67,7 +67,7 @@ function bed(config = WITNESSED) {
 }
 
 test('a vote that arrives after the view was formed grants no rights, so a new view is formed', async () => {
-  const at = bed();
+  const at = fixture();
   at.reach(false);
   await at.controller.start();
   await settle();
@@ -87,7 +87,7 @@ test('a vote that arrives after the view was formed grants no rights, so a new v
 });
 
 test('the first view after a start is not formed without quorum while a node is unaccounted for', () => {
-  const { controller, merge } = bed();
+  const { controller, merge } = fixture();
   expect(() => controller.merged(merge(true, 1), new Map())).toThrow('no quorum: 1 of 3 votes');
   expect(controller.merged(merge(true, 1, 2), new Map())).toBe(true);
   // An operator accounts for the other one.
@@ -98,10 +98,10 @@ test('the first view after a start is not formed without quorum while a node is 
 
 test('only a node in a two-node cluster without a witness checks its ping targets', () => {
   const ping = { ping: ['10.0.0.254'] };
-  const pair = bed(clusterConfig({ nodes: 2, services: [], heartbeat: ping }));
+  const pair = fixture(clusterConfig({ nodes: 2, services: [], heartbeat: ping }));
   expect(pair.controller.permit(2)).toBeTypeOf('function');
-  expect(bed(clusterConfig({ nodes: 2, services: [] })).controller.permit(2)).toBeUndefined();
+  expect(fixture(clusterConfig({ nodes: 2, services: [] })).controller.permit(2)).toBeUndefined();
   expect(
-    bed(clusterConfig({ nodes: 3, services: [], heartbeat: ping })).controller.permit(2),
+    fixture(clusterConfig({ nodes: 3, services: [], heartbeat: ping })).controller.permit(2),
   ).toBeUndefined();
 });

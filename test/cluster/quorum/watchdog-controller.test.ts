@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
 import { HostError, type Watchdog } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 type Deps = Parameters<typeof createWatchdogController>[0];
@@ -17,7 +17,7 @@ function controllerWith(
     self: 1,
     boot: 'b',
     log: SILENT,
-    clock: handClock(),
+    clock: manualClock(),
     config: () => ({ ...config, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }),
     notes: { read: async () => undefined, write: async () => true, forget: async () => {} },
     supportedAt: () => undefined,
@@ -80,7 +80,7 @@ test.each([
 
 /** A BMC watchdog that only one process may open, and that rejects feeding while `isDeaf`. */
 async function withBmc() {
-  const clock = handClock();
+  const clock = manualClock();
   const bmc = { isOpen: false, isDeaf: false, fedAt: 0 };
   const feed = (): void => {
     if (bmc.isDeaf) throw new HostError('EINVAL', 'cannot feed the watchdog');

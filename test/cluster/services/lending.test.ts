@@ -11,7 +11,7 @@ const DONE: Performed = { kind: 'done', ok: true, reason: '', state: 'running' }
 async function migrate(
   mustLend: boolean,
   lent: Performed,
-): Promise<{ readonly told: readonly string[]; readonly event: ServiceEvent | undefined }> {
+): Promise<{ readonly reports: readonly string[]; readonly event: ServiceEvent | undefined }> {
   const commands: string[] = [];
   let migrated = false;
   const { migrate: go } = createMigrationRunner({
@@ -31,17 +31,17 @@ async function migrate(
     log: SILENT,
   });
   const event = await go('service:web', { node: 1, to: 2 }, () => true);
-  return { told: commands, event };
+  return { reports: commands, event };
 }
 
 test('the source shares its disks before the target activates them', async () => {
-  const { told: commands, event } = await migrate(true, DONE);
+  const { reports: commands, event } = await migrate(true, DONE);
   expect(commands.slice(0, 3)).toEqual(['lend@1', 'prepare@2', 'migrate@1']);
   expect(event).toMatchObject({ outcome: 'moved' });
 });
 
 test('a source with nothing to share gets no command, because earlier versions do not support it', async () => {
-  expect((await migrate(false, DONE)).told.slice(0, 2)).toEqual(['prepare@2', 'migrate@1']);
+  expect((await migrate(false, DONE)).reports.slice(0, 2)).toEqual(['prepare@2', 'migrate@1']);
 });
 
 test.each<Performed>([
@@ -50,7 +50,7 @@ test.each<Performed>([
 ])(
   'if the source does not share, nothing starts and the target is not retried repeatedly: %o',
   async (lent) => {
-    const { told: commands, event } = await migrate(true, lent);
+    const { reports: commands, event } = await migrate(true, lent);
     expect(commands).toEqual(['lend@1', 'probe@1']);
     expect(event).toMatchObject({ outcome: 'refused', reason: 'n1 cannot share its disks: LVM says no' });
   },

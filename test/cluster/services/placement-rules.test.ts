@@ -65,7 +65,7 @@ const actions = fc.array(
       'relocate',
       'stop',
       'fail',
-      'unwell',
+      'unhealthy',
       'well',
       'wait',
     ),
@@ -146,8 +146,8 @@ function apply(
 ): void {
   const id = `service:${all[at % all.length]?.name}`;
   const { controller } = made;
-  if (what === 'unwell') made.unwell.add(node);
-  else if (what === 'well') made.unwell.delete(node);
+  if (what === 'unhealthy') made.unhealthy.add(node);
+  else if (what === 'well') made.unhealthy.delete(node);
   else if (what === 'fail') {
     const [where] = made.runs(id);
     if (where !== undefined) controller.apply(id, { type: 'resource-failed', node: where, reason: 'died' });
@@ -184,7 +184,7 @@ describe('the rules between services', () => {
             expect(wrong).toEqual([]);
           }
           calm = true;
-          made.unwell.clear();
+          made.unhealthy.clear();
           await made.pass(10_000);
           for (const { name } of all) made.controller.apply(`service:${name}`, { type: 'enable', target: 0 });
           made.controller.evaluate();

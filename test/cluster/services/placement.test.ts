@@ -144,7 +144,7 @@ describe('services that are kept together', () => {
     });
     expect(made.where()).toBe('a@1 b@1');
     expect(made.controller.companions('service:b')).toEqual(['service:a']);
-    made.unwell.add(1);
+    made.unhealthy.add(1);
     expect(made.controller.ranks('service:a', { withGroup: true }).map(({ eligible }) => eligible)).toEqual([
       true,
       true,
@@ -190,12 +190,12 @@ describe('a node that fails a health check', () => {
   test('loses only the services that need the check', async () => {
     const made = await settled(plan);
     expect(made.where()).toBe('a@1 b@2');
-    made.unwell.add(1);
+    made.unhealthy.add(1);
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('a@2 b@2');
     expect(why(made, 'service:a')[1]).toBe('node1: not eligible: health check br0: no carrier');
-    made.unwell.clear();
+    made.unhealthy.clear();
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('a@2 b@2');
@@ -203,7 +203,7 @@ describe('a node that fails a health check', () => {
 
   test('keeps services that no healthier node can run', async () => {
     const made = await settled(plan);
-    made.unwell.add(1).add(2);
+    made.unhealthy.add(1).add(2);
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('a@1 b@2');
@@ -214,7 +214,7 @@ describe('a node that fails a health check', () => {
     const guest = { ...RESOURCE_DEFAULTS, type: 'simguest', name: 'a', id: 'simguest:a' };
     const resources = [{ ...guest, attributes: { migrate: 'fallback' } }];
     const made = await settled({ nodes: 2, services: [{ name: 'a', needs: ['br0'], resources }] });
-    made.unwell.add(1).add(2);
+    made.unhealthy.add(1).add(2);
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('a@1');
@@ -230,7 +230,7 @@ describe('a node that fails a health check', () => {
         { name: 'b', ...web },
       ],
     });
-    made.unwell.add(1);
+    made.unhealthy.add(1);
     made.controller.evaluate();
     await made.pass();
     expect(made.where()).toBe('a@2 b@2');

@@ -12,7 +12,7 @@ import { NOW } from '#test/resources/service-samples.ts';
 import { view } from '../../membership/support/samples.ts';
 import { UNHINDERED } from './unhindered.ts';
 
-export interface CoordinatorBed {
+export interface CoordinatorFixture {
   readonly coordinator: Coordinator;
   /** The last value submitted for each key. */
   readonly submitted: ReadonlyMap<string, unknown>;
@@ -24,7 +24,7 @@ export interface CoordinatorBed {
 export function coordinatorOn(
   ledger: Ledger,
   options: { readonly committed?: boolean } & Partial<Pick<CoordinatorDeps, 'leaving'>> = {},
-): CoordinatorBed {
+): CoordinatorFixture {
   const config = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
   const submitted = new Map<string, unknown>();
   const orders: string[] = [];

@@ -43,7 +43,7 @@ interface Resource {
   era: number;
 }
 
-export const PATIENCE = 60_000;
+export const HANDLER_TIMEOUT = 60_000;
 
 /** Resources are between nodes 1 and 2. All hosts on, one view, every service running. */
 export async function clusterWithDrbd(
@@ -107,7 +107,7 @@ export async function clusterWithDrbd(
     const daemon = world.host(node).daemon;
     if (daemon === undefined) return { outcome: 'frozen', message: 'no daemon' };
     const hints = { names: [`node${peer}`], address: '' };
-    const result = await daemon.drbd.fencePeer({ resource: name, patience: PATIENCE, ...hints });
+    const result = await daemon.drbd.fencePeer({ resource: name, patience: HANDLER_TIMEOUT, ...hints });
     answers.push(`${name}@${node} ${result.outcome}`);
     const other = world.host(peer);
     if (result.outcome === 'fenced' && other.powered && other.losses === before)

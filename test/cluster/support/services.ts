@@ -36,7 +36,7 @@ export interface Bench {
   /** `start service:web@2`, in the order in which they reached the nodes. */
   readonly orders: readonly string[];
   /** Nodes that fail the check `br0`, and nodes that are leaving. */
-  readonly unwell: Set<number>;
+  readonly unhealthy: Set<number>;
   readonly leaving: Set<number>;
   /** The nodes on which the service is actually running. */
   runs(service: string): readonly number[];
@@ -60,7 +60,7 @@ export function bench(
   const clock = createClock(timeline, NOW, { over: false });
   const orders: string[] = [];
   const running = new Map<string, Set<number>>();
-  const unwell = new Set<number>();
+  const unhealthy = new Set<number>();
   const leaving = new Set<number>();
   const runs = (service: string): readonly number[] => [...(running.get(service) ?? [])];
   const succeeds = plan.succeeds ?? (() => true);
@@ -106,7 +106,7 @@ export function bench(
     memberSince: new Map(config.nodes.map(({ id }) => [id, NOW - 3_600_000])),
     leaving: () => leaving,
     unhealthy: (node, check) =>
-      unwell.has(node) ? { words: `health check ${check}: no carrier`, known: true } : undefined,
+      unhealthy.has(node) ? { words: `health check ${check}: no carrier`, known: true } : undefined,
     clock,
     log: SILENT,
     changed: () => {},
@@ -115,7 +115,7 @@ export function bench(
     controller,
     timeline,
     orders,
-    unwell,
+    unhealthy,
     leaving,
     runs,
     pass: (ms = 5_000) => timeline.run(ms, () => {}),

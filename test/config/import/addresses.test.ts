@@ -57,8 +57,8 @@ it.each([
     'alpha=10.5.0.1',
     '10.5.0.1 could be the address of alpha on eth1 or eth0; specify the link, as in alpha/eth1=10.5.0.1',
   ],
-])('refuses --address %s', (option, said) => {
+])('refuses --address %s', (option, expected) => {
   const problems = problemsOf(runImport(HA_CF, undefined, { addresses: given(option) }));
   expect(problems[0]).toContain(`--address: `);
-  expect(problems[0]).toContain(said);
+  expect(problems[0]).toContain(expected);
 });

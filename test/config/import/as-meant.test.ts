@@ -31,21 +31,22 @@ describe('a Heartbeat script in a different letter case', () => {
       (text: string) => text.charAt(0).toUpperCase() + text.slice(1).toLowerCase(),
     ]) {
       const typed = change(name);
-      const said = typed === name ? {} : { note: `"${typed}" is treated as Heartbeat's "${name}" script` };
-      expect(convertScript(recased(word, change), false)).toEqual({ ...right, ...said });
+      const expected =
+        typed === name ? {} : { note: `"${typed}" is treated as Heartbeat's "${name}" script` };
+      expect(convertScript(recased(word, change), false)).toEqual({ ...right, ...expected });
     }
   });
 
   it.each([
     ['OCF::IPaddr2::web', 'add <ocf agent="IPaddr2"'],
     ['drbdupper::r0', 'a stacked DRBD resource'],
-  ])('is rejected like the correct spelling: %s', (word, said) => {
+  ])('is rejected like the correct spelling: %s', (word, expected) => {
     for (const typed of [
       word,
       recased(word, (name) => name.toLowerCase()),
       recased(word, (name) => name.toUpperCase()),
     ])
-      expect(convertScript(typed, false)).toEqual({ problem: expect.stringContaining(said) });
+      expect(convertScript(typed, false)).toEqual({ problem: expect.stringContaining(expected) });
   });
 
   it.each(['xinetd', 'lvm', 'was'])('is treated as the init script %s if it has no arguments', (name) => {
@@ -75,9 +76,9 @@ it.each([
   ['httpd,', 'httpd is followed by a comma'],
   ['10.0.0.7,', '10.0.0.7 is followed by a comma'],
   ['myscript::secret', 'write a wrapper script that passes them'],
-])('an unknown script with arguments gets a hint: %s', (word, said) => {
+])('an unknown script with arguments gets a hint: %s', (word, expected) => {
   const [problem = ''] = problemsOf(runImport(HA_CF, `alpha ${word}\n`));
-  expect(problem).toContain(said);
+  expect(problem).toContain(expected);
   expect(problem).not.toContain('secret');
 });
 
@@ -101,7 +102,7 @@ describe('a comment without #', () => {
     ['bcast eth1 (crossover)', '"(crossover)" is not a valid interface name'],
     ['// the nodes', '"//" is not an ha.cf directive'],
     ['; the nodes', '";" is not an ha.cf directive'],
-  ])('is rejected where it could be a name: %s', (line, said) => {
+  ])('is rejected where it could be a name: %s', (line, expected) => {
     const result = runImport(`${HA_CF}${line}\n`, 'gamma httpd\n', {
       noFencing: true,
       addresses: ['alpha/eth0=10.0.0.1', 'alpha/eth1=10.1.0.1', 'beta/eth1=10.1.0.2'].map((text) => {
@@ -110,7 +111,7 @@ describe('a comment without #', () => {
       }),
     });
     const [first, ...others] = problemsOf(result).filter((problem) => !problem.includes('--address gamma'));
-    expect(first).toContain(`ha.cf:16: ${said}`);
+    expect(first).toContain(`ha.cf:16: ${expected}`);
     expect(first).toContain(REMARK);
     // The rest of the line causes no further problems.
     expect(others.filter((problem) => !problem.startsWith('haresources:1: "gamma"'))).toEqual([]);
@@ -136,8 +137,8 @@ describe('a comment without #', () => {
   it.each([
     ['alpha httpd <== the web server', '"<==" is neither an address nor a script'],
     ['// the web server', '"//" is not a node in ha.cf'],
-  ])('is refused in haresources: %s', (line, said) => {
-    expect(problemsOf(runImport(HA_CF, `${line}\n`))).toEqual([`haresources:1: ${said}; ${REMARK}`]);
+  ])('is refused in haresources: %s', (line, expected) => {
+    expect(problemsOf(runImport(HA_CF, `${line}\n`))).toEqual([`haresources:1: ${expected}; ${REMARK}`]);
   });
 });
 

@@ -210,10 +210,10 @@ describe('without fencing', () => {
     ['external/ipmi alpha 10.9.0.1 admin pw open', 'interface open'],
     ['external/ipmi gamma 10.9.0.1 admin pw lan', '"gamma" is not a node'],
     ['wti_nps', 'wti_nps expects ipaddr password'],
-  ])('refuses stonith_host * %s', (device, said) => {
+  ])('refuses stonith_host * %s', (device, expected) => {
     const result = withLines(`stonith_host * ${device}\n`);
     expect(result.xml).toBeUndefined();
-    expect(problemsOf(result).join('\n')).toContain(said);
+    expect(problemsOf(result).join('\n')).toContain(expected);
     expect(problemsOf(result)[0]).toMatch(/^ha\.cf:14: /);
     expect(JSON.stringify([result.problems, result.notes])).not.toMatch(/mysecretpassword|\bpw\b/);
   });

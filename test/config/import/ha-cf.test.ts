@@ -37,8 +37,8 @@ describe('ha.cf', () => {
 
   it('is recognized with every directive from its manual page', () => {
     for (const word of SUPPORTED) {
-      const said = problemsOf(runImport(`${HA_CF}${word}\n`, undefined)).join('\n');
-      expect(said, word).not.toContain('is not an ha.cf directive');
+      const expected = problemsOf(runImport(`${HA_CF}${word}\n`, undefined)).join('\n');
+      expect(expected, word).not.toContain('is not an ha.cf directive');
     }
   });
 
@@ -58,14 +58,14 @@ describe('ha.cf', () => {
     ['nice_failback on', 'nice_failback on was converted to auto_failback="off"'],
     ['node ALPHA', 'node ALPHA is already listed on line 12'],
     ['deadping 20', 'deadping is skipped'],
-  ])('reports how "%s" is imported', (line, said) => {
+  ])('reports how "%s" is imported', (line, expected) => {
     const result = runImport(`${HA_CF}${line}\n`, undefined);
     expect(problemsOf(result)).toEqual([]);
     expect(
       notesOf(result)
         .filter((note) => note.startsWith('ha.cf:16: '))
         .join('\n'),
-    ).toContain(said);
+    ).toContain(expected);
   });
 
   it.each([
@@ -78,10 +78,10 @@ describe('ha.cf', () => {
     ['udpport many', 'udpport must be a number from 1 to 65535'],
     ['auto_failback perhaps', 'auto_failback must be on, off or legacy'],
     ['ucast eth0', 'ucast must be "ucast INTERFACE ADDRESS"'],
-  ])('refuses "%s" with its line', (line, said) => {
+  ])('refuses "%s" with its line', (line, expected) => {
     const result = runImport(`${HA_CF}${line}\n`, undefined);
     expect(result.xml).toBeUndefined();
-    expect(problemsOf(result)).toEqual([expect.stringContaining(said)]);
+    expect(problemsOf(result)).toEqual([expect.stringContaining(expected)]);
     expect(problemsOf(result)[0]).toMatch(/^ha\.cf:(16|4): /);
   });
 

@@ -169,9 +169,9 @@ describe('an haresources entry', () => {
     ['OCF::IPaddr2::web', 'add <ocf agent="IPaddr2"'],
     ['myscript::arg', 'the script myscript has arguments, which'],
     ['a/b', 'neither an address nor a script'],
-  ])('%s is refused with its line', (word, said) => {
+  ])('%s is refused with its line', (word, expected) => {
     const result = runImport(HA_CF, `# services\nalpha 10.0.0.9 ${word}\n`);
-    expect(problemsOf(result)).toEqual([expect.stringContaining(said)]);
+    expect(problemsOf(result)).toEqual([expect.stringContaining(expected)]);
     expect(problemsOf(result)[0]).toMatch(/^haresources:2: /);
   });
 });
@@ -247,7 +247,7 @@ describe('an haresources line', () => {
     ['alpha 10.0.0.1 a a\n', 'haresources:1: script a is used twice on this line'],
     ['gamma 10.0.0.1\n', 'haresources:1: "gamma" is not a node in ha.cf'],
     ['alpha\n', 'haresources:1: the line for alpha has no resources'],
-  ])('%j is refused', (text, said) => {
-    expect(problemsOf(runImport(HA_CF, text)).join('\n')).toContain(said);
+  ])('%j is refused', (text, expected) => {
+    expect(problemsOf(runImport(HA_CF, text)).join('\n')).toContain(expected);
   });
 });

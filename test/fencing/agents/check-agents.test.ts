@@ -7,15 +7,15 @@ import { createProblems } from '#src/config/problems.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { checkFenceDelay } from '#src/fencing/delay-check.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let directory: AgentFolder;
+let directory: AgentDirectory;
 beforeAll(async () => {
-  directory = await agentFolder();
+  directory = await agentDirectory();
 });
 afterAll(() => directory.remove());
 
@@ -26,7 +26,7 @@ function cluster(fencedevice: string, device = '', daemon = ''): string {
 <clusternode name="10.0.0.2" nodeid="2"/></clusternodes><fence_daemon allow_none="1" ${daemon}/></cluster>`;
 }
 
-async function said(
+async function output(
   text: string,
   exists: (path: string) => Promise<boolean> = () => Promise.resolve(true),
 ): Promise<readonly string[]> {
@@ -63,7 +63,7 @@ test.each([
   ['fence_vmware_soap', 'ipaddr="1.2.3.4" login="u" passwd="p" ssl="1"', 'port="n1"'],
   ['fence_bladecenter', 'ipaddr="1.2.3.4" login="u" passwd="p"', 'blade="1"'],
 ])('current, RHEL 5 and RHEL 6 files are accepted unchanged: %s %s', async (agent, fencedevice, device) => {
-  const lines = await said(cluster(`agent="${agent}" ${fencedevice}`, device), () => Promise.resolve(true));
+  const lines = await output(cluster(`agent="${agent}" ${fencedevice}`, device), () => Promise.resolve(true));
   expect(lines).toEqual([]);
 });
 
@@ -182,12 +182,12 @@ test.each([
     'warning: fencedevice "d": fence_ipmlan is not installed on this host (did you mean "fence_ipmilan"?)',
   ],
 ])('%s is reported with a remedy', async (_, text, expected) => {
-  expect(await said(text)).toEqual([expected]);
+  expect(await output(text)).toEqual([expected]);
 });
 
 test('an agent that cannot fence is reported by the parser, and is not run', async () => {
   const text = cluster('agent="fence_pcmk"');
-  expect(await said(text)).toEqual([]);
+  expect(await output(text)).toEqual([]);
   expect(formatProblems(loadConfig(text, 'f', agents).problems).join('\n')).toMatch(
     /: fence_pcmk forwards requests to Pacemaker, which does not run here, so fencing would always fail \(/,
   );
@@ -213,30 +213,30 @@ test('a device attribute overrides the fencedevice under either name, without a 
   const given = Object.entries(fencePlaces?.uses[0]?.device.attributes ?? {});
   // The fence-agents library uses the last of two aliases.
   expect(given.filter(([name]) => name === 'port' || name === 'plug').at(-1)).toEqual(['port', '7']);
-  expect(await said(cluster(`${APC} port="1"`, 'plug="7"'))).toEqual([]);
+  expect(await output(cluster(`${APC} port="1"`, 'plug="7"'))).toEqual([]);
 });
 
 test('fence_ipmi requires ipmitool only for features that it does not implement', async () => {
   const lacks = (): Promise<boolean> => Promise.resolve(false);
   const bmc = 'agent="fence_ipmi" ip="1.2.3.4" login="u" passwd="p"';
-  expect(await said(cluster(bmc), lacks)).toEqual([]);
-  expect((await said(cluster(`${bmc} cipher="8"`), lacks)).join()).toContain('apt-get install ipmitool');
+  expect(await output(cluster(bmc), lacks)).toEqual([]);
+  expect((await output(cluster(`${bmc} cipher="8"`), lacks)).join()).toContain('apt-get install ipmitool');
 });
 
 test('a missing program that the agent requires is reported with its package', async () => {
   const lacks = (): Promise<boolean> => Promise.resolve(false);
-  expect(await said(cluster(BMC), lacks)).toEqual([
+  expect(await output(cluster(BMC), lacks)).toEqual([
     'warning: fencedevice "d": fence_ipmilan requires /usr/bin/ipmitool, which is not installed on this host (apt-get install ipmitool)',
   ]);
-  expect((await said(cluster(`${APC} ssh="1"`, 'plug="1"'), lacks)).join()).toContain('openssh-client');
-  expect((await said(cluster(APC, 'plug="1"'), lacks)).join()).toContain('apt-get install telnet');
+  expect((await output(cluster(`${APC} ssh="1"`, 'plug="1"'), lacks)).join()).toContain('openssh-client');
+  expect((await output(cluster(APC, 'plug="1"'), lacks)).join()).toContain('apt-get install telnet');
   const ilo = cluster('agent="fence_ilo" ip="1.2.3.4" login="u" passwd="p"');
-  expect((await said(ilo, lacks)).join()).toContain('apt-get install gnutls-bin');
+  expect((await output(ilo, lacks)).join()).toContain('apt-get install gnutls-bin');
 });
 
 test('no program is started only because a file names it as an agent', async () => {
   const tool = await directory.script('tool', `touch '${directory.path}/was-run'`);
-  expect(await said(cluster(`agent="${tool}"`))).toEqual([
+  expect(await output(cluster(`agent="${tool}"`))).toEqual([
     `warning: fencedevice "d": ${tool} was not checked because its name does not begin with fence_ (it must support off and status; test it manually with picket fence NODE)`,
   ]);
   expect(await directory.read('../was-run')).toBe('');
@@ -245,27 +245,27 @@ test('no program is started only because a file names it as an agent', async () 
 
 test('a custom agent without metadata is accepted with a warning', async () => {
   const own = await directory.script('fence_own', 'exit 1');
-  expect(await said(cluster(`agent="${own}" colour="blue"`))).toEqual([
+  expect(await output(cluster(`agent="${own}" colour="blue"`))).toEqual([
     `warning: fencedevice "d": cannot check the attributes because ${own} provides no metadata (no error message [exit code 1]) (Picket assumes that it supports off, on and status)`,
   ]);
 });
 
 test('a custom agent is checked against its metadata', async () => {
   const own = await directory.outlets('fence_mine');
-  expect(await said(cluster(`agent="${own}"`, 'prt="3"'))).toEqual([
+  expect(await output(cluster(`agent="${own}"`, 'prt="3"'))).toEqual([
     `warning: device "d" of node "10.0.0.1": ${own} does not support the attribute "prt" (did you mean "port"?)`,
   ]);
 });
 
 test('passwords are not shown', async () => {
-  const lines = await said(
+  const lines = await output(
     cluster('agent="fence_apc_snmp" ip="1.2.3.4" community="geheim" password="s3cret" passwd="s3cret2"'),
   );
   expect(lines.length).toBeGreaterThan(0);
   expect(lines.join()).not.toMatch(/geheim|s3cret/);
 });
 
-function delaySaid(daemon: string, rest = (text: string): string => text): readonly string[] {
+function delayMessages(daemon: string, rest = (text: string): string => text): readonly string[] {
   const { config, fencePlaces } = loadConfig(rest(cluster(BMC, '', daemon)), 'f', agents);
   const problems = createProblems('f');
   if (config === undefined || fencePlaces === undefined) throw new Error('the file is not good');
@@ -274,19 +274,19 @@ function delaySaid(daemon: string, rest = (text: string): string => text): reado
 }
 
 test('a fence_delay that is too short is reported, with the delay that auto would use', () => {
-  const words = (given: string): string =>
+  const message = (given: string): string =>
     `warning: fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum is 7s (two keepalives plus the assumed power-off time) ("auto" waits 8s, and less once a fence has measured the power-off time)`;
-  expect(delaySaid('fence_delay="0"')).toEqual([words('0')]);
-  expect(delaySaid('fence_delay="6.9s"')).toEqual([words('6.9s')]);
-  expect(delaySaid('fence_delay="7s"')).toEqual([]);
-  expect(delaySaid('fence_delay="auto"')).toEqual([]);
-  expect(delaySaid('')).toEqual([]);
+  expect(delayMessages('fence_delay="0"')).toEqual([message('0')]);
+  expect(delayMessages('fence_delay="6.9s"')).toEqual([message('6.9s')]);
+  expect(delayMessages('fence_delay="7s"')).toEqual([]);
+  expect(delayMessages('fence_delay="auto"')).toEqual([]);
+  expect(delayMessages('')).toEqual([]);
 });
 
 test('any fence_delay is accepted if there is no two-node fence race', () => {
   const three = (text: string): string =>
     text.replace('</clusternodes>', '<clusternode name="10.0.0.3" nodeid="3"/></clusternodes>');
-  expect(delaySaid('fence_delay="0"', three)).toEqual([]);
+  expect(delayMessages('fence_delay="0"', three)).toEqual([]);
 });
 
 test('a device in <unfence> only has to support the on action', async () => {
@@ -295,9 +295,9 @@ test('a device in <unfence> only has to support the on action', async () => {
       .replace('</fencedevices>', `<fencedevice name="san" agent="${agent}"/></fencedevices>`)
       .replace('</fence>', '</fence><unfence><device name="san" port="1"/></unfence>');
   const able = await directory.outlets('fence_gives', ['on', 'metadata']);
-  expect(await said(text(able))).toEqual([]);
+  expect(await output(text(able))).toEqual([]);
   const unable = await directory.outlets('fence_takes', ['off', 'status', 'metadata']);
-  expect(await said(text(unable))).toEqual([
+  expect(await output(text(unable))).toEqual([
     `warning: fencedevice "san": ${unable} does not support the on action, so it cannot unfence a node`,
   ]);
 });

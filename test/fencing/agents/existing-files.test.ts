@@ -9,7 +9,7 @@ import { createProblems } from '#src/config/problems.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { agentInput } from '#src/fencing/drivers/program/index.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { CONTROLLER_PASSWORD, CONTROLLER_USER, selfSigned } from '#test/fencing/support/management.ts';
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
@@ -22,9 +22,9 @@ const RHEL5 = 'test/config/files/rhel5-ilo.conf';
 const RHEL6 = 'test/config/files/rhel6-fence-agents.conf';
 
 let bmc: Bmc;
-let directory: AgentFolder;
+let directory: AgentDirectory;
 beforeAll(async () => {
-  [bmc, directory] = await Promise.all([startBmc(), agentFolder()]);
+  [bmc, directory] = await Promise.all([startBmc(), agentDirectory()]);
 });
 afterAll(() => Promise.all([bmc.stop(), directory.remove()]));
 

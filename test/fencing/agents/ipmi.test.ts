@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { agentFolder } from '#test/fencing/support/agents.ts';
+import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
@@ -91,7 +91,7 @@ test('a device check reports the power state or the fault, without affecting the
 });
 
 test('a password that a passwd_script prints is used', async () => {
-  const agents = await agentFolder();
+  const agents = await agentDirectory();
   try {
     const script = await agents.script('password', `echo '${BMC_PASSWORD}'`);
     const { password: _, ...attributes } = bmc.fence().attributes;

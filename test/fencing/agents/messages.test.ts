@@ -5,7 +5,7 @@ const NOISE = `/usr/sbin/fence_ipmilan:5: DeprecationWarning: 'pipes' is depreca
   from pipes import quote
 `;
 
-const words = (stderr: string, stdout = '', attributes = {}) => lastOutput({ stderr, stdout }, attributes);
+const message = (stderr: string, stdout = '', attributes = {}) => lastOutput({ stderr, stdout }, attributes);
 
 test.each<[string, string, string | RegExp]>([
   ['nothing', '', ''],
@@ -72,16 +72,16 @@ test.each<[string, string, string | RegExp]>([
   ],
   ['no control characters', 'bad\u001b[31m news\u0007\n', 'bad[31m news'],
 ])('the message reports %s', (_, stderr, expected) => {
-  if (typeof expected === 'string') expect(words(stderr)).toBe(expected);
-  else expect(words(stderr)).toMatch(expected);
+  if (typeof expected === 'string') expect(message(stderr)).toBe(expected);
+  else expect(message(stderr)).toMatch(expected);
 });
 
 test('standard output is used if standard error is empty', () => {
-  expect(words(NOISE, 'device busy\n')).toBe('device busy');
+  expect(message(NOISE, 'device busy\n')).toBe('device busy');
 });
 
 test('secrets are redacted before a long line is truncated', () => {
-  const shown = words(`${'x'.repeat(297)}hunter2-and-more\n`, '', { passwd: 'hunter2-and-more' });
+  const shown = message(`${'x'.repeat(297)}hunter2-and-more\n`, '', { passwd: 'hunter2-and-more' });
   expect(shown).not.toContain('hun');
   expect(shown.length).toBeLessThanOrEqual(300);
 });

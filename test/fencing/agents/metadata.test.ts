@@ -3,7 +3,7 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import { type Commands, pause } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { agentFolder } from '#test/fencing/support/agents.ts';
+import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
@@ -42,7 +42,7 @@ test('the installed agents report their actions', async () => {
 });
 
 test('an agent is queried once, and one without metadata returns nothing', async () => {
-  const agents = await agentFolder();
+  const agents = await agentDirectory();
   try {
     const once = await agents.script(
       'once',
@@ -63,12 +63,12 @@ test('an agent is queried once, and one without metadata returns nothing', async
 test('a slow query continues in the background, and the next caller gets its result', async () => {
   const timeline = createTimeline();
   const clock = createClock(timeline, 0, { over: false });
-  const said = '<resource-agent name="fence_x"><actions><action name="off"/></actions></resource-agent>';
+  const output = '<resource-agent name="fence_x"><actions><action name="off"/></actions></resource-agent>';
   const commands: Commands = {
     ...realPorts().commands,
     async run() {
       await pause(clock, 8_000);
-      return { kind: 'exited', code: 0, stdout: said, stderr: '' };
+      return { kind: 'exited', code: 0, stdout: output, stderr: '' };
     },
   };
   const catalog = createAgentCatalog({ commands, clock, log: SILENT });

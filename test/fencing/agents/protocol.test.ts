@@ -4,7 +4,7 @@ import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction, Answer } from '#src/fencing/drivers/driver.ts';
 import { readOutcome } from '#src/fencing/drivers/program/index.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
 const exited = (code: number, stdout = '', stderr = ''): CommandOutcome => ({
@@ -76,9 +76,9 @@ test.each<[string, AgentAction, CommandOutcome, string]>([
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 beforeAll(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
 });
 afterAll(() => agents.remove());
 

@@ -3,7 +3,7 @@ import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface AgentFolder {
+export interface AgentDirectory {
   readonly path: string;
   /** An agent with this body; returns its absolute path. */
   script(name: string, body: string): Promise<string>;
@@ -22,7 +22,7 @@ export interface AgentFolder {
 
 export const POWER_ACTIONS = ['on', 'off', 'reboot', 'status', 'monitor', 'metadata'] as const;
 
-export async function agentFolder(): Promise<AgentFolder> {
+export async function agentDirectory(): Promise<AgentDirectory> {
   const path = await mkdtemp(join(tmpdir(), 'picket-fencing-'));
   const read = async (file: string): Promise<string> =>
     (await readFile(join(path, file), 'utf8').catch(() => '')).trim();

@@ -84,11 +84,11 @@ esac
 /** Waits up to 10 s. */
 function listening(stdout: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
-    let said = '';
-    const deadline = setTimeout(() => reject(new Error(`snmpd does not answer: ${said}`)), 10_000);
+    let output = '';
+    const deadline = setTimeout(() => reject(new Error(`snmpd does not answer: ${output}`)), 10_000);
     stdout.on('data', (piece: Buffer) => {
-      said += piece.toString();
-      if (!said.includes('NET-SNMP version')) return;
+      output += piece.toString();
+      if (!output.includes('NET-SNMP version')) return;
       clearTimeout(deadline);
       resolve();
     });

@@ -58,8 +58,8 @@ function converse(machine: Machine, socket: TLSSocket): void {
     heard += piece.toString();
     for (let tag = /<[^>]*>/.exec(heard); tag !== null; tag = /<[^>]*>/.exec(heard)) {
       heard = heard.slice(tag.index + tag[0].length);
-      const said = obey(machine, session, tag[0]);
-      if (said !== undefined) socket.write(said);
+      const output = obey(machine, session, tag[0]);
+      if (output !== undefined) socket.write(output);
     }
   });
 }
@@ -129,6 +129,6 @@ function value(tag: string, attribute: string): string | undefined {
 }
 
 function response([status, message]: readonly [string, string], content = ''): string {
-  const said = `<RESPONSE\r\n STATUS="${status}"\r\n MESSAGE='${message}'\r\n />`;
-  return `<?xml version="1.0"?>\r\n<RIBCL VERSION="2.22">\r\n${said}\r\n${content}\r\n</RIBCL>\r\n`;
+  const output = `<RESPONSE\r\n STATUS="${status}"\r\n MESSAGE='${message}'\r\n />`;
+  return `<?xml version="1.0"?>\r\n<RIBCL VERSION="2.22">\r\n${output}\r\n${content}\r\n</RIBCL>\r\n`;
 }

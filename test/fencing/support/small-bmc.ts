@@ -3,21 +3,21 @@ import { onTestFinished } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type RunResult, run } from '#test/lab/run.ts';
-import { type PlayedChassis, playedChassis } from '#test/lab/small-bmc/chassis.ts';
+import { type SimulatedChassis, simulatedChassis } from '#test/lab/small-bmc/chassis.ts';
 import { type SmallBmc, type SmallBmcOptions, serveSmallBmc } from '#test/lab/small-bmc/serve.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD } from './bmc.ts';
 import { device } from './world.ts';
 
 export interface TestBmc extends SmallBmc {
-  readonly chassis: PlayedChassis;
+  readonly chassis: SimulatedChassis;
   /** The built-in fence_ipmi for this BMC. */
   ipmi(attributes?: Readonly<Record<string, string>>, timeout?: Millis): FenceDevice;
   /** Runs the real ipmitool as the administrator, with suite 17 unless the arguments override it. */
-  ipmitool(words: string, password?: string): Promise<RunResult>;
+  ipmitool(args: string, password?: string): Promise<RunResult>;
 }
 
 export async function smallBmc(options: Partial<Omit<SmallBmcOptions, 'chassis'>> = {}): Promise<TestBmc> {
-  const chassis = playedChassis();
+  const chassis = simulatedChassis();
   const users = [
     { name: 'admin', password: BMC_PASSWORD, level: 4 },
     { name: BMC_ONLOOKER, password: BMC_ONLOOKER, level: 2 },
@@ -36,7 +36,7 @@ export async function smallBmc(options: Partial<Omit<SmallBmcOptions, 'chassis'>
         timeout,
         attributes: { ip, ipport, username: 'admin', password: BMC_PASSWORD, ...attributes },
       }),
-    ipmitool: (words, password = BMC_PASSWORD) =>
-      run(['ipmitool', ...login, ...words.split(' ')], { env: { IPMI_PASSWORD: password } }),
+    ipmitool: (args, password = BMC_PASSWORD) =>
+      run(['ipmitool', ...login, ...args.split(' ')], { env: { IPMI_PASSWORD: password } }),
   };
 }

@@ -9,10 +9,10 @@ import { stepOf } from '#src/fencing/fencer.ts';
 import { machineClock } from '#src/fencing/machine-clock.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { device, method, request } from '#test/fencing/support/world.ts';
-import { type HandClock, handClock } from '#test/host/hand-clock.ts';
+import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 
 export const FAILED: AttemptFailure = { kind: 'failed', device: 'ipmi2', reason: 'no answer' };
-export const SHOT: PowerOffResult = { kind: 'shot', agentMs: 30, shotMs: 20, readOff: false };
+export const POWERED_OFF: PowerOffResult = { kind: 'shot', agentMs: 30, shotMs: 20, readOff: false };
 export const PROVEN: Proof = {
   kind: 'proven',
   evidence: 'status read off twice',
@@ -71,8 +71,8 @@ type Asked = { readonly name: keyof Answers; readonly method: string; readonly s
 
 /** Creates the machine with actors that the test controls. */
 export function stage(over: Partial<FenceRequest>) {
-  const clock: HandClock = handClock();
-  const told: string[] = [];
+  const clock: ManualClock = manualClock();
+  const reports: string[] = [];
   const asked: Asked[] = [];
   const watched = Promise.withResolvers<void>();
   const shortcut = Promise.withResolvers<string | undefined>();
@@ -105,14 +105,14 @@ export function stage(over: Partial<FenceRequest>) {
       permit: actorFor('permit', () => '') as never,
     },
     actions: {
-      report: (_, progress) => void told.push(progress.type),
+      report: (_, progress) => void reports.push(progress.type),
       reportFailure: (_, { context, wait }) =>
-        void told.push(`failed ${context.failure?.reason} round ${context.round} wait ${wait}`),
-      reportLettingIn: (_, { reading }) => void told.push(`let in: ${reading}`),
+        void reports.push(`failed ${context.failure?.reason} round ${context.round} wait ${wait}`),
+      reportLettingIn: (_, { reading }) => void reports.push(`let in: ${reading}`),
       reportUnhelped: (_, { context, wait }) =>
-        void told.push(`unhelped ${context.failure?.reason} wait ${wait}`),
-      reportSkipped: (_, why) => void told.push(`skipped: ${why}`),
-      reportWait: (_, { delay }) => void told.push(`wait ${delay}`),
+        void reports.push(`unhelped ${context.failure?.reason} wait ${wait}`),
+      reportSkipped: (_, why) => void reports.push(`skipped: ${why}`),
+      reportWait: (_, { delay }) => void reports.push(`wait ${delay}`),
     },
   });
   const actor = createActor(machine, {
@@ -122,7 +122,7 @@ export function stage(over: Partial<FenceRequest>) {
   actor.start();
   return {
     clock,
-    told,
+    reports,
     asked,
     actor,
     step: () => stepOf(actor.getSnapshot()),

@@ -112,11 +112,11 @@ esac
 /** Waits up to 10 s. */
 function listening(stderr: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
-    let said = '';
-    const deadline = setTimeout(() => reject(new Error(`sshd does not listen: ${said}`)), 10_000);
+    let output = '';
+    const deadline = setTimeout(() => reject(new Error(`sshd does not listen: ${output}`)), 10_000);
     stderr.on('data', (piece: Buffer) => {
-      said += piece.toString();
-      if (!said.includes('Server listening')) return;
+      output += piece.toString();
+      if (!output.includes('Server listening')) return;
       clearTimeout(deadline);
       resolve();
     });

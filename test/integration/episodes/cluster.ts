@@ -29,7 +29,7 @@ export interface Cluster {
   readonly services: readonly string[];
   status(node: string): Promise<StatusDocument>;
   /** Runs `picket` on the node. Rejects if the node is down. */
-  picket(node: string, ...words: readonly string[]): Promise<RunResult>;
+  picket(node: string, ...args: readonly string[]): Promise<RunResult>;
   /** Writes a cluster.xml with this version that differs from the active one, and returns its path. */
   changedFile(version: number): Promise<string>;
   runs(): Promise<readonly Run[]>;
@@ -139,8 +139,8 @@ function assemble(lab: Lab, nodes: readonly string[], fileOf: (version: number) 
     nodes,
     services: SERVICES,
     status: async (node) => getStatus(await lab.inside(node, SOCKET)),
-    picket: (node, ...words) =>
-      lab.exec(node, [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, ...words], { timeout: 60_000 }),
+    picket: (node, ...args) =>
+      lab.exec(node, [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, ...args], { timeout: 60_000 }),
     async changedFile(version) {
       const path = `${lab.shared}/cluster-${version}.xml`;
       await writeFile(path, fileOf(version));

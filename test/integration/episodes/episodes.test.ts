@@ -1,7 +1,7 @@
 /**
  * Random episodes with real daemons: link cuts, host crashes, BMC faults, restarts and operator commands, generated from a
  * seed. After all faults are repaired, every service must run exactly once. `PICKET_EPISODES=200 PICKET_SEED=1` sets the
- * count and the first seed. `PICKET_STORY='two 1000; 1.5 crash n1'` runs the given steps (story.ts, play.ts).
+ * count and the first seed. `PICKET_STEPS='two 1000; 1.5 crash n1'` runs the given steps (episode.ts, runner.ts).
  */
 import { spawn } from 'node:child_process';
 import { cp, mkdtemp, writeFile } from 'node:fs/promises';
@@ -14,21 +14,21 @@ import { until } from '#test/lab/until.ts';
 import { thorough } from '#test/thorough.ts';
 import { monotonicMs } from '../witnessed.ts';
 import { bootCluster, type Cluster } from './cluster.ts';
+import { type Episode, printEpisode, randomEpisode, readEpisode } from './episode.ts';
 import { type Evidence, judgeHosts, judgeServices } from './judge.ts';
-import { createPlayer, type Player } from './play.ts';
-import { printStory, readStory, type Story, tellStory } from './story.ts';
+import { createRunner, type Runner } from './runner.ts';
 
 const missing = await labMissing();
 // The default seeds of `npm test` give one quick episode for each kind of cluster.
-const { PICKET_EPISODES, PICKET_SEED = thorough ? '1' : '13', PICKET_STORY } = process.env;
+const { PICKET_EPISODES, PICKET_SEED = thorough ? '1' : '13', PICKET_STEPS } = process.env;
 const count = Number(PICKET_EPISODES ?? (thorough ? 40 : 4));
-const stories: readonly (readonly [string, Story])[] =
-  PICKET_STORY === undefined
+const episodes: readonly (readonly [string, Episode])[] =
+  PICKET_STEPS === undefined
     ? Array.from({ length: count }, (_, index) => Number(PICKET_SEED) + index).map((seed) => [
         `seed ${seed}`,
-        tellStory(seed),
+        randomEpisode(seed),
       ])
-    : [['the given scenario', readStory(PICKET_STORY)]];
+    : [['the given scenario', readEpisode(PICKET_STEPS)]];
 
 /** The time allowed for recovery after all faults are repaired. */
 const RECOVERY_TIMEOUT_MS = 60_000;
@@ -40,7 +40,7 @@ beforeAll(() => {
 });
 
 function startMeter() {
-  const [file = '', ...args] = [...AS_UNIT, 'python3', join(import.meta.dirname, 'standstill.py')];
+  const [file = '', ...args] = [...AS_UNIT, 'python3', join(import.meta.dirname, 'stall.py')];
   const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   child.stdout.on('data', (data: Buffer) => {
     for (const line of data.toString().trim().split('\n')) {
@@ -54,14 +54,14 @@ function startMeter() {
 async function evidenceOf({ lab, nodes, runs }: Cluster): Promise<Evidence> {
   const offset = Date.now() - monotonicMs();
   const power = new Map<string, readonly PowerEvent[]>();
-  const shots = new Map<string, readonly number[]>();
+  const powerCommands = new Map<string, readonly number[]>();
   for (const node of nodes) {
     power.set(
       node,
       (await lab.powerLog(node)).map(({ at, what }) => ({ at: at - offset, what })),
     );
     const orders = (await lab.orders(node)).filter(({ order }) => order === 'set power 0');
-    shots.set(
+    powerCommands.set(
       node,
       orders.map(({ at }) => at - offset),
     );
@@ -74,7 +74,7 @@ async function evidenceOf({ lab, nodes, runs }: Cluster): Promise<Evidence> {
       [...reports].map(([, code]) => Number(code)),
     );
   }
-  return { runs: await runs(), power, shots, ends };
+  return { runs: await runs(), power, powerCommands, ends };
 }
 
 /** The status of each node and what actually runs, for failure messages. */
@@ -89,10 +89,10 @@ async function knownOf(cluster: Cluster): Promise<string> {
 }
 
 /** Resolves when every service has been running for a while and no restriction remains. */
-async function allRun(cluster: Cluster, player: Player): Promise<void> {
+async function allRun(cluster: Cluster, runner: Runner): Promise<void> {
   let since = Number.POSITIVE_INFINITY;
   const check = async (): Promise<true | undefined> => {
-    const lifted = await player.lift();
+    const lifted = await runner.lift();
     const all = (await cluster.running()).size === cluster.services.length;
     since = lifted && all ? Math.min(since, monotonicMs()) : Number.POSITIVE_INFINITY;
     return monotonicMs() - since > 1_500 ? true : undefined;
@@ -116,35 +116,35 @@ async function allBack(cluster: Cluster): Promise<void> {
 }
 
 /** Saves the logs and returns their directory. */
-async function keep({ lab }: Cluster, player: Player): Promise<string> {
+async function keep({ lab }: Cluster, runner: Runner): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'picket-episode-'));
-  await writeFile(`${directory}/steps`, `${player.log.join('\n')}\n`);
+  await writeFile(`${directory}/steps`, `${runner.log.join('\n')}\n`);
   await cp(lab.shared, `${directory}/shared`, { recursive: true });
   for (const node of lab.nodes)
-    await cp(`${lab.folder}/nodes/${node}`, `${directory}/${node}`, { recursive: true });
+    await cp(`${lab.directory}/nodes/${node}`, `${directory}/${node}`, { recursive: true });
   return directory;
 }
 
 describe.concurrent('after an episode, every service runs exactly once', () => {
-  test.for(stories)('%s', { timeout: 5 * 60_000 }, async ([name, story], { skip }) => {
+  test.for(episodes)('%s', { timeout: 5 * 60_000 }, async ([name, episode], { skip }) => {
     skip(missing !== undefined, missing);
     const born = monotonicMs();
-    const cluster = await bootCluster(story.kind, story.deadtime);
+    const cluster = await bootCluster(episode.kind, episode.deadtime);
     try {
       const since = monotonicMs();
-      const player = createPlayer(cluster);
-      await player.play(story);
-      const dead = await player.mend();
+      const runner = createRunner(cluster);
+      await runner.run(episode);
+      const dead = await runner.repair();
       const repaired = monotonicMs();
       let [ran, back] = [0, 0];
       const late: string[] = [];
       try {
-        await allRun(cluster, player);
+        await allRun(cluster, runner);
         ran = monotonicMs() - repaired;
         if (dead !== undefined) await cluster.lab.boot(dead);
         await allBack(cluster);
         back = monotonicMs() - repaired;
-        await allRun(cluster, player);
+        await allRun(cluster, runner);
       } catch (error) {
         late.push((error as Error).message);
       }
@@ -154,18 +154,18 @@ describe.concurrent('after an episode, every service runs exactly once', () => {
       const still = Math.max(0, ...pauses.filter(({ to }) => to > since).map(({ from, to }) => to - from));
       const [begun, first, whole] = [since - born, ran, back].map((ms) => (ms / 1_000).toFixed(1));
       console.log(
-        `${name} (${story.kind}): ${faults.length === 0 ? 'ok' : 'FAULT'}; ${begun} s to start; after the repair, all services ran ` +
+        `${name} (${episode.kind}): ${faults.length === 0 ? 'ok' : 'FAULT'}; ${begun} s to start; after the repair, all services ran ` +
           `in ${first} s, all nodes in ${whole} s; the machine stalled for at most ${still.toFixed(0)} ms` +
-          `${thorough ? `\n${[...faults, ...player.log].join('\n')}` : ''}`,
+          `${thorough ? `\n${[...faults, ...runner.log].join('\n')}` : ''}`,
       );
-      if (faults.length === 0 && PICKET_STORY === undefined) return;
-      const directory = await keep(cluster, player);
+      if (faults.length === 0 && PICKET_STEPS === undefined) return;
+      const directory = await keep(cluster, runner);
       console.log(`logs: ${directory}`);
       if (faults.length === 0) return;
-      skip(grave.length === 0 && still > story.deadtime / 2, `the machine stalled for ${still} ms`);
+      skip(grave.length === 0 && still > episode.deadtime / 2, `the machine stalled for ${still} ms`);
       throw new Error(
-        `${faults.join('\n')}\n\nto reproduce: PICKET_STORY='${printStory(story)}' npm run test:lab -- episodes\n` +
-          `logs: ${directory}\n${player.log.join('\n')}`,
+        `${faults.join('\n')}\n\nto reproduce: PICKET_STEPS='${printEpisode(episode)}' npm run test:lab -- episodes\n` +
+          `logs: ${directory}\n${runner.log.join('\n')}`,
       );
     } finally {
       await cluster.lab.destroy();

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { PowerEvent } from '#test/lab/lab.ts';
 import type { Run } from '../witnessed.ts';
+import { printEpisode, randomEpisode, readEpisode } from './episode.ts';
 import { type Evidence, judgeHosts, judgeServices } from './judge.ts';
-import { printStory, readStory, tellStory } from './story.ts';
 
 const judge = (all: Evidence): readonly string[] => [...judgeServices(all), ...judgeHosts(all)];
 const run = (node: string, from: number, to: number, ended = false): Run => {
@@ -21,7 +21,7 @@ const evidence = ({
     ['n1', n1],
     ['n2', n2],
   ]);
-  return { runs: [], power, shots: new Map(), ends: new Map(), ...more };
+  return { runs: [], power, powerCommands: new Map(), ends: new Map(), ...more };
 };
 
 test('a service may start elsewhere after it was stopped, or its host lost power or rebooted', () => {
@@ -44,21 +44,25 @@ test('detects two copies that run simultaneously', () => {
 });
 
 test('detects two nodes that both receive a power-off command before either is off', () => {
-  const shots = new Map([
+  const powerCommands = new Map([
     ['n1', [1_200]],
     ['n2', [1_000]],
   ]);
-  const both = evidence({ shots, n1: [{ at: 4_200, what: 'off' }], n2: [{ at: 4_000, what: 'off' }] });
+  const both = evidence({
+    powerCommands,
+    n1: [{ at: 4_200, what: 'off' }],
+    n2: [{ at: 4_000, what: 'off' }],
+  });
   expect(judge(both)).toEqual(['n1 and n2 fenced each other, at 1200 and 1000']);
   expect(
-    judge(evidence({ shots, n1: [{ at: 1_300, what: 'off' }], n2: [{ at: 1_100, what: 'off' }] })),
+    judge(evidence({ powerCommands, n1: [{ at: 1_300, what: 'off' }], n2: [{ at: 1_100, what: 'off' }] })),
   ).toEqual([]);
   // n1 was unplugged long after its power-off command.
   const events: readonly PowerEvent[] = [
     { at: 1_300, what: 'boot' },
     { at: 4_200, what: 'off' },
   ];
-  expect(judge(evidence({ shots, n1: events, n2: [{ at: 4_000, what: 'off' }] }))).toEqual([]);
+  expect(judge(evidence({ powerCommands, n1: events, n2: [{ at: 4_000, what: 'off' }] }))).toEqual([]);
 });
 
 test('detects a daemon that exits with an internal error', () => {
@@ -69,11 +73,11 @@ test('detects a daemon that exits with an internal error', () => {
 
 test('a seed always generates the same scenario, which survives printing and parsing', () => {
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-    const story = tellStory(seed);
-    expect(tellStory(seed)).toEqual(story);
-    expect(readStory(printStory(story))).toEqual(story);
+    const episode = randomEpisode(seed);
+    expect(randomEpisode(seed)).toEqual(episode);
+    expect(readEpisode(printEpisode(episode))).toEqual(episode);
   }
-  expect(tellStory(1)).not.toEqual(tellStory(5));
-  expect(() => readStory('two 1000; crash n1')).toThrow('not a step (SECONDS VERB ..): "crash n1"');
-  expect(() => readStory('one 1000')).toThrow('a scenario begins with two|ping|three|witness');
+  expect(randomEpisode(1)).not.toEqual(randomEpisode(5));
+  expect(() => readEpisode('two 1000; crash n1')).toThrow('not a step (SECONDS VERB ..): "crash n1"');
+  expect(() => readEpisode('one 1000')).toThrow('a scenario begins with two|ping|three|witness');
 });

@@ -7,7 +7,7 @@ export interface Evidence {
   /** Lab.powerLog of each node, on the clock of the runs. */
   readonly power: ReadonlyMap<string, readonly PowerEvent[]>;
   /** When each node's BMC received a power-off command, on the clock of the runs. */
-  readonly shots: ReadonlyMap<string, readonly number[]>;
+  readonly powerCommands: ReadonlyMap<string, readonly number[]>;
   /** The exit codes of each node's daemons. */
   readonly ends: ReadonlyMap<string, readonly number[]>;
 }
@@ -52,21 +52,24 @@ function unprovenStarts({ runs, power }: Evidence): readonly string[] {
 }
 
 /** One of two nodes must survive, so their power-off commands must never be in progress simultaneously. */
-function duels({ power, shots }: Evidence): readonly string[] {
+function duels({ power, powerCommands }: Evidence): readonly string[] {
   if (power.size !== 2) return [];
   const [first = [], second = []] = [...power].map(([node, events]) => {
     const offs = events.filter(({ what }) => what === 'off');
     return offs.flatMap(({ at }) => {
-      const told = shots.get(node)?.findLast((shot) => shot <= at);
+      const reported = powerCommands.get(node)?.findLast((command) => command <= at);
       const before = events.findLast((event) => event.at < at);
       // The node lost power for another reason.
-      if (told === undefined || (before !== undefined && before.at > told)) return [];
-      return [{ node, told, at }];
+      if (reported === undefined || (before !== undefined && before.at > reported)) return [];
+      return [{ node, reported, at }];
     });
   });
   return first.flatMap((one) =>
     second
-      .filter((other) => one.told < other.at && other.told < one.at)
-      .map((other) => `${one.node} and ${other.node} fenced each other, at ${one.told} and ${other.told}`),
+      .filter((other) => one.reported < other.at && other.reported < one.at)
+      .map(
+        (other) =>
+          `${one.node} and ${other.node} fenced each other, at ${one.reported} and ${other.reported}`,
+      ),
   );
 }

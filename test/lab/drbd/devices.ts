@@ -38,14 +38,14 @@ export function openDevices(): Devices {
     ended = true;
     for (const answer of waiting.splice(0)) answer('devices.pl has ended');
   });
-  const order = (...words: readonly (string | number)[]): Promise<void> =>
+  const order = (...args: readonly (string | number)[]): Promise<void> =>
     new Promise((resolve, reject) => {
       waiting.push((answer) =>
-        answer === '' ? resolve() : reject(new Error(`${words.join(' ')}: ${answer}`)),
+        answer === '' ? resolve() : reject(new Error(`${args.join(' ')}: ${answer}`)),
       );
       // Hosts may still be dying after the close.
       if (ended || closed) waiting.pop()?.(closed ? '' : 'devices.pl has ended');
-      else child.stdin.write(`${words.join(' ')}\n`);
+      else child.stdin.write(`${args.join(' ')}\n`);
     });
   return {
     writable: (device, yes) => order('write', device, Number(yes)),

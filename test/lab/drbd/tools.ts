@@ -87,9 +87,9 @@ function sorted(argv: readonly string[]): {
 export async function drbdadm(argv: readonly string[], host: ToolHost): Promise<Answer> {
   const { names, options } = sorted(argv);
   const [command = '', ...wanted] = names;
-  const tell = QUERIES[command];
+  const query = QUERIES[command];
   const act = COMMANDS[command];
-  if (tell === undefined && act === undefined && command !== 'dump-xml')
+  if (query === undefined && act === undefined && command !== 'dump-xml')
     return { code: 1, errors: `drbdadm: Unknown command '${command}'` };
   const all = host.shown();
   const everything =
@@ -99,7 +99,7 @@ export async function drbdadm(argv: readonly string[], host: ToolHost): Promise<
   if (strange !== undefined)
     return { code: 1, errors: `'${strange}' not defined in your config (for this host).` };
   const shown = all.filter(({ name }) => everything || wanted.includes(name));
-  if (tell !== undefined) return { code: 0, output: lines(shown.map(tell)) };
+  if (query !== undefined) return { code: 0, output: lines(shown.map(query)) };
   if (act === undefined) return { code: 0, output: configXml(shown) };
   for (const { name, minor } of shown) {
     const answer = await act(host.resource(name) as Resource, host.node, options);

@@ -8,15 +8,15 @@ export interface Chassis {
   set(order: string): Promise<void>;
 }
 
-export interface PlayedChassis extends Chassis {
+export interface SimulatedChassis extends Chassis {
   on: boolean;
   /** A stuck chassis accepts commands and does nothing. */
   stuck: boolean;
   readonly orders: string[];
 }
 
-export function playedChassis(): PlayedChassis {
-  const chassis: PlayedChassis = {
+export function simulatedChassis(): SimulatedChassis {
+  const chassis: SimulatedChassis = {
     on: true,
     stuck: false,
     orders: [],
@@ -32,7 +32,7 @@ export function playedChassis(): PlayedChassis {
 
 /** `command`: the script and its first arguments; see ../chassis.sh. */
 export function scriptedChassis([script = '', ...first]: readonly string[]): Chassis {
-  const call = (...words: readonly string[]) => promisify(execFile)(script, [...first, ...words]);
+  const call = (...args: readonly string[]) => promisify(execFile)(script, [...first, ...args]);
   return {
     isOn: async () => (await call('get', 'power')).stdout.trim() === 'power:1',
     set: async (order) => void (await call('set', ...order.split(' '))),

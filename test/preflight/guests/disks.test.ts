@@ -82,10 +82,10 @@ test.each([
   ['r1', ["none of the guest's disks is on DRBD resource r1 (/dev/drbd5, /dev/drbd6)"]],
   ['r9', ['DRBD resource r9 is not defined on this host']],
   ['r0', []],
-])('the configured resource %s', async (resource, said) => {
+])('the configured resource %s', async (resource, output) => {
   const ports = host({ '/dev/drbd0': '147:0 1024' });
   const { findings } = await disksHere(ports, noVolumes, guest(block('/dev/drbd0')), [resource]);
-  expect(findings.map(({ text }) => text)).toEqual(said);
+  expect(findings.map(({ text }) => text)).toEqual(output);
 });
 
 test('a missing disk is reported, unless the guest can start without it', async () => {

@@ -39,7 +39,7 @@ async function hook(guest: string, operation: string, definition = domain(guest)
     .replace('=/etc/cluster/', `=${directory}/`)
     .replace('=/usr/bin/picket', `=${directory}/picket`);
   await writeFile(`${directory}/hook`, text);
-  const cases = answers.map(([code, words], index) => `${index + 1}) echo '${words}'; exit ${code};;\n`);
+  const cases = answers.map(([code, message], index) => `${index + 1}) echo '${message}'; exit ${code};;\n`);
   const [lastCode, lastOutput] = answers.at(-1) ?? [0, ''];
   await writeFile(
     `${directory}/picket`,

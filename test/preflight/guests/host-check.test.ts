@@ -25,8 +25,8 @@ test.each([
   [{ qemu: '#!/bin/sh\n' }, /^Picket's libvirt hook is not installed/],
   [{ 'qemu.d/picket': '#!/bin/sh\n' }, /is older than picketd/],
   [{ 'qemu.d/picket': 'version=99\n' }, /is newer than picketd/],
-])('%j', async (hooks, words) => {
-  expect(await findings(hooks as Readonly<Record<string, string>>)).toMatch(words);
+])('%j', async (hooks, message) => {
+  expect(await findings(hooks as Readonly<Record<string, string>>)).toMatch(message);
 });
 
 test('a hook that is not executable, and a libvirt-guests that starts guests', async () => {
@@ -59,8 +59,8 @@ test.each<[string, Readonly<Record<string, string>>, readonly string[], RegExp]>
     ['web0'],
     /^$/,
   ],
-])('a kernel that forbids post-copy %s', async (_, files, postcopy, words) => {
-  expect(await findings({ 'qemu.d/picket': CURRENT, ...files }, { postcopy })).toMatch(words);
+])('a kernel that forbids post-copy %s', async (_, files, postcopy, message) => {
+  expect(await findings({ 'qemu.d/picket': CURRENT, ...files }, { postcopy })).toMatch(message);
 });
 
 test('a DRBD problem becomes a finding, unless the host check also reports it', () => {

@@ -34,34 +34,34 @@ function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {},
   ];
   const report = judge('web', 'vm:web', hosts, fits);
   const on = report.nodes.find(({ node }) => node === 'n2');
-  return { report, starts: on?.starts, migrates: on?.migrates, said: on?.findings.map(({ text }) => text) };
+  return { report, starts: on?.starts, migrates: on?.migrates, output: on?.findings.map(({ text }) => text) };
 }
 
 describe('on the other host', () => {
   test('reports no problem, whether or not the guest is defined there', () => {
     for (const there of [undefined, {}])
-      expect(judged(there)).toMatchObject({ starts: true, migrates: true, said: [] });
+      expect(judged(there)).toMatchObject({ starts: true, migrates: true, output: [] });
   });
 
   test.each([
     [vda({ identity: 'WWN 0x2' }), 'is not the same disk as on n1: WWN 0x2 instead of WWN 0x1'],
     [vda({ size: 99 }), 'is not the same disk as on n1: 99 bytes instead of 100'],
-  ])('another disk under the path: %o', (fit, words) => {
-    const { starts, said } = judged(undefined, fit);
+  ])('another disk under the path: %o', (fit, message) => {
+    const { starts, output } = judged(undefined, fit);
     expect(starts).toBe(false);
-    expect(said).toEqual([`disk vda (/dev/vg/web) ${words}`]);
+    expect(output).toEqual([`disk vda (/dev/vg/web) ${message}`]);
   });
 
   test('a disk that cannot be identified is a warning', () => {
-    const { starts, said } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
+    const { starts, output } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
     expect(starts).toBe(true);
-    expect(said).toEqual(['cannot verify that disk vda (/dev/vg/web) is the same disk as on n1']);
+    expect(output).toEqual(['cannot verify that disk vda (/dev/vg/web) is the same disk as on n1']);
   });
 
   test('another guest has its name', () => {
     expect(judged({ uuid: 'u2' })).toMatchObject({
       starts: false,
-      said: ['a different guest on that node has the same name (UUID u2 instead of u1)'],
+      output: ['a different guest on that node has the same name (UUID u2 instead of u1)'],
     });
   });
 

@@ -1,26 +1,26 @@
 /** Applying a new configuration to a running service. Unchanged resources keep their processes. */
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { every, type LocalBed, makeLocalBed, program, reasonOf, web } from './local-bed.ts';
+import { every, type LocalFixture, makeLocalFixture, program, reasonOf, web } from './local-fixture.ts';
 
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 const ID = 'service:web';
 
 function order(): readonly string[] {
-  return readFileSync(bed.path('order'), 'utf8').trim().split('\n');
+  return readFileSync(fixture.path('order'), 'utf8').trim().split('\n');
 }
 
 test('only changed resources and their children are restarted', async () => {
-  const [a, b, c] = [bed.traced('a'), bed.traced('b', bed.traced('b1')), bed.traced('c')];
-  const local = bed.daemon([web(a, b, c)], { configId: 'one' });
+  const [a, b, c] = [fixture.traced('a'), fixture.traced('b', fixture.traced('b1')), fixture.traced('c')];
+  const local = fixture.daemon([web(a, b, c)], { configId: 'one' });
   expect(await local.start(ID)).toEqual({ ok: true });
   const changed = { ...b, attributes: { ...b.attributes, env: 'X=1' } };
-  local.reconfigure([web(a, changed, bed.traced('d'))], 'two');
+  local.reconfigure([web(a, changed, fixture.traced('d'))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
   expect(order()).toEqual(['+a', '+b', '+b1', '+c', '-c', '-b1', '-b']);
   expect(local.localState(ID)).toBe('running');
@@ -32,8 +32,8 @@ test('only changed resources and their children are restarted', async () => {
 });
 
 test('a service that is stopped or unchanged is not touched', async () => {
-  const local = bed.daemon([web(bed.traced('a'))], { configId: 'one' });
-  local.reconfigure([web(bed.traced('b'))], 'two');
+  const local = fixture.daemon([web(fixture.traced('a'))], { configId: 'one' });
+  local.reconfigure([web(fixture.traced('b'))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
   expect(await local.change(ID, 'start-changed')).toEqual({ ok: true });
   expect(await local.start(ID)).toEqual({ ok: true });
@@ -42,8 +42,8 @@ test('a service that is stopped or unchanged is not touched', async () => {
 });
 
 test('a failed start leaves the whole service possibly running, until the whole service is stopped', async () => {
-  const a = bed.traced('a');
-  const local = bed.daemon([web(a)], { configId: 'one' });
+  const a = fixture.traced('a');
+  const local = fixture.daemon([web(a)], { configId: 'one' });
   await local.start(ID);
   local.reconfigure([web(a, program('bad', { command: 'exit 1' }))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
@@ -54,27 +54,27 @@ test('a failed start leaves the whole service possibly running, until the whole 
 });
 
 test('the service is monitored with the new configuration afterward', async () => {
-  const a = bed.traced('a');
-  const local = bed.daemon([web(a)], { configId: 'one' });
+  const a = fixture.traced('a');
+  const local = fixture.daemon([web(a)], { configId: 'one' });
   await local.start(ID);
   local.reconfigure([web(a, program('short', { command: 'exec sleep 1000' }, every(100)))], 'two');
   await local.change(ID, 'stop-changed');
   await local.change(ID, 'start-changed');
-  expect(bed.failures()).toEqual([]);
+  expect(fixture.failures()).toEqual([]);
   local.reconfigure([web(a, program('short', { command: 'exec sleep 0.3' }, every(100)))], 'three');
   await local.change(ID, 'stop-changed');
   await local.change(ID, 'start-changed');
-  await expect.poll(() => bed.failures().length, { timeout: 10_000 }).toBe(1);
+  await expect.poll(() => fixture.failures().length, { timeout: 10_000 }).toBe(1);
 });
 
 test('after a daemon crash, a service is stopped with the configuration it was started with', async () => {
-  const old = web(bed.traced('a'), bed.traced('b'));
-  const first = bed.daemon([old], { configId: 'one' });
+  const old = web(fixture.traced('a'), fixture.traced('b'));
+  const first = fixture.daemon([old], { configId: 'one' });
   await first.start(ID);
   await first.close();
-  const now = web(bed.traced('a'));
+  const now = web(fixture.traced('a'));
   const earlier = async (configId: string) => (configId === 'one' ? old : undefined);
-  const second = bed.daemon([now], { configId: 'two', earlier });
+  const second = fixture.daemon([now], { configId: 'two', earlier });
   await second.recover();
   expect(await second.probe(ID)).toEqual({ state: 'running', reason: '' });
   expect(await second.change(ID, 'stop-changed')).toEqual({ ok: true });
@@ -84,11 +84,11 @@ test('after a daemon crash, a service is stopped with the configuration it was s
 });
 
 test('a removed service is stopped with its original configuration, even after a daemon crash', async () => {
-  const old = web(bed.traced('a'));
-  const first = bed.daemon([old], { configId: 'one' });
+  const old = web(fixture.traced('a'));
+  const first = fixture.daemon([old], { configId: 'one' });
   await first.start(ID);
   await first.close();
-  const second = bed.daemon([], { configId: 'two', earlier: async () => old });
+  const second = fixture.daemon([], { configId: 'two', earlier: async () => old });
   await second.recover();
   expect(await second.probeAsOrdered(ID)).toEqual({ state: 'running', reason: '' });
   expect(await second.stop(ID)).toEqual({ ok: true });
@@ -98,12 +98,12 @@ test('a removed service is stopped with its original configuration, even after a
 
 test('a service that was found stopped after a daemon crash is still confirmed stopped after its removal', async () => {
   const config = web(program('a'));
-  const before = bed.daemon([config], { configId: 'one' });
+  const before = fixture.daemon([config], { configId: 'one' });
   expect((await before.start(config.id)).ok).toBe(true);
   // The daemon died during the stop, so its success was never recorded.
-  const other = bed.daemon([config], { configId: 'one', journalDirectory: bed.path('other') });
+  const other = fixture.daemon([config], { configId: 'one', journalDirectory: fixture.path('other') });
   await other.stop(config.id);
-  const after = bed.daemon([config], { configId: 'one' });
+  const after = fixture.daemon([config], { configId: 'one' });
   await after.recover();
   expect(await after.probe(config.id)).toMatchObject({ state: 'stopped' });
   after.reconfigure([], 'two');

@@ -5,15 +5,23 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { until } from '#test/host/until.ts';
-import { every, type LocalBed, makeLocalBed, newRegistry, program, reasonOf, web } from './local-bed.ts';
+import {
+  every,
+  type LocalFixture,
+  makeLocalFixture,
+  newRegistry,
+  program,
+  reasonOf,
+  web,
+} from './local-fixture.ts';
 
 const WEB = 'service:web';
 const TARGET = { nodeName: 'node2', addresses: ['10.0.0.2'] };
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 const guest: ResourceConfig = { ...program('guest', {}, every(100)), type: 'guest', id: 'guest:guest' };
 
@@ -49,7 +57,7 @@ function host(more: Partial<Migration> = {}) {
     },
   };
   const registry = createRegistry([agent]);
-  return { calls, release, daemon: (): LocalServices => bed.daemon([web(guest)], { registry }) };
+  return { calls, release, daemon: (): LocalServices => fixture.daemon([web(guest)], { registry }) };
 }
 
 it('an incoming service may be running here, regardless of probes, until it is no longer expected', async () => {
@@ -77,7 +85,7 @@ it('a service that has arrived is detected, adopted and monitored', async () => 
   expect(await local.probeAsOrdered(WEB)).toMatchObject({ state: 'running' });
   local.adopt(WEB);
   await outside.stop(WEB);
-  await until('it is missed', () => bed.failures().length > 0);
+  await until('it is missed', () => fixture.failures().length > 0);
 });
 
 it('nothing is prepared if the service is already running here', async () => {
@@ -103,7 +111,7 @@ it('an outgoing service is not monitored, and only a probe confirms that it has 
   const moved = local.migrate(WEB, TARGET);
   await until('the migration', () => calls.some((call) => call.startsWith('migrate')));
   expect(calls.at(-1)).toBe('migrate to node2 at 10.0.0.2');
-  expect(bed.events.at(-1)).toMatchObject({
+  expect(fixture.events.at(-1)).toMatchObject({
     type: 'migrating',
     target: 'node2',
     percent: 40,
@@ -116,7 +124,7 @@ it('an outgoing service is not monitored, and only a probe confirms that it has 
   expect(local.localState(WEB)).toBe('may-run');
   expect(await local.probeAsOrdered(WEB)).toMatchObject({ state: 'stopped' });
   expect(local.localState(WEB)).toBe('stopped');
-  expect(bed.failures()).toEqual([]);
+  expect(fixture.failures()).toEqual([]);
 });
 
 it('a service that stayed is monitored again once it is adopted', async () => {
@@ -127,7 +135,7 @@ it('a service that stayed is monitored again once it is adopted', async () => {
   expect(await local.probeAsOrdered(WEB)).toMatchObject({ state: 'running' });
   local.adopt(WEB);
   await outside.stop(WEB);
-  await until('it is missed', () => bed.failures().length > 0);
+  await until('it is missed', () => fixture.failures().length > 0);
 });
 
 it('a stop aborts the migration and stops the service', async () => {

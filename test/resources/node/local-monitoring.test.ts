@@ -7,17 +7,17 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
 import { until } from '#test/host/until.ts';
-import { every, type LocalBed, makeLocalBed, program, web } from './local-bed.ts';
+import { every, type LocalFixture, makeLocalFixture, program, web } from './local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 function recorded(name: string): ProcessId {
-  const record = parseRecord(`${bed.lines(`run/process/service.web.${name}.stat`)[0]}\n`);
+  const record = parseRecord(`${fixture.lines(`run/process/service.web.${name}.stat`)[0]}\n`);
   if (record === undefined) throw new Error(`no record of ${name}`);
   return record;
 }
@@ -27,11 +27,11 @@ const kill = (name: string): void => {
 };
 
 it('a program that dies is reported immediately, once, with the reason', async () => {
-  const daemon = bed.daemon([web(program('one', {}, every(50)), program('two', {}, every(3_600_000)))]);
+  const daemon = fixture.daemon([web(program('one', {}, every(50)), program('two', {}, every(3_600_000)))]);
   await daemon.start(WEB);
   kill('two');
-  await until('the report', () => bed.failures().length > 0);
-  expect(bed.failures()).toEqual([
+  await until('the report', () => fixture.failures().length > 0);
+  expect(fixture.failures()).toEqual([
     {
       type: 'failed',
       service: WEB,
@@ -42,44 +42,44 @@ it('a program that dies is reported immediately, once, with the reason', async (
   expect(daemon.localState(WEB)).toBe('may-run');
   kill('one');
   expect(await daemon.stop(WEB)).toEqual({ ok: true });
-  expect(bed.failures()).toHaveLength(1);
+  expect(fixture.failures()).toHaveLength(1);
 });
 
 it('a check that fails is reported', async () => {
-  writeFileSync(bed.path('ok'), '');
-  const daemon = bed.daemon([web(program('app', { check: `test -e ${bed.path('ok')}` }, every(30)))]);
+  writeFileSync(fixture.path('ok'), '');
+  const daemon = fixture.daemon([web(program('app', { check: `test -e ${fixture.path('ok')}` }, every(30)))]);
   await daemon.start(WEB);
-  rmSync(bed.path('ok'));
-  await until('the report', () => bed.failures().length > 0);
-  expect(bed.failures()).toMatchObject([
+  rmSync(fixture.path('ok'));
+  await until('the report', () => fixture.failures().length > 0);
+  expect(fixture.failures()).toMatchObject([
     { resource: 'process:app', reason: 'failed: check exited with code 1' },
   ]);
 });
 
 it('a service that was adopted is monitored without being started', async () => {
   const config = web(program('app', {}, every(30)));
-  const before = bed.daemon([config]);
+  const before = fixture.daemon([config]);
   await before.start(WEB);
   await before.close();
   const started = recorded('app');
-  const after = bed.daemon([config]);
+  const after = fixture.daemon([config]);
   expect((await after.probe(WEB)).state).toBe('running');
   after.adopt(WEB);
   expect(after.localState(WEB)).toBe('running');
   expect(recorded('app')).toEqual(started);
   kill('app');
-  await until('the report', () => bed.failures().length > 0);
+  await until('the report', () => fixture.failures().length > 0);
 });
 
 it('a requested stop is not a failure, and a running monitor does not delay it', async () => {
-  const check = `touch ${bed.path('looking')}; test ! -e ${bed.path('up')} || exec sleep 1000`;
-  const daemon = bed.daemon([web(program('app', { check }, every(10)))]);
+  const check = `touch ${fixture.path('looking')}; test ! -e ${fixture.path('up')} || exec sleep 1000`;
+  const daemon = fixture.daemon([web(program('app', { check }, every(10)))]);
   await daemon.start(WEB);
-  writeFileSync(bed.path('up'), '');
-  rmSync(bed.path('looking'));
-  await until('a monitor that hangs', () => existsSync(bed.path('looking')));
+  writeFileSync(fixture.path('up'), '');
+  rmSync(fixture.path('looking'));
+  await until('a monitor that hangs', () => existsSync(fixture.path('looking')));
   expect(await daemon.stop(WEB)).toEqual({ ok: true });
-  expect(bed.failures()).toEqual([]);
+  expect(fixture.failures()).toEqual([]);
 });
 
 it('a degraded resource is reported once, and its progress is shown', async () => {
@@ -92,49 +92,49 @@ it('a degraded resource is reported once, and its progress is shown', async () =
       progress: { percent, words: `${percent++} %` },
     }) as const;
   const registry = createRegistry([{ ...own, monitor: syncs }]);
-  const daemon = bed.daemon([web(program('disk', {}, every(10)))], { registry });
+  const daemon = fixture.daemon([web(program('disk', {}, every(10)))], { registry });
   await daemon.start(WEB);
   await until('some progress', () =>
     daemon.warnings().some(({ text }) => text.endsWith('resync in progress (5 %)')),
   );
-  expect(bed.events.filter(({ type }) => type === 'degraded')).toHaveLength(1);
+  expect(fixture.events.filter(({ type }) => type === 'degraded')).toHaveLength(1);
 });
 
 describe('a frozen service', () => {
   it('is not monitored, and is checked immediately when it is thawed', async () => {
-    const counted = `echo >> ${bed.path('looks')}; true`;
-    const daemon = bed.daemon([web(program('app', { check: counted }, every(10)))]);
+    const counted = `echo >> ${fixture.path('looks')}; true`;
+    const daemon = fixture.daemon([web(program('app', { check: counted }, every(10)))]);
     await daemon.start(WEB);
-    await until('some looks', () => existsSync(bed.path('looks')));
+    await until('some looks', () => existsSync(fixture.path('looks')));
     daemon.setFrozen(WEB, true);
     kill('app');
     await until('the end of the program', () => !alive('app'));
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
     expect(daemon.localState(WEB)).toBe('running');
     daemon.setFrozen(WEB, false);
-    await until('the report', () => bed.failures().length > 0);
+    await until('the report', () => fixture.failures().length > 0);
   });
 
   it('is not monitored after a start either', async () => {
-    const daemon = bed.daemon([web(program('app'))]);
+    const daemon = fixture.daemon([web(program('app'))]);
     daemon.setFrozen(WEB, true);
     await daemon.start(WEB);
     kill('app');
     await until('the end of the program', () => !alive('app'));
     expect((await daemon.probe(WEB)).state).toBe('stopped');
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
   });
 });
 
 it('after release nothing is reported and nothing is confirmed', async () => {
-  const daemon = bed.daemon([web(program('app'))]);
+  const daemon = fixture.daemon([web(program('app'))]);
   await daemon.start(WEB);
   daemon.release(WEB);
   expect(daemon.localState(WEB)).toBe('may-run');
   kill('app');
   await until('the end of the program', () => !alive('app'));
   expect((await daemon.probe(WEB)).state).toBe('stopped');
-  expect(bed.failures()).toEqual([]);
+  expect(fixture.failures()).toEqual([]);
 });
 
 function alive(name: string): boolean {

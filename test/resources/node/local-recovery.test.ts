@@ -6,16 +6,16 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
-import { type LocalBed, makeLocalBed, program, web } from './local-bed.ts';
+import { type LocalFixture, makeLocalFixture, program, web } from './local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 /** A program whose start lasts as long as `slow` runs. `slow` writes its PID to `pid`. */
 function slowly(slow: string): ResourceConfig {
@@ -23,36 +23,36 @@ function slowly(slow: string): ResourceConfig {
 }
 
 function journal() {
-  const found = parseJournal(readFileSync(bed.path('operations.json')));
+  const found = parseJournal(readFileSync(fixture.path('operations.json')));
   if (found === undefined || typeof found === 'string') throw new Error(`no journal: ${found}`);
   return found;
 }
 
 /** Copies the disk state as if the daemon were killed now. Its operations keep running. */
 function crash(): string {
-  const folder = bed.path('crashed');
-  mkdirSync(folder);
-  copyFileSync(bed.path('operations.json'), `${folder}/operations.json`);
-  return folder;
+  const directory = fixture.path('crashed');
+  mkdirSync(directory);
+  copyFileSync(fixture.path('operations.json'), `${directory}/operations.json`);
+  return directory;
 }
 
 function group(name: string): ProcessId | undefined {
-  const pid = Number(bed.lines(name)[0]);
+  const pid = Number(fixture.lines(name)[0]);
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   return { pid, startTicks: Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]) };
 }
 
-const hangs = (): string => `echo $$ > ${bed.path('pid')}; exec sleep 1000`;
+const hangs = (): string => `echo $$ > ${fixture.path('pid')}; exec sleep 1000`;
 
 async function interruptedStart(
   check: string,
-): Promise<{ readonly folder: string; readonly end: () => Promise<void> }> {
-  const daemon = bed.daemon([web(slowly(check))]);
+): Promise<{ readonly directory: string; readonly end: () => Promise<void> }> {
+  const daemon = fixture.daemon([web(slowly(check))]);
   const start = daemon.start(WEB);
-  await until('the programs of the operation', () => bed.lines('pid').length > 0);
+  await until('the programs of the operation', () => fixture.lines('pid').length > 0);
   await until('a note of them', () => (journal().operations[0]?.groups.length ?? 0) > 0);
   return {
-    folder: crash(),
+    directory: crash(),
     end: async () => {
       await daemon.stop(WEB);
       await start;
@@ -61,47 +61,47 @@ async function interruptedStart(
 }
 
 it('kills the programs of an interrupted start before any probe', async () => {
-  const { folder, end } = await interruptedStart(hangs());
+  const { directory, end } = await interruptedStart(hangs());
   const orphan = group('pid');
-  const after = bed.daemon([web(slowly('true'))], { journalDirectory: folder });
+  const after = fixture.daemon([web(slowly('true'))], { journalDirectory: directory });
   await after.recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(false);
   await end();
 });
 
 it('also finds unrecorded processes that have left the process group', async () => {
-  const daemon = `setsid sh -c 'echo $$ > ${bed.path('pid')}; trap "" TERM; for i in $(seq 600); do sleep 0.1; done' & wait`;
-  const { folder, end } = await interruptedStart(daemon);
+  const daemon = `setsid sh -c 'echo $$ > ${fixture.path('pid')}; trap "" TERM; for i in $(seq 600); do sleep 0.1; done' & wait`;
+  const { directory, end } = await interruptedStart(daemon);
   const orphan = group('pid');
-  const text = readFileSync(`${folder}/operations.json`, 'utf8');
-  writeFileSync(`${folder}/operations.json`, text.replace(/"groups":\[[^\]]*\]/, '"groups":[]'));
-  await bed.daemon([web()], { journalDirectory: folder }).recover();
+  const text = readFileSync(`${directory}/operations.json`, 'utf8');
+  writeFileSync(`${directory}/operations.json`, text.replace(/"groups":\[[^\]]*\]/, '"groups":[]'));
+  await fixture.daemon([web()], { journalDirectory: directory }).recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(false);
   await end();
 });
 
 it('does not kill the service program itself, which is found through its record', async () => {
-  const { folder, end } = await interruptedStart(hangs());
-  const after = bed.daemon([web(program('app'))], { journalDirectory: folder });
+  const { directory, end } = await interruptedStart(hangs());
+  const after = fixture.daemon([web(program('app'))], { journalDirectory: directory });
   await after.recover();
   expect(await after.probe(WEB)).toEqual({ state: 'running', reason: '' });
   await end();
 });
 
 it('forgets the operations of an earlier boot', async () => {
-  const { folder, end } = await interruptedStart(hangs());
+  const { directory, end } = await interruptedStart(hangs());
   const orphan = group('pid');
-  await bed.daemon([web()], { journalDirectory: folder, bootId: 'b'.repeat(32) }).recover();
+  await fixture.daemon([web()], { journalDirectory: directory, bootId: 'b'.repeat(32) }).recover();
   expect(orphan !== undefined && ports.commands.alive(orphan)).toBe(true);
   await end();
 });
 
 it('a completed operation is not in the journal, and the processes that it started keep running', async () => {
-  const daemon = bed.daemon([web(program('app'))]);
+  const daemon = fixture.daemon([web(program('app'))]);
   await daemon.start(WEB);
   await daemon.close();
   expect(journal()).toMatchObject({ operations: [], begun: [WEB] });
-  const after = bed.daemon([web(program('app'))]);
+  const after = fixture.daemon([web(program('app'))]);
   await after.recover();
   expect((await after.probe(WEB)).state).toBe('running');
   expect(await after.stop(WEB)).toEqual({ ok: true });
@@ -110,11 +110,11 @@ it('a completed operation is not in the journal, and the processes that it start
 });
 
 it('agents are notified of a service that an older version started, until it is confirmed stopped', async () => {
-  const first = bed.daemon([web(program('app'))]);
+  const first = fixture.daemon([web(program('app'))]);
   await first.start(WEB);
   await first.close();
   const { unnoted: _, ...earlier } = journal();
-  writeFileSync(bed.path('operations.json'), JSON.stringify(earlier));
+  writeFileSync(fixture.path('operations.json'), JSON.stringify(earlier));
   const reports: unknown[] = [];
   const real = createProcessAgent();
   const monitor: typeof real.monitor = (operation, depth) => {
@@ -123,7 +123,9 @@ it('agents are notified of a service that an older version started, until it is 
   };
   // The third daemon reads what the second one writes.
   for (const stops of [false, true]) {
-    const daemon = bed.daemon([web(program('app'))], { registry: createRegistry([{ ...real, monitor }]) });
+    const daemon = fixture.daemon([web(program('app'))], {
+      registry: createRegistry([{ ...real, monitor }]),
+    });
     await daemon.recover();
     await daemon.probe(WEB);
     expect(reports).toEqual([true]);
@@ -137,7 +139,7 @@ it('agents are notified of a service that an older version started, until it is 
 it('warns about host problems with a service for as long as the service is configured', async () => {
   const objection = async () => "10.0.0.1 is this host's own address on lan";
   const registry = createRegistry([{ ...createProcessAgent(), objection }]);
-  const daemon = bed.daemon([web(program('app'))], { registry });
+  const daemon = fixture.daemon([web(program('app'))], { registry });
   await daemon.probe(WEB);
   await until('the warning', () => daemon.warnings().length > 0);
   expect(daemon.warnings().map(({ text }) => text)).toEqual([`${WEB}: ${await objection()}`]);
@@ -146,11 +148,11 @@ it('warns about host problems with a service for as long as the service is confi
 });
 
 it('a damaged journal is moved aside, and a missing program then does not prove that a service is stopped', async () => {
-  writeFileSync(bed.path('operations.json'), '{"version":1,"bo');
+  writeFileSync(fixture.path('operations.json'), '{"version":1,"bo');
   const missing = { ...program('x'), type: 'ocf', id: 'ocf:x', attributes: { agent: 'NotInstalledHere' } };
-  const daemon = bed.daemon([web(missing)]);
+  const daemon = fixture.daemon([web(missing)]);
   await daemon.recover();
-  expect(existsSync(bed.path('operations.json.corrupt'))).toBe(true);
+  expect(existsSync(fixture.path('operations.json.corrupt'))).toBe(true);
   expect((await daemon.probe(WEB)).state).toBe('may-run');
 });
 
@@ -174,7 +176,7 @@ it('after a failed start whose agent survives SIGKILL, nothing is confirmed stop
     groupAlive: (id: ProcessId) =>
       (hanging && groups.at(-1)?.pid === id.pid) || ports.commands.groupAlive(id),
   };
-  const daemon = bed.daemon([web(program('app', { check: 'false', start_timeout: '300ms' }))], {
+  const daemon = fixture.daemon([web(program('app', { check: 'false', start_timeout: '300ms' }))], {
     ports: { ...ports, commands },
   });
   expect(await daemon.start(WEB)).toMatchObject({ ok: false });

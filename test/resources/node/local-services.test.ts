@@ -6,17 +6,17 @@ import type { Agent } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
 import { service } from '#test/resources/service-samples.ts';
-import { type LocalBed, makeLocalBed, newRegistry, program, reasonOf, web } from './local-bed.ts';
+import { type LocalFixture, makeLocalFixture, newRegistry, program, reasonOf, web } from './local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 const dummy: ResourceConfig = {
   ...RESOURCE_DEFAULTS,
@@ -53,22 +53,22 @@ function withStubborn(obeys: (attempt: number) => boolean) {
 
 describe('order', () => {
   it('starts a tree parents first and stops it in the exact reverse', async () => {
-    const daemon = bed.daemon([
-      web(bed.traced('disk', bed.traced('mount', bed.traced('db'))), bed.traced('site')),
+    const daemon = fixture.daemon([
+      web(fixture.traced('disk', fixture.traced('mount', fixture.traced('db'))), fixture.traced('site')),
     ]);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+disk', '+mount', '+db', '+site']);
+    expect(fixture.lines('order')).toEqual(['+disk', '+mount', '+db', '+site']);
     expect(daemon.localState(WEB)).toBe('running');
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order').slice(4)).toEqual(['-site', '-db', '-mount', '-disk']);
+    expect(fixture.lines('order').slice(4)).toEqual(['-site', '-db', '-mount', '-disk']);
     expect(daemon.localState(WEB)).toBe('stopped');
   });
 
   it('combines OCF agents with programs, and reports every step', async () => {
-    const daemon = bed.daemon([web(program('app'), dummy)]);
+    const daemon = fixture.daemon([web(program('app'), dummy)]);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    const steps = bed.events.map((event) =>
+    const steps = fixture.events.map((event) =>
       event.type === 'resource' ? `${event.op} ${event.resource} ${event.phase}` : '',
     );
     expect(steps).toEqual([
@@ -84,43 +84,43 @@ describe('order', () => {
   });
 
   it('a repeated start changes nothing', async () => {
-    const daemon = bed.daemon([web(bed.traced('app'))]);
+    const daemon = fixture.daemon([web(fixture.traced('app'))]);
     await daemon.start(WEB);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+app']);
+    expect(fixture.lines('order')).toEqual(['+app']);
     expect(daemon.localState(WEB)).toBe('running');
   });
 });
 
 describe('a start that fails', () => {
   it('reports the resource and the reason, goes no further, and leaves the service possibly running', async () => {
-    const daemon = bed.daemon([web(bed.traced('one'), broken, bed.traced('three'))]);
+    const daemon = fixture.daemon([web(fixture.traced('one'), broken, fixture.traced('three'))]);
     expect(await daemon.start(WEB)).toEqual({
       ok: false,
       reason: 'process:broken: the program exited immediately, exit code 1: cannot bind port 80',
       dropped: false,
     });
-    expect(bed.lines('order')).toEqual(['+one']);
+    expect(fixture.lines('order')).toEqual(['+one']);
     expect(daemon.localState(WEB)).toBe('may-run');
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+one', '-one']);
+    expect(fixture.lines('order')).toEqual(['+one', '-one']);
     expect(daemon.localState(WEB)).toBe('stopped');
   });
 
   it('does nothing if a type has no agent here, and the service is confirmed stopped', async () => {
     const guest = { ...program('guest'), type: 'vm', id: 'vm:guest' };
-    const daemon = bed.daemon([web(bed.traced('disk'), guest)]);
+    const daemon = fixture.daemon([web(fixture.traced('disk'), guest)]);
     expect(await daemon.start(WEB)).toMatchObject({
       ok: false,
       reason: 'this version of Picket has no agent for vm:guest',
     });
-    expect(bed.lines('order')).toEqual([]);
+    expect(fixture.lines('order')).toEqual([]);
     expect(await daemon.probe(WEB)).toEqual({ state: 'stopped', reason: '' });
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
   });
 
   it('reports that the service is not configured', async () => {
-    const daemon = bed.daemon([]);
+    const daemon = fixture.daemon([]);
     expect(await daemon.start('service:nope')).toMatchObject({ ok: false });
     expect(daemon.localState('service:other')).toBe('stopped');
   });
@@ -128,12 +128,12 @@ describe('a start that fails', () => {
 
 describe('a stop', () => {
   it('interrupts a start and completes without waiting for it', async () => {
-    const daemon = bed.daemon([
+    const daemon = fixture.daemon([
       web(program('first'), program('slow', { check: 'false', start_timeout: '1h' })),
     ]);
     const start = daemon.start(WEB);
     await until('the slow resource', () =>
-      bed.events.some((event) => event.type === 'resource' && event.resource === 'process:slow'),
+      fixture.events.some((event) => event.type === 'resource' && event.resource === 'process:slow'),
     );
     expect(daemon.localState(WEB)).toBe('may-run');
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
@@ -143,8 +143,8 @@ describe('a stop', () => {
   });
 
   it('overtakes starts that have not begun', async () => {
-    const other = service({ id: 'service:other', name: 'other', resources: [bed.traced('other')] });
-    const daemon = bed.daemon([web(program('a', { check: 'false' })), other], { maxParallel: () => 1 });
+    const other = service({ id: 'service:other', name: 'other', resources: [fixture.traced('other')] });
+    const daemon = fixture.daemon([web(program('a', { check: 'false' })), other], { maxParallel: () => 1 });
     const first = daemon.start(WEB);
     const second = daemon.start('service:other');
     const stop = daemon.stop('service:other');
@@ -152,12 +152,14 @@ describe('a stop', () => {
     await daemon.stop(WEB);
     await first;
     expect(await stop).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual([]);
+    expect(fixture.lines('order')).toEqual([]);
   });
 
   it('that fails names the resource, stops all other resources, and leaves the service possibly running', async () => {
     const { registry, attempts } = withStubborn(() => false);
-    const daemon = bed.daemon([web(bed.traced('disk'), stubborn('mount'), bed.traced('site'))], { registry });
+    const daemon = fixture.daemon([web(fixture.traced('disk'), stubborn('mount'), fixture.traced('site'))], {
+      registry,
+    });
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toEqual({
       ok: false,
@@ -165,14 +167,14 @@ describe('a stop', () => {
       dropped: false,
     });
     expect(attempts()).toBe(2);
-    expect(bed.lines('order')).toEqual(['+disk', '+site', '-site', '-disk']);
+    expect(fixture.lines('order')).toEqual(['+disk', '+site', '-site', '-disk']);
     expect(daemon.localState(WEB)).toBe('may-run');
     expect((await daemon.probe(WEB)).state).toBe('may-run');
   });
 
   it('that fails once is tried again', async () => {
     const { registry } = withStubborn((attempt) => attempt > 1);
-    const daemon = bed.daemon([web(stubborn('mount'))], { registry });
+    const daemon = fixture.daemon([web(stubborn('mount'))], { registry });
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
     expect(daemon.localState(WEB)).toBe('stopped');
@@ -180,7 +182,7 @@ describe('a stop', () => {
 
   it('that succeeds after a failed stop confirms that the service is stopped', async () => {
     const { registry } = withStubborn((attempt) => attempt > 2);
-    const daemon = bed.daemon([web(stubborn('mount'))], { registry });
+    const daemon = fixture.daemon([web(stubborn('mount'))], { registry });
     await daemon.start(WEB);
     expect(await daemon.stop(WEB)).toMatchObject({ ok: false });
     // The service is found running, but it is not healthy because its stop failed.
@@ -197,7 +199,7 @@ describe('a stop', () => {
     const registry = withStubborn(() => {
       throw new Error('a bug');
     }).registry;
-    const daemon = bed.daemon([web(stubborn('mount'))], { registry });
+    const daemon = fixture.daemon([web(stubborn('mount'))], { registry });
     await daemon.start(WEB);
     expect(reasonOf(await daemon.stop(WEB))).toContain('a bug');
     expect(daemon.localState(WEB)).toBe('may-run');
@@ -207,39 +209,39 @@ describe('a stop', () => {
 describe('a probe', () => {
   it('distinguishes stopped, running and mixed states, and changes nothing', async () => {
     const config = web(program('one'), program('two'), dummy);
-    const before = bed.daemon([config]);
+    const before = fixture.daemon([config]);
     expect(before.localState(WEB)).toBe('may-run');
     expect(await before.probe(WEB)).toEqual({ state: 'stopped', reason: '' });
     expect(before.localState(WEB)).toBe('stopped');
-    expect(existsSync(bed.path('run/process'))).toBe(false);
+    expect(existsSync(fixture.path('run/process'))).toBe(false);
     await before.start(WEB);
     await before.close();
 
-    const after = bed.daemon([config]);
+    const after = fixture.daemon([config]);
     expect(await after.probe(WEB)).toEqual({ state: 'running', reason: '' });
-    rmSync(bed.path('run/ocf/Dummy-service.web.dummy.state'));
+    rmSync(fixture.path('run/ocf/Dummy-service.web.dummy.state'));
     expect(await after.probe(WEB)).toEqual({
       state: 'may-run',
       reason: 'process:one running, process:two running, ocf:dummy not-running (No process state file found)',
       active: true,
     });
-    expect(existsSync(bed.path('run/ocf/Dummy-service.web.dummy.state'))).toBe(false);
-    expect(bed.events.every((event) => event.type === 'resource' && event.op === 'start')).toBe(true);
+    expect(existsSync(fixture.path('run/ocf/Dummy-service.web.dummy.state'))).toBe(false);
+    expect(fixture.events.every((event) => event.type === 'resource' && event.op === 'start')).toBe(true);
   });
 
   it('a program that is not installed does not run, unless the service was started here in this boot', async () => {
     const missing = { ...dummy, attributes: { agent: 'NotInstalledHere' } };
-    expect((await bed.daemon([web(missing)]).probe(WEB)).state).toBe('stopped');
-    const daemon = bed.daemon([web(dummy)]);
+    expect((await fixture.daemon([web(missing)]).probe(WEB)).state).toBe('stopped');
+    const daemon = fixture.daemon([web(dummy)]);
     await daemon.start(WEB);
     await daemon.close();
-    const after = bed.daemon([web(missing)]);
+    const after = fixture.daemon([web(missing)]);
     await after.recover();
     expect((await after.probe(WEB)).state).toBe('may-run');
   });
 
   it('a requested probe waits for the operation in progress', async () => {
-    const daemon = bed.daemon([web(bed.traced('a'), bed.traced('b'))]);
+    const daemon = fixture.daemon([web(fixture.traced('a'), fixture.traced('b'))]);
     const start = daemon.start(WEB);
     expect(await daemon.probeAsOrdered(WEB)).toEqual({ state: 'running', reason: '' });
     expect(await start).toEqual({ ok: true });
@@ -249,15 +251,15 @@ describe('a probe', () => {
 describe('many commands', () => {
   it('drops queued commands, and completes those in progress', async () => {
     const services = ['a', 'b', 'c'].map((name) =>
-      service({ id: `service:${name}`, name, resources: [bed.traced(name)] }),
+      service({ id: `service:${name}`, name, resources: [fixture.traced(name)] }),
     );
-    const daemon = bed.daemon(services, { maxParallel: () => 1 });
+    const daemon = fixture.daemon(services, { maxParallel: () => 1 });
     const results = services.map(({ id }) => daemon.start(id));
-    await until('the first to begin', () => bed.events.length > 0);
+    await until('the first to begin', () => fixture.events.length > 0);
     expect(daemon.localState('service:c')).toBe('may-run');
     daemon.dropQueued();
     expect(await Promise.all(results)).toMatchObject([{ ok: true }, { dropped: true }, { dropped: true }]);
-    expect(bed.lines('order')).toEqual(['+a']);
+    expect(fixture.lines('order')).toEqual(['+a']);
     await until('the end of all orders', () => daemon.idle());
     expect(await daemon.probe('service:c')).toEqual({ state: 'stopped', reason: '' });
   });
@@ -267,7 +269,7 @@ describe('many commands', () => {
       service({ id: `service:s${at}`, name: `s${at}`, resources: [program('p')] }),
     );
     let writes = 0;
-    const daemon = bed.daemon(services, { ports: countingWrites(() => (writes += 1)) });
+    const daemon = fixture.daemon(services, { ports: countingWrites(() => (writes += 1)) });
     const results = await Promise.all(services.map(({ id }) => daemon.start(id)));
     expect(results.every(({ ok }) => ok)).toBe(true);
     expect(writes).toBeLessThan(50);
@@ -278,14 +280,14 @@ describe('many commands', () => {
     const services = Array.from({ length: 10 }, (_, at) =>
       service({ id: `service:s${at}`, name: `s${at}`, resources: [program('p')] }),
     );
-    let inHand = 0;
+    let inProgress = 0;
     let most = 0;
-    const daemon = bed.daemon(services, {
+    const daemon = fixture.daemon(services, {
       maxParallel: () => 3,
       reported: (event) => {
         if (event.type !== 'resource') return;
-        inHand += event.phase === 'begin' ? 1 : -1;
-        most = Math.max(most, inHand);
+        inProgress += event.phase === 'begin' ? 1 : -1;
+        most = Math.max(most, inProgress);
       },
     });
     await Promise.all(services.map(({ id }) => daemon.start(id)));
@@ -295,22 +297,22 @@ describe('many commands', () => {
 
 describe('a new configuration', () => {
   it('a running service is stopped with the configuration it was started with', async () => {
-    const daemon = bed.daemon([web(bed.traced('old'))]);
+    const daemon = fixture.daemon([web(fixture.traced('old'))]);
     await daemon.start(WEB);
-    daemon.reconfigure([web(bed.traced('new'))]);
+    daemon.reconfigure([web(fixture.traced('new'))]);
     expect(daemon.localState(WEB)).toBe('running');
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
     expect(await daemon.start(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+old', '-old', '+new']);
+    expect(fixture.lines('order')).toEqual(['+old', '-old', '+new']);
   });
 
   it('a removed service can still be stopped', async () => {
-    const daemon = bed.daemon([web(bed.traced('app'))]);
+    const daemon = fixture.daemon([web(fixture.traced('app'))]);
     await daemon.start(WEB);
     daemon.reconfigure([]);
     expect(daemon.localState(WEB)).toBe('running');
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+app', '-app']);
+    expect(fixture.lines('order')).toEqual(['+app', '-app']);
   });
 });
 
@@ -323,22 +325,22 @@ describe('a disk that hangs', () => {
   };
 
   it('blocks neither the result of a start nor a stop', async () => {
-    const before = bed.daemon([web(bed.traced('app'))]);
+    const before = fixture.daemon([web(fixture.traced('app'))]);
     await before.start(WEB);
     await before.close();
-    const daemon = bed.daemon([web(bed.traced('app'))], { ports: { ...ports, files, clock } });
+    const daemon = fixture.daemon([web(fixture.traced('app'))], { ports: { ...ports, files, clock } });
     expect(reasonOf(await daemon.start(WEB))).toBe(
       'cannot write the operation journal: the write timed out after 10 s',
     );
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+app', '-app']);
+    expect(fixture.lines('order')).toEqual(['+app', '-app']);
   });
 });
 
 describe.runIf(process.getuid?.() === 0)('a full disk', () => {
   let disk: string;
   beforeEach(() => {
-    disk = bed.path('disk');
+    disk = fixture.path('disk');
     mkdirSync(disk);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', disk]);
   });
@@ -355,7 +357,7 @@ describe.runIf(process.getuid?.() === 0)('a full disk', () => {
   }
 
   it('rejects a start with a reason, executes a stop, and recovers when space is available', async () => {
-    const daemon = bed.daemon([web(bed.traced('app'))], { journalDirectory: disk });
+    const daemon = fixture.daemon([web(fixture.traced('app'))], { journalDirectory: disk });
     await daemon.probe(WEB);
     fill();
     expect(await daemon.start(WEB)).toMatchObject({
@@ -363,14 +365,14 @@ describe.runIf(process.getuid?.() === 0)('a full disk', () => {
       reason: expect.stringMatching(/^cannot write the operation journal: .*no space/),
     });
     expect(daemon.localState(WEB)).toBe('stopped');
-    expect(bed.lines('order')).toEqual([]);
+    expect(fixture.lines('order')).toEqual([]);
     expect(daemon.warnings()).toHaveLength(1);
     rmSync(`${disk}/filler`);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
     expect(daemon.warnings()).toEqual([]);
     fill();
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+app', '-app']);
+    expect(fixture.lines('order')).toEqual(['+app', '-app']);
     await daemon.close();
   });
 });

@@ -9,23 +9,23 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { until } from '#test/host/until.ts';
 import { service } from '#test/resources/service-samples.ts';
-import { every, type LocalBed, makeLocalBed, reasonOf, web } from './local-bed.ts';
+import { every, type LocalFixture, makeLocalFixture, reasonOf, web } from './local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 /** An init script that logs its starts and stops. `first` is shell code that runs before the action. */
 function script(name: string, first = ''): ResourceConfig {
-  const file = bed.path(name);
+  const file = fixture.path(name);
   const text = `#!/bin/sh
 ${first}
 case $1 in
-  start) echo +${name} >>${bed.path('order')}; touch ${file}.up ;;
-  stop) echo -${name} >>${bed.path('order')}; rm -f ${file}.up ;;
+  start) echo +${name} >>${fixture.path('order')}; touch ${file}.up ;;
+  stop) echo -${name} >>${fixture.path('order')}; rm -f ${file}.up ;;
   status) [ -e ${file}.up ] || exit 3 ;;
 esac
 `;
@@ -34,11 +34,13 @@ esac
 }
 
 function startManually(name: string): void {
-  writeFileSync(bed.path(`${name}.up`), '');
+  writeFileSync(fixture.path(`${name}.up`), '');
 }
 
 async function daemon(...services: readonly ServiceConfig[]): Promise<LocalServices> {
-  const local = bed.daemon(services, { registry: createRegistry([createScriptAgent(), createOcfAgent()]) });
+  const local = fixture.daemon(services, {
+    registry: createRegistry([createScriptAgent(), createOcfAgent()]),
+  });
   for (const { id } of services) await local.probe(id);
   return local;
 }
@@ -48,11 +50,11 @@ describe('a start', () => {
     const local = await daemon(web(script('disk'), script('server')));
     startManually('server');
     expect(await local.start(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['-server', '+disk', '+server']);
+    expect(fixture.lines('order')).toEqual(['-server', '+disk', '+server']);
   });
 
   it('first stops an OCF resource that is already active', async () => {
-    const attributes = { agent: 'Dummy', state: bed.path('dummy.up') };
+    const attributes = { agent: 'Dummy', state: fixture.path('dummy.up') };
     const dummy = { ...RESOURCE_DEFAULTS, type: 'ocf', name: 'dummy', id: 'ocf:dummy', attributes };
     const local = await daemon(
       web(script('disk', `[ $1 != start ] || [ ! -e ${attributes.state} ] || exit 1`), dummy),
@@ -65,13 +67,13 @@ describe('a start', () => {
     const local = await daemon(web(script('disk'), script('server', '[ $1 != stop ] || exit 1')));
     startManually('server');
     expect(reasonOf(await local.start(WEB))).toContain('script:server failed to stop');
-    expect(bed.lines('order')).toEqual([]);
+    expect(fixture.lines('order')).toEqual([]);
     await local.stop(WEB);
     expect(await local.probe(WEB)).toMatchObject({ state: 'may-run', partlyRuns: true });
   });
 
   it('starts nothing if the view ends during the probe, and can be repeated', async () => {
-    const [probing, proceed] = [bed.path('probing'), bed.path('proceed')];
+    const [probing, proceed] = [fixture.path('probing'), fixture.path('proceed')];
     const wait = `[ ! -e ${probing} ] || { touch ${probing}.seen; until [ -e ${proceed} ]; do sleep 0.01; done; }`;
     const local = await daemon(web(script('server', wait)));
     writeFileSync(probing, '');
@@ -82,14 +84,14 @@ describe('a start', () => {
     expect(await start).toMatchObject({ ok: false, dropped: true });
     expect(local.localState(WEB)).toBe('stopped');
     expect(await local.start(WEB)).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+server']);
+    expect(fixture.lines('order')).toEqual(['+server']);
   });
 
   it('stops nothing when it is repeated', async () => {
     const local = await daemon(web(script('server')));
     await local.start(WEB);
     await local.start(WEB);
-    expect(bed.lines('order')).not.toContain('-server');
+    expect(fixture.lines('order')).not.toContain('-server');
   });
 
   it('of resources that a new configuration adds first stops those that are already active', async () => {
@@ -99,7 +101,7 @@ describe('a start', () => {
     startManually('server');
     local.reconfigure([web(address, script('disk'), script('server'))]);
     expect(await local.change(WEB, 'start-changed')).toEqual({ ok: true });
-    expect(bed.lines('order')).toEqual(['+address', '-server', '+disk', '+server']);
+    expect(fixture.lines('order')).toEqual(['+address', '-server', '+disk', '+server']);
   });
 });
 
@@ -109,7 +111,7 @@ describe('the probe of a service that does not run here', () => {
     expect(await local.findStrays(WEB)).toEqual([]);
     startManually('server');
     expect(await local.findStrays(WEB)).toEqual(['script:server']);
-    expect(bed.lines('order')).toEqual([]);
+    expect(fixture.lines('order')).toEqual([]);
   });
 
   it('ignores a script whose status always succeeds, and one that is never monitored', async () => {
@@ -129,28 +131,28 @@ describe('the probe of a service that does not run here', () => {
     await local.start('service:mail');
     expect(await local.findStrays(WEB)).toEqual([]);
     await local.start(WEB);
-    expect(bed.lines('order')).not.toContain('-shared');
+    expect(fixture.lines('order')).not.toContain('-shared');
   });
 
   it('does not touch a unit that another service on this node runs under another name', async () => {
     // The two scripts stand for one unit, like two `samba` resources.
-    const [mine, other] = [script('smbd'), script('alias', `exec ${bed.path('smbd')} $1`)];
+    const [mine, other] = [script('smbd'), script('alias', `exec ${fixture.path('smbd')} $1`)];
     const registry = createRegistry([{ ...createScriptAgent(), unitOf: () => 'smbd.service' }]);
     const mail = service({ id: 'service:mail', name: 'mail', resources: [other] });
-    const local = bed.daemon([web(mine), mail], { registry });
+    const local = fixture.daemon([web(mine), mail], { registry });
     await local.probe(WEB);
     await local.start('service:mail');
     expect(await local.findStrays(WEB)).toEqual([]);
     await local.start(WEB);
-    expect(bed.lines('order')).not.toContain('-smbd');
+    expect(fixture.lines('order')).not.toContain('-smbd');
   });
 
   it('does not delay a start, and does not report what that start has started', async () => {
-    const hangs = `if [ $1 = status ] && rmdir ${bed.path('hang')} 2>/dev/null; then exec sleep 1000; fi`;
+    const hangs = `if [ $1 = status ] && rmdir ${fixture.path('hang')} 2>/dev/null; then exec sleep 1000; fi`;
     const local = await daemon(web(script('disk', hangs), script('server')));
-    mkdirSync(bed.path('hang'));
+    mkdirSync(fixture.path('hang'));
     const found = local.findStrays(WEB);
-    await until('the probe to hang', () => !existsSync(bed.path('hang')));
+    await until('the probe to hang', () => !existsSync(fixture.path('hang')));
     expect(await local.start(WEB)).toEqual({ ok: true });
     expect(await found).toEqual([]);
   });

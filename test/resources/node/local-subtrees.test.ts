@@ -7,18 +7,18 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { until } from '#test/host/until.ts';
-import { every, type LocalBed, makeLocalBed, newRegistry, program, web } from './local-bed.ts';
+import { every, type LocalFixture, makeLocalFixture, newRegistry, program, web } from './local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 /** A continuously monitored program that logs its starts and exits. */
 function traced(name: string, fields: Partial<ResourceConfig> = {}): ResourceConfig {
-  return { ...bed.traced(name), actions: every(30), ...fields };
+  return { ...fixture.traced(name), actions: every(30), ...fields };
 }
 
 const restart = { independent: 'restart' } as const;
@@ -26,24 +26,26 @@ const nonCritical = { independent: 'non-critical' } as const;
 
 /** A program that only starts while the file `ok` exists. */
 function fussy(name: string, fields: Partial<ResourceConfig> = {}): ResourceConfig {
-  const command = `test -e ${bed.path('ok')} || exit 3; echo +${name} >> ${bed.path('order')}; exec sleep 1000`;
-  const check = `test -e ${bed.path('ok')}`;
+  const command = `test -e ${fixture.path('ok')} || exit 3; echo +${name} >> ${fixture.path('order')}; exec sleep 1000`;
+  const check = `test -e ${fixture.path('ok')}`;
   return { ...program(name, { command, check }, every(30)), ...fields };
 }
 
 function kill(name: string): void {
-  const record = parseRecord(`${bed.lines(`run/process/service.web.${name}.stat`)[0]}\n`);
+  const record = parseRecord(`${fixture.lines(`run/process/service.web.${name}.stat`)[0]}\n`);
   if (record === undefined) throw new Error(`no record of ${name}`);
   process.kill(record.pid, 'SIGKILL');
 }
 
 async function noted(...lines: readonly string[]): Promise<void> {
-  await until(`the notes ${lines.join(' ')}`, () => bed.lines('order').join(' ') === lines.join(' '));
+  await until(`the notes ${lines.join(' ')}`, () => fixture.lines('order').join(' ') === lines.join(' '));
 }
 
 /** The reported subtree events. */
 function reports(): readonly string[] {
-  return bed.events.flatMap((event) => (event.type === 'part' ? [`${event.resource} ${event.state}`] : []));
+  return fixture.events.flatMap((event) =>
+    event.type === 'part' ? [`${event.resource} ${event.state}`] : [],
+  );
 }
 
 function downOf(daemon: LocalServices): readonly string[] {
@@ -53,7 +55,7 @@ function downOf(daemon: LocalServices): readonly string[] {
 describe('__independent_subtree="1"', () => {
   it('restarts only the independent subtree that contains the failure, stopping children first', async () => {
     const inner = { ...traced('mount', restart), children: [traced('db')] };
-    const daemon = bed.daemon([web(traced('ip'), inner, traced('site'))]);
+    const daemon = fixture.daemon([web(traced('ip'), inner, traced('site'))]);
     await daemon.start(WEB);
     await noted('+ip', '+mount', '+db', '+site');
     kill('db');
@@ -61,18 +63,18 @@ describe('__independent_subtree="1"', () => {
     await until('the report', () => reports().includes('process:mount restored'));
     expect(daemon.localState(WEB)).toBe('running');
     expect(daemon.parts(WEB)).toEqual([]);
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
     // The restarted resources are monitored again, and the others were monitored throughout.
     kill('mount');
     await until('the next restart', () => reports().filter((word) => word.endsWith('restored')).length === 2);
     kill('ip');
-    await until('the failure of the service', () => bed.failures().length > 0);
-    expect(bed.failures()).toMatchObject([{ resource: 'process:ip' }]);
+    await until('the failure of the service', () => fixture.failures().length > 0);
+    expect(fixture.failures()).toMatchObject([{ resource: 'process:ip' }]);
   });
 
   it('fails the service after __max_restarts', async () => {
     const counted = { ...restart, maxRestarts: 2, restartExpireTime: 3_600_000 };
-    const daemon = bed.daemon([web(traced('ip'), traced('app', counted))]);
+    const daemon = fixture.daemon([web(traced('ip'), traced('app', counted))]);
     await daemon.start(WEB);
     for (const times of [1, 2]) {
       kill('app');
@@ -82,8 +84,8 @@ describe('__independent_subtree="1"', () => {
       );
     }
     kill('app');
-    await until('the failure of the service', () => bed.failures().length > 0);
-    expect(bed.failures()).toMatchObject([
+    await until('the failure of the service', () => fixture.failures().length > 0);
+    expect(fixture.failures()).toMatchObject([
       { resource: 'process:app', reason: expect.stringContaining('restart limit of 2 reached') },
     ]);
     expect(daemon.localState(WEB)).toBe('may-run');
@@ -91,16 +93,16 @@ describe('__independent_subtree="1"', () => {
   });
 
   it('that fails to restart is retried at its interval, and shown as down until it starts', async () => {
-    writeFileSync(bed.path('ok'), '');
-    const daemon = bed.daemon([web(traced('ip'), fussy('app', restart))]);
+    writeFileSync(fixture.path('ok'), '');
+    const daemon = fixture.daemon([web(traced('ip'), fussy('app', restart))]);
     await daemon.start(WEB);
-    rmSync(bed.path('ok'));
+    rmSync(fixture.path('ok'));
     kill('app');
     await until('the report', () => downOf(daemon).includes('process:app retried'));
     expect(daemon.parts(WEB)[0]?.why).toContain('process:app failed to start');
     expect(daemon.localState(WEB)).toBe('running');
-    expect(bed.failures()).toEqual([]);
-    writeFileSync(bed.path('ok'), '');
+    expect(fixture.failures()).toEqual([]);
+    writeFileSync(fixture.path('ok'), '');
     await until('the next try', () => daemon.parts(WEB).length === 0);
     await noted('+ip', '+app', '+app');
   });
@@ -108,11 +110,11 @@ describe('__independent_subtree="1"', () => {
   it('whose stop fails causes the service to fail, because it may still be running', async () => {
     const { registry } = stubborn();
     const app = { ...program('app', {}, every(30)), ...restart, type: 'stubborn', id: 'stubborn:app' };
-    const daemon = bed.daemon([web(traced('ip'), app)], { registry });
+    const daemon = fixture.daemon([web(traced('ip'), app)], { registry });
     await daemon.start(WEB);
     kill('app');
-    await until('the failure of the service', () => bed.failures().length > 0);
-    expect(bed.failures()).toMatchObject([
+    await until('the failure of the service', () => fixture.failures().length > 0);
+    expect(fixture.failures()).toMatchObject([
       { resource: 'stubborn:app', reason: expect.stringContaining('device is busy') },
     ]);
     expect(daemon.localState(WEB)).toBe('may-run');
@@ -120,12 +122,12 @@ describe('__independent_subtree="1"', () => {
   });
 
   it('that fails to start with the service fails the service', async () => {
-    const daemon = bed.daemon([web(traced('ip'), fussy('app', restart))]);
+    const daemon = fixture.daemon([web(traced('ip'), fussy('app', restart))]);
     expect(await daemon.start(WEB)).toMatchObject({ ok: false });
   });
 
   it('is not recovered while the service is frozen, and is once it is thawed', async () => {
-    const daemon = bed.daemon([web(traced('ip'), traced('app', restart))]);
+    const daemon = fixture.daemon([web(traced('ip'), traced('app', restart))]);
     await daemon.start(WEB);
     daemon.setFrozen(WEB, true);
     kill('app');
@@ -137,7 +139,7 @@ describe('__independent_subtree="1"', () => {
 
   it('waits while the node is not sure that it still owns the service', async () => {
     let sure = false;
-    const daemon = bed.daemon([web(traced('ip'), traced('app', restart))], {
+    const daemon = fixture.daemon([web(traced('ip'), traced('app', restart))], {
       mayRestartResources: () => sure,
     });
     await daemon.start(WEB);
@@ -151,23 +153,23 @@ describe('__independent_subtree="1"', () => {
   });
 
   it('yields to a concurrent stop', async () => {
-    const slow = { start_timeout: '60s', check: `test -e ${bed.path('ok')}` };
-    writeFileSync(bed.path('ok'), '');
+    const slow = { start_timeout: '60s', check: `test -e ${fixture.path('ok')}` };
+    writeFileSync(fixture.path('ok'), '');
     const app = { ...program('app', slow, every(30)), ...restart };
-    const daemon = bed.daemon([web(traced('ip'), app)]);
+    const daemon = fixture.daemon([web(traced('ip'), app)]);
     await daemon.start(WEB);
-    rmSync(bed.path('ok'));
+    rmSync(fixture.path('ok'));
     await until('the restart that waits for its check', () => reports().includes('process:app restarting'));
     expect(await daemon.stop(WEB)).toEqual({ ok: true });
     expect(daemon.localState(WEB)).toBe('stopped');
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
   });
 });
 
 describe('__independent_subtree="2"', () => {
   it('leaves the failed subtree stopped, and the service keeps running until an operator restores it', async () => {
     const inner = { ...traced('stats', nonCritical), children: [traced('graph')] };
-    const daemon = bed.daemon([web(traced('ip'), inner)]);
+    const daemon = fixture.daemon([web(traced('ip'), inner)]);
     await daemon.start(WEB);
     kill('graph');
     await until('the report', () => downOf(daemon).length > 0);
@@ -186,12 +188,12 @@ describe('__independent_subtree="2"', () => {
     // The resource is monitored again.
     kill('stats');
     await until('the report', () => downOf(daemon).length > 0);
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
   });
 
   it('is restarted up to __max_restarts before it is left stopped', async () => {
     const counted = { ...nonCritical, maxRestarts: 1, restartExpireTime: 3_600_000 };
-    const daemon = bed.daemon([web(traced('ip'), traced('stats', counted))]);
+    const daemon = fixture.daemon([web(traced('ip'), traced('stats', counted))]);
     await daemon.start(WEB);
     kill('stats');
     await until('the restart', () => reports().includes('process:stats restored'));
@@ -202,8 +204,8 @@ describe('__independent_subtree="2"', () => {
 
   it('once left stopped, is neither monitored nor restarted, whatever else happens to the service', async () => {
     const counted = { ...nonCritical, maxRestarts: 1, restartExpireTime: 3_600_000 };
-    const check = `echo look >> ${bed.path('looks')}`;
-    const daemon = bed.daemon([web(program('ip', { check }, every(10)), traced('stats', counted))]);
+    const check = `echo look >> ${fixture.path('looks')}`;
+    const daemon = fixture.daemon([web(program('ip', { check }, every(10)), traced('stats', counted))]);
     await daemon.start(WEB);
     for (const state of ['restored', 'stopped']) {
       kill('stats');
@@ -212,13 +214,13 @@ describe('__independent_subtree="2"', () => {
     const before = reports().length;
     daemon.setFrozen(WEB, true);
     daemon.setFrozen(WEB, false);
-    const looks = bed.lines('looks').length;
-    await until('more looks', () => bed.lines('looks').length > looks + 5);
+    const probes = fixture.lines('looks').length;
+    await until('more looks', () => fixture.lines('looks').length > probes + 5);
     expect(reports()).toHaveLength(before);
   });
 
   it('that fails to start with the service is skipped, and the service starts', async () => {
-    const daemon = bed.daemon([web(traced('ip'), fussy('stats', nonCritical), traced('site'))]);
+    const daemon = fixture.daemon([web(traced('ip'), fussy('stats', nonCritical), traced('site'))]);
     expect(await daemon.start(WEB)).toEqual({ ok: true });
     await noted('+ip', '+site');
     expect(downOf(daemon)).toEqual(['process:stats stopped']);
@@ -227,7 +229,7 @@ describe('__independent_subtree="2"', () => {
       reason: expect.stringMatching(/^process:stats failed to start: /),
     });
     expect(downOf(daemon)).toEqual(['process:stats stopped']);
-    writeFileSync(bed.path('ok'), '');
+    writeFileSync(fixture.path('ok'), '');
     expect(await daemon.convalesce(WEB)).toEqual({ ok: true });
     expect(daemon.parts(WEB)).toEqual([]);
   });
@@ -235,12 +237,12 @@ describe('__independent_subtree="2"', () => {
   it('whose stop fails is reported, and the service fails to stop because the subtree may be running', async () => {
     const { registry, obey } = stubborn();
     const app = { ...program('app', {}, every(30)), ...nonCritical, type: 'stubborn', id: 'stubborn:app' };
-    const daemon = bed.daemon([web(traced('ip'), app)], { registry });
+    const daemon = fixture.daemon([web(traced('ip'), app)], { registry });
     await daemon.start(WEB);
     kill('app');
     await until('the report', () => downOf(daemon).includes('stubborn:app may-run'));
     expect(daemon.localState(WEB)).toBe('running');
-    expect(bed.failures()).toEqual([]);
+    expect(fixture.failures()).toEqual([]);
     expect(await daemon.stop(WEB)).toMatchObject({ ok: false });
     expect(daemon.localState(WEB)).toBe('may-run');
     obey();
@@ -251,7 +253,7 @@ describe('__independent_subtree="2"', () => {
   it('inside another independent resource stays stopped when that is restarted', async () => {
     const inner = traced('stats', nonCritical);
     const outer = { ...traced('mount', restart), children: [inner, traced('db')] };
-    const daemon = bed.daemon([web(traced('ip'), outer)]);
+    const daemon = fixture.daemon([web(traced('ip'), outer)]);
     await daemon.start(WEB);
     kill('stats');
     await until('the report', () => downOf(daemon).includes('process:stats stopped'));
@@ -264,7 +266,7 @@ describe('__independent_subtree="2"', () => {
 
 it('a new configuration starts nothing inside a stopped subtree, unless it changes the subtree itself', async () => {
   const stats = traced('stats', nonCritical);
-  const daemon = bed.daemon([web(traced('ip'), stats)]);
+  const daemon = fixture.daemon([web(traced('ip'), stats)]);
   await daemon.start(WEB);
   kill('stats');
   await until('the report', () => downOf(daemon).includes('process:stats stopped'));
@@ -283,14 +285,14 @@ it('a new configuration starts nothing inside a stopped subtree, unless it chang
 
 describe('__max_failures', () => {
   it('monitor failures are tolerated and shown until they exceed the limit', async () => {
-    writeFileSync(bed.path('ok'), '');
-    const patient = { maxFailures: 2, failureExpireTime: 3_600_000 };
-    const check = `test -e ${bed.path('ok')}`;
-    const daemon = bed.daemon([web({ ...program('app', { check }, every(30)), ...patient })]);
+    writeFileSync(fixture.path('ok'), '');
+    const tolerant = { maxFailures: 2, failureExpireTime: 3_600_000 };
+    const check = `test -e ${fixture.path('ok')}`;
+    const daemon = fixture.daemon([web({ ...program('app', { check }, every(30)), ...tolerant })]);
     await daemon.start(WEB);
-    rmSync(bed.path('ok'));
-    await until('the failure of the service', () => bed.failures().length > 0);
-    const degraded = bed.events.flatMap((event) => (event.type === 'degraded' ? [event.reason] : []));
+    rmSync(fixture.path('ok'));
+    await until('the failure of the service', () => fixture.failures().length > 0);
+    const degraded = fixture.events.flatMap((event) => (event.type === 'degraded' ? [event.reason] : []));
     expect(degraded).toEqual([
       expect.stringContaining('tolerated monitor failure 1 of 2'),
       expect.stringContaining('tolerated monitor failure 2 of 2'),
@@ -298,19 +300,19 @@ describe('__max_failures', () => {
   });
 
   it('a degraded resource is listed in the status until it recovers or is stopped', async () => {
-    const patient = { maxFailures: 1_000_000, failureExpireTime: 3_600_000 };
-    const check = `test -e ${bed.path('ok')}`;
-    const daemon = bed.daemon([web({ ...program('app', { check }, every(30)), ...patient })]);
+    const tolerant = { maxFailures: 1_000_000, failureExpireTime: 3_600_000 };
+    const check = `test -e ${fixture.path('ok')}`;
+    const daemon = fixture.daemon([web({ ...program('app', { check }, every(30)), ...tolerant })]);
     const warned = (): boolean =>
       /^process:app of service:web is degraded: /.test(daemon.warnings()[0]?.text ?? '');
-    writeFileSync(bed.path('ok'), '');
+    writeFileSync(fixture.path('ok'), '');
     await daemon.start(WEB);
     expect(daemon.warnings()).toEqual([]);
-    rmSync(bed.path('ok'));
+    rmSync(fixture.path('ok'));
     await until('the warning', warned);
-    writeFileSync(bed.path('ok'), '');
+    writeFileSync(fixture.path('ok'), '');
     await until('its end', () => daemon.warnings().length === 0);
-    rmSync(bed.path('ok'));
+    rmSync(fixture.path('ok'));
     await until('the warning', warned);
     await daemon.stop(WEB);
     expect(daemon.warnings()).toEqual([]);
@@ -320,25 +322,25 @@ describe('__max_failures', () => {
 describe('a restarted daemon', () => {
   it('reads the stopped subtrees from the ledger, and leaves them stopped', async () => {
     const config = web(traced('ip'), traced('stats', nonCritical));
-    const before = bed.daemon([config]);
+    const before = fixture.daemon([config]);
     await before.start(WEB);
     kill('stats');
     await until('the report', () => downOf(before).length > 0);
     const parts = before.parts(WEB);
     await before.close();
-    const after = bed.daemon([config]);
+    const after = fixture.daemon([config]);
     expect(await after.probe(WEB)).toEqual({ state: 'running', reason: '' });
     after.adopt(WEB, parts);
     expect(after.parts(WEB)).toEqual(parts);
     // The other resources are monitored.
     kill('ip');
-    await until('the failure of the service', () => bed.failures().length > 0);
+    await until('the failure of the service', () => fixture.failures().length > 0);
     await noted('+ip', '+stats');
   });
 
   it('recovers subtrees that failed while it was down', async () => {
     const config = web(traced('ip'), traced('app', restart), traced('stats', nonCritical));
-    const before = bed.daemon([config]);
+    const before = fixture.daemon([config]);
     await before.start(WEB);
     await before.close();
     kill('app');
@@ -347,7 +349,7 @@ describe('a restarted daemon', () => {
       'their end',
       () => !existsSync(`/proc/${pidOf('app')}`) && !existsSync(`/proc/${pidOf('stats')}`),
     );
-    const after = bed.daemon([config]);
+    const after = fixture.daemon([config]);
     expect((await after.probe(WEB)).state).toBe('running');
     after.adopt(WEB);
     await until('the restart', () => reports().includes('process:app restored'));
@@ -357,7 +359,7 @@ describe('a restarted daemon', () => {
 
   it('reports a service as stopped only if no resource runs, and as possibly running if its base is down', async () => {
     const config = web(traced('ip'), traced('app', restart));
-    const daemon = bed.daemon([config]);
+    const daemon = fixture.daemon([config]);
     expect((await daemon.probe(WEB)).state).toBe('stopped');
     await daemon.start(WEB);
     daemon.release(WEB);
@@ -371,7 +373,7 @@ describe('a restarted daemon', () => {
 });
 
 function pidOf(name: string): number {
-  return parseRecord(`${bed.lines(`run/process/service.web.${name}.stat`)[0]}\n`)?.pid ?? 0;
+  return parseRecord(`${fixture.lines(`run/process/service.web.${name}.stat`)[0]}\n`)?.pid ?? 0;
 }
 
 /** A `process` agent whose stop fails until the test allows it to succeed. */

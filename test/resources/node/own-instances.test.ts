@@ -7,8 +7,8 @@ test('a probe for an outgoing guest forwards the migration target', async () => 
   const asked: unknown[] = [];
   const running = { state: 'running', reason: '' } as const;
   const local = {
-    locate: async (...words: unknown[]) => {
-      asked.push(words);
+    locate: async (...args: unknown[]) => {
+      asked.push(args);
       return running;
     },
   } as unknown as LocalServices;

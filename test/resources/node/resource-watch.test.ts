@@ -22,10 +22,10 @@ const TIMING: AgentTiming = {
 };
 
 /** Returns the monitors that ran in this period, as `second:depth`. A monitor takes no time. */
-async function looks(
+async function probes(
   seconds: number,
   from: Partial<Watched> = {},
-  options: { readonly timing?: AgentTiming; readonly result?: (look: number) => MonitorResult } = {},
+  options: { readonly timing?: AgentTiming; readonly result?: (check: number) => MonitorResult } = {},
 ) {
   const timeline = createTimeline();
   const clock = createClock(timeline, 0, { over: false });
@@ -58,7 +58,7 @@ async function looks(
   await timeline.run(seconds * 1000, () => {});
   return {
     seen,
-    told: reports,
+    reports,
     watch,
     happened: () => happened(),
     run: (s: number) => timeline.run(s * 1000, () => {}),
@@ -66,7 +66,7 @@ async function looks(
 }
 
 it('the deepest monitor that is due runs, and replaces the shallower ones', async () => {
-  const { seen } = await looks(65);
+  const { seen } = await probes(65);
   expect(seen).toEqual(['10:0/5', '20:0/5', '30:10/6', '40:0/5', '50:0/5', '60:20/7']);
 });
 
@@ -76,27 +76,22 @@ it('every depth uses its configured interval and timeout', async () => {
     { name: 'status', depth: 20, interval: 0, timeout: undefined },
     { name: 'monitor', depth: 10, interval: 40_000, timeout: 3_000 },
   ]);
-  const { seen } = await looks(85, {}, { timing });
+  const { seen } = await probes(85, {}, { timing });
   expect(seen).toEqual(['20:0/5', '40:10/3', '60:0/5', '80:10/3']);
 });
 
 it('a result is used once, so a resource that passes its next monitor is healthy', async () => {
   const failing: MonitorResult = { status: 'degraded', reason: 'slow' };
-  const { told: reports, seen } = await looks(45, {}, { result: (look) => (look === 1 ? failing : RUNS) });
+  const { reports, seen } = await probes(45, {}, { result: (check) => (check === 1 ? failing : RUNS) });
   expect(reports).toEqual(['degraded slow']);
   expect(seen).toHaveLength(4);
 });
 
 it('a failure ends monitoring, and a request or an event triggers an immediate monitor', async () => {
-  const {
-    seen,
-    told: reports,
-    happened,
-    run,
-  } = await looks(
+  const { seen, reports, happened, run } = await probes(
     1,
     { first: 'now' },
-    { result: (look) => (look === 3 ? { status: 'not-running', reason: 'gone' } : RUNS) },
+    { result: (check) => (check === 3 ? { status: 'not-running', reason: 'gone' } : RUNS) },
   );
   expect(seen).toEqual(['0:0/5']);
   happened();

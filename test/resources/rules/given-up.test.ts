@@ -5,9 +5,9 @@ import { createRegistry } from '#src/agents/registry.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { simAgent } from '#src/sim/services.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
-import { makeLocalBed, reasonOf, web } from '#test/resources/node/local-bed.ts';
+import { makeLocalFixture, reasonOf, web } from '#test/resources/node/local-fixture.ts';
 import { NOW } from '#test/resources/service-samples.ts';
 
 const WEB = 'service:web';
@@ -33,11 +33,11 @@ it('a stop begins when the timed-out start has finished, and fails while that st
   };
   const timeline = createTimeline();
   const clock = createClock(timeline, NOW, { over: false });
-  const bed = makeLocalBed();
+  const fixture = makeLocalFixture();
   // A real disk would be too slow for this clock.
   const files = { ...ports.files, writeDurably: async () => {} };
   const registry = createRegistry([agent]);
-  const local = bed.daemon([web(guest)], { registry, ports: { ...ports, clock, files } });
+  const local = fixture.daemon([web(guest)], { registry, ports: { ...ports, clock, files } });
   async function come<T>(result: Promise<T>): Promise<T> {
     let isThere = false;
     void result.then(() => (isThere = true));
@@ -55,5 +55,5 @@ it('a stop begins when the timed-out start has finished, and fails while that st
   let_();
   expect(await come(stopped)).toEqual({ ok: true });
   expect(calls).toEqual(['start', 'told to end', 'start has ended', 'stop']);
-  await come(bed.clearAll());
+  await come(fixture.clearAll());
 });

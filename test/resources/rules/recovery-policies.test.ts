@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Recovery } from '#src/config/model.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
-import { entry, NOW, play, service } from '#test/resources/service-samples.ts';
+import { applyEvents, entry, NOW, service } from '#test/resources/service-samples.ts';
 
 const died: ServiceEvent = { type: 'resource-failed', node: 1, reason: 'exit code 1' };
 const stopped: ServiceEvent = { type: 'stopped', node: 1 };
@@ -94,26 +94,26 @@ describe('recovery', () => {
       const before = entry('started', {
         restarts: Array.from({ length: restarts }, (_, index) => NOW - index),
       });
-      const { entry: now, said } = play(before, [died, ...after], config);
+      const { entry: now, output } = applyEvents(before, [died, ...after], config);
       expect([now.state, now.owner, now.restarts.length]).toEqual(becomes);
-      expect(said).toEqual(orders);
+      expect(output).toEqual(orders);
     },
   );
 
   it('keeps the restart count when the configuration changes', () => {
     const before = service({ maxRestarts: 2, restartExpireTime: 600_000 });
-    const once = play(entry('started'), [died, stopped, started], before).entry;
+    const once = applyEvents(entry('started'), [died, stopped, started], before).entry;
     expect(once.restarts).toHaveLength(1);
     const after = service({ maxRestarts: 1, restartExpireTime: 600_000, recovery: 'restart-disable' });
-    expect(play(once, [{ type: 'changed', why: 'a new version' }, died, stopped], after).entry.state).toBe(
-      'disabled',
-    );
+    expect(
+      applyEvents(once, [{ type: 'changed', why: 'a new version' }, died, stopped], after).entry.state,
+    ).toBe('disabled');
   });
 
   it('keeps the restart count when the service moves to another node', () => {
     const config = service({ maxRestarts: 2, restartExpireTime: 600_000 });
-    const once = play(entry('started'), [died, stopped, started], config).entry;
-    const moved = play(once, [
+    const once = applyEvents(entry('started'), [died, stopped, started], config).entry;
+    const moved = applyEvents(once, [
       { type: 'owner-fenced', node: 1, why: 'fenced' },
       { type: 'start', node: 2, why: '' },
     ]);
@@ -126,24 +126,24 @@ describe('a stopped part of a running service', () => {
   const parts: ServiceEvent = { type: 'parts', node: 1, partial };
 
   it('is recorded as the owner reports it, and changes nothing else', () => {
-    const { entry: now, said } = play(entry('started'), [parts]);
+    const { entry: now, output } = applyEvents(entry('started'), [parts]);
     expect(now).toMatchObject({ state: 'started', owner: 1, since: NOW, partial });
-    expect(said).toEqual([]);
-    expect(play(now, [{ ...parts, partial: [] }]).entry).not.toHaveProperty('partial');
-    expect(play(entry('started'), [{ ...parts, node: 2 }]).accepted).toBe(false);
+    expect(output).toEqual([]);
+    expect(applyEvents(now, [{ ...parts, partial: [] }]).entry).not.toHaveProperty('partial');
+    expect(applyEvents(entry('started'), [{ ...parts, node: 2 }]).accepted).toBe(false);
   });
 
   it('is cleared when the service stops, and kept while the service is being checked', () => {
     const before = entry('started', { partial });
-    const checked = play(before, [{ type: 'reported', node: 1, state: 'may-run' }]).entry;
+    const checked = applyEvents(before, [{ type: 'reported', node: 1, state: 'may-run' }]).entry;
     expect(checked).toMatchObject({ state: 'checking', partial });
     for (const event of [died, { type: 'restart' }, { type: 'owner-fenced', node: 1, why: '' }] as const)
-      expect(play(before, [event]).entry).not.toHaveProperty('partial');
+      expect(applyEvents(before, [event]).entry).not.toHaveProperty('partial');
   });
 
   it('can be restarted by an operator, but only in this state and only if a part is down', () => {
     const asked = (from: Parameters<typeof entry>): string =>
-      play(entry(...from), [{ type: 'convalesce' }]).refusal?.code ?? 'ok';
+      applyEvents(entry(...from), [{ type: 'convalesce' }]).refusal?.code ?? 'ok';
     expect(asked(['started', { partial }])).toBe('ok');
     expect(asked(['started'])).toBe('RUN');
     expect(asked(['started', { partial, frozen: true }])).toBe('FROZEN');
@@ -163,6 +163,6 @@ it('a service that may run outside the cluster is not free when its node is fenc
     reason: 'moved away manually',
     outside: true,
   };
-  expect(play(running, [died, stopFailed, fenced]).entry.state).toBe('stopped');
-  expect(play(running, [died, outside, fenced]).entry).toMatchObject({ state: 'error', owner: 1 });
+  expect(applyEvents(running, [died, stopFailed, fenced]).entry.state).toBe('stopped');
+  expect(applyEvents(running, [died, outside, fenced]).entry).toMatchObject({ state: 'error', owner: 1 });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
-import { entry, NOW, play, resource, service } from '#test/resources/service-samples.ts';
+import { applyEvents, entry, NOW, resource, service } from '#test/resources/service-samples.ts';
 
 const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'operator: migrate' } as const;
 const migrate = (target: number): ServiceEvent => ({ type: 'migrate', target });
@@ -22,37 +22,39 @@ const between = entry('migrating', { migration: TO_2 });
 
 describe('a migration', () => {
   it('occupies both nodes, and its command goes to the owner', () => {
-    const { entry: now, orders } = play(entry('started'), [migrate(2)]);
+    const { entry: now, orders } = applyEvents(entry('started'), [migrate(2)]);
     expect(now).toMatchObject({ state: 'migrating', owner: 1, migration: { to: 2, by: 'operator' } });
     expect(mayRunOn(now)).toEqual([1, 2]);
     expect(orders).toEqual([{ type: 'migrate', node: 1, to: 2 }]);
   });
 
   it('leaves no trace in the record of a service that does not migrate', () => {
-    const moved = play(between, [ended('moved')]).entry;
+    const moved = applyEvents(between, [ended('moved')]).entry;
     expect(moved).toMatchObject({ state: 'started', owner: 2, lastOwner: 1, targetBy: 'operator' });
     expect(Object.keys(moved)).not.toContain('migration');
     expect(Object.keys(moved)).not.toContain('notTo');
   });
 
   it('that failed is reported, and prevents moving to that node but not starting there', () => {
-    const { entry: now, said } = play(between, [ended('stayed', 'no route to host')]);
+    const { entry: now, output } = applyEvents(between, [ended('stayed', 'no route to host')]);
     expect(now).toMatchObject({ state: 'started', owner: 1, failedOn: [], notTo: [{ node: 2 }] });
     expect(now.why).toBe('still on node 1; migration to node 2 failed: no route to host');
-    expect(said).toEqual([]);
+    expect(output).toEqual([]);
   });
 
   it('that the target refused stops nothing, even with fallback', () => {
     const resources = [{ ...resource('vm:g'), attributes: { migrate: 'fallback' } }];
     const when = (outcome: MigrationOutcome) =>
-      play(between, [ended(outcome, 'it says why')], service({ resources }));
+      applyEvents(between, [ended(outcome, 'it says why')], service({ resources }));
     expect(when('refused').entry).toMatchObject({ state: 'started', owner: 1, notTo: [{ node: 2 }] });
-    expect(when('refused').said).toEqual([]);
+    expect(when('refused').output).toEqual([]);
     expect(when('stayed').entry.state).toBe('stopping');
   });
 
   it('that failed through no fault of a node excludes no node', () => {
-    expect(play(between, [ended('interrupted', 'the coordinator changed')]).entry.notTo).toBeUndefined();
+    expect(
+      applyEvents(between, [ended('interrupted', 'the coordinator changed')]).entry.notTo,
+    ).toBeUndefined();
   });
 
   it.each([
@@ -60,25 +62,25 @@ describe('a migration', () => {
     ['unclear', 'stopping', ['stop on 1']],
     ['twice', 'error', []],
   ] as const)('%s: %s', (outcome, state, orders) => {
-    const { entry: now, said } = play(between, [ended(outcome, 'looked')]);
+    const { entry: now, output } = applyEvents(between, [ended(outcome, 'looked')]);
     expect(now.state).toBe(state);
-    expect(said).toEqual(orders);
+    expect(output).toEqual(orders);
   });
 
   it('with an unknown result is stopped on both nodes before anything starts', () => {
-    const { entry: now, orders } = play(between, [ended('unclear', 'no answer')]);
+    const { entry: now, orders } = applyEvents(between, [ended('unclear', 'no answer')]);
     expect(orders).toEqual([{ type: 'stop', node: 1, to: 2 }]);
     expect(mayRunOn(now)).toEqual([1, 2]);
-    expect(mayRunOn(play(now, [{ type: 'stopped', node: 1 }]).entry)).toEqual([]);
+    expect(mayRunOn(applyEvents(now, [{ type: 'stopped', node: 1 }]).entry)).toEqual([]);
   });
 
   it('of a frozen service is only probed again', () => {
     const frozen = { ...between, frozen: true };
-    expect(play(frozen, [ended('unclear', 'no answer')])).toMatchObject({
+    expect(applyEvents(frozen, [ended('unclear', 'no answer')])).toMatchObject({
       entry: { state: 'migrating', frozen: true },
       orders: [{ type: 'judge', node: 1, to: 2 }],
     });
-    expect(play(frozen, [ended('gone')])).toMatchObject({
+    expect(applyEvents(frozen, [ended('gone')])).toMatchObject({
       entry: { state: 'stopped', owner: 0 },
       orders: [],
     });
@@ -88,7 +90,7 @@ describe('a migration', () => {
     { ...ended('moved'), node: 2 },
     { ...ended('moved'), to: 3 },
   ] as ServiceEvent[])('ignores responses from other nodes', (event) => {
-    expect(play(between, [event]).accepted).toBe(false);
+    expect(applyEvents(between, [event]).accepted).toBe(false);
   });
 
   it.each([
@@ -97,11 +99,11 @@ describe('a migration', () => {
     ['reported in doubt', { type: 'reported', node: 1, state: 'may-run' }],
     ['failed', { type: 'resource-failed', node: 1, reason: 'died' }],
   ] as const)('is not resolved by a report from one node: %s', (_, event) => {
-    expect(play(between, [event])).toMatchObject({ entry: between, orders: [] });
+    expect(applyEvents(between, [event])).toMatchObject({ entry: between, orders: [] });
   });
 
   it('is an error if a third node runs the service', () => {
-    expect(play(between, [{ type: 'reported', node: 3, state: 'running' }]).entry.state).toBe('error');
+    expect(applyEvents(between, [{ type: 'reported', node: 3, state: 'running' }]).entry.state).toBe('error');
   });
 });
 
@@ -110,19 +112,19 @@ describe('one side dies', () => {
     [1, 2],
     [2, 1],
   ])('node %i is fenced: only node %i remains, and is probed', (dead, left) => {
-    const { entry: now, orders } = play(between, [fenced(dead)]);
+    const { entry: now, orders } = applyEvents(between, [fenced(dead)]);
     expect(now).toMatchObject({ state: 'checking', owner: left });
     expect(now.migration).toBeUndefined();
     expect(orders).toEqual([{ type: 'probe', node: left }]);
   });
 
   it('a leftover copy on the target is stopped before anything starts', () => {
-    const { entry: now, said } = play(between, [
+    const { entry: now, output } = applyEvents(between, [
       fenced(1),
       { type: 'probed', node: 2, state: 'may-run', reason: 'paused (migrating)' },
       { type: 'stopped', node: 2 },
     ]);
-    expect(said).toEqual(['probe on 2', 'stop on 2']);
+    expect(output).toEqual(['probe on 2', 'stop on 2']);
     expect(now).toMatchObject({ state: 'stopped', owner: 0 });
   });
 
@@ -131,35 +133,35 @@ describe('one side dies', () => {
       [1, 2],
       [2, 1],
     ] as const) {
-      const one = play(between, [fenced(first)]).entry;
+      const one = applyEvents(between, [fenced(first)]).entry;
       expect(mayRunOn(one)).toEqual([second]);
-      expect(play(one, [fenced(second)]).entry).toMatchObject({ state: 'stopped', owner: 0 });
+      expect(applyEvents(one, [fenced(second)]).entry).toMatchObject({ state: 'stopped', owner: 0 });
     }
   });
 
   it('a reboot clears the source, but a rebooted target may still receive the guest', () => {
-    const { entry: now, said } = play(between, [{ type: 'reported', node: 1, state: 'stopped' }]);
+    const { entry: now, output } = applyEvents(between, [{ type: 'reported', node: 1, state: 'stopped' }]);
     expect(now).toMatchObject({ state: 'checking', owner: 2 });
-    expect(said).toEqual(['probe on 2']);
-    expect(play(between, [{ type: 'reported', node: 2, state: 'stopped' }]).accepted).toBe(false);
+    expect(output).toEqual(['probe on 2']);
+    expect(applyEvents(between, [{ type: 'reported', node: 2, state: 'stopped' }]).accepted).toBe(false);
   });
 
   it('during a stop on both nodes, the surviving node must still be stopped', () => {
-    const stopping = play(between, [{ type: 'disable' }]);
+    const stopping = applyEvents(between, [{ type: 'disable' }]);
     expect(stopping.orders).toEqual([{ type: 'stop', node: 1, to: 2 }]);
-    const { entry: now, orders } = play(stopping.entry, [fenced(1)]);
+    const { entry: now, orders } = applyEvents(stopping.entry, [fenced(1)]);
     expect(now).toMatchObject({ state: 'stopping', owner: 2, after: 'disable' });
     expect(orders).toEqual([{ type: 'stop', node: 2 }]);
   });
 
   it('after a failed stop on both nodes, fencing one still requires a stop on the other', () => {
-    const failed = play(between, [
+    const failed = applyEvents(between, [
       { type: 'stop' },
       { type: 'stop-failed', node: 1, reason: 'timed out' },
     ]).entry;
     expect(failed.state).toBe('failed');
     expect(mayRunOn(failed)).toEqual([1, 2]);
-    expect(play(failed, [fenced(2)])).toMatchObject({
+    expect(applyEvents(failed, [fenced(2)])).toMatchObject({
       entry: { state: 'stopping', owner: 1, after: 'stop' },
       orders: [{ type: 'stop', node: 1 }],
     });
@@ -172,16 +174,16 @@ describe('operators', () => {
     ['disable', { type: 'disable' }],
     ['relocate', { type: 'relocate', target: 3 }],
   ] as const)('%s aborts the migration and stops the service on both nodes', (_, event) => {
-    expect(play(between, [event])).toMatchObject({
+    expect(applyEvents(between, [event])).toMatchObject({
       entry: { state: 'stopping', owner: 1, migration: { to: 2 } },
       orders: [{ type: 'stop', node: 1, to: 2 }],
     });
   });
 
   it('a freeze lets the migration finish', () => {
-    const { entry: now, said } = play(between, [{ type: 'freeze' }, ended('moved')]);
+    const { entry: now, output } = applyEvents(between, [{ type: 'freeze' }, ended('moved')]);
     expect(now).toMatchObject({ state: 'started', owner: 2, frozen: true });
-    expect(said).toEqual([]);
+    expect(output).toEqual([]);
   });
 
   it.each([
@@ -193,11 +195,11 @@ describe('operators', () => {
     ['failed', 'INVAL'],
   ] as const)('migrating a service that is %s: %s', (state, code) => {
     const from = entry(state, state === 'migrating' ? { migration: TO_2 } : {});
-    expect(play(from, [migrate(3)]).refusal?.code).toBe(code);
+    expect(applyEvents(from, [migrate(3)]).refusal?.code).toBe(code);
   });
 
   it('a service cannot migrate to its current node, or while it is frozen', () => {
-    expect(play(entry('started'), [migrate(1)]).refusal?.code).toBe('RUN');
-    expect(play(entry('started', { frozen: true }), [migrate(2)]).refusal?.code).toBe('FROZEN');
+    expect(applyEvents(entry('started'), [migrate(1)]).refusal?.code).toBe('RUN');
+    expect(applyEvents(entry('started', { frozen: true }), [migrate(2)]).refusal?.code).toBe('FROZEN');
   });
 });

@@ -9,21 +9,21 @@ import { createSharing } from '#src/agents/sharing.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
-import { type LocalBed, makeLocalBed, program, web } from '#test/resources/node/local-bed.ts';
+import { type LocalFixture, makeLocalFixture, program, web } from '#test/resources/node/local-fixture.ts';
 
 const WEB = 'service:web';
-let bed: LocalBed;
+let fixture: LocalFixture;
 beforeEach(() => {
-  bed = makeLocalBed();
+  fixture = makeLocalFixture();
 });
-afterEach(() => bed.clearAll());
+afterEach(() => fixture.clearAll());
 
 /** Creates an executable file in the test directory. */
 function executable(name: string, text: string): string {
-  mkdirSync(bed.path('root/resource.d/bed'), { recursive: true });
-  writeFileSync(bed.path(name), text);
-  chmodSync(bed.path(name), 0o755);
-  return bed.path(name);
+  mkdirSync(fixture.path('root/resource.d/bed'), { recursive: true });
+  writeFileSync(fixture.path(name), text);
+  chmodSync(fixture.path(name), 0o755);
+  return fixture.path(name);
 }
 
 /**
@@ -35,12 +35,12 @@ function agent(code: number, probes = code): void {
     'root/resource.d/bed/needs',
     `#!/bin/sh
 [ $1 = meta-data ] && exit 3
-if [ -e ${bed.path('refuses')} ]; then
+if [ -e ${fixture.path('refuses')} ]; then
   [ $1 = monitor ] && [ $OCF_RESKEY_CRM_meta_interval = 0 ] && exit ${probes}
   echo "ocf-exit-reason:no named" >&2; exit ${code}
 fi
 case $1 in
-start) touch ${bed.path('runs')};; stop) rm -f ${bed.path('runs')};; monitor) [ -e ${bed.path('runs')} ] || exit 7;;
+start) touch ${fixture.path('runs')};; stop) rm -f ${fixture.path('runs')};; monitor) [ -e ${fixture.path('runs')} ] || exit 7;;
 esac`,
   );
 }
@@ -53,13 +53,13 @@ const needs = (name: string): ResourceConfig => resource('ocf', name, { agent: '
 
 function daemon(...resources: readonly ResourceConfig[]): LocalServices {
   const scripts = createSharing(createScriptAgent(), { key: ({ file }) => file ?? '', unused: 'look' });
-  const registry = createRegistry([createProcessAgent(), createOcfAgent(bed.path('root')), scripts]);
-  return bed.daemon([web(...resources)], { registry });
+  const registry = createRegistry([createProcessAgent(), createOcfAgent(fixture.path('root')), scripts]);
+  return fixture.daemon([web(...resources)], { registry });
 }
 
 it('not installed: the start fails with a reason, and all resources stop successfully', async () => {
   agent(5);
-  writeFileSync(bed.path('refuses'), '');
+  writeFileSync(fixture.path('refuses'), '');
   const local = daemon(program('before'), needs('named'), needs('slapd'));
   expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });
   for (const _attempt of [1, 2]) {
@@ -67,7 +67,7 @@ it('not installed: the start fails with a reason, and all resources stop success
     expect(await local.stop(WEB)).toEqual({ ok: true });
     expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });
   }
-  rmSync(bed.path('refuses'));
+  rmSync(fixture.path('refuses'));
   expect(await local.start(WEB)).toEqual({ ok: true });
 });
 
@@ -75,7 +75,7 @@ it.each([2, 4, 5, 6])('refused with %i after it was found down: there is nothing
   agent(code, 7);
   const local = daemon(needs('named'));
   expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });
-  writeFileSync(bed.path('refuses'), '');
+  writeFileSync(fixture.path('refuses'), '');
   expect(await local.start(WEB)).toMatchObject({ ok: false });
   expect(await local.stop(WEB)).toEqual({ ok: true });
 });
@@ -85,7 +85,7 @@ it.each([5, 6])('refused with %i after it was started: it may run', async (code)
   const local = daemon(needs('named'));
   expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });
   expect(await local.start(WEB)).toEqual({ ok: true });
-  writeFileSync(bed.path('refuses'), '');
+  writeFileSync(fixture.path('refuses'), '');
   expect(await local.stop(WEB)).toMatchObject({ ok: false });
   expect(await local.start(WEB)).toMatchObject({ ok: false });
   expect(await local.stop(WEB)).toMatchObject({ ok: false });
@@ -97,10 +97,10 @@ it.each([2, 5, 6])('refused with %i after a manual start was adopted: it may run
   const local = daemon(needs('named'));
   expect(await local.start(WEB)).toEqual({ ok: true });
   expect(await local.stop(WEB)).toEqual({ ok: true });
-  writeFileSync(bed.path('runs'), '');
+  writeFileSync(fixture.path('runs'), '');
   expect(await local.probe(WEB)).toMatchObject({ state: 'running' });
   local.adopt(WEB);
-  writeFileSync(bed.path('refuses'), '');
+  writeFileSync(fixture.path('refuses'), '');
   expect(await local.stop(WEB)).toMatchObject({ ok: false });
   expect(local.localState(WEB)).toBe('may-run');
 });
@@ -111,8 +111,8 @@ it.each([2, 4, 6])(
     agent(code);
     const local = daemon(needs('named'));
     expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });
-    writeFileSync(bed.path('runs'), '');
-    writeFileSync(bed.path('refuses'), '');
+    writeFileSync(fixture.path('runs'), '');
+    writeFileSync(fixture.path('refuses'), '');
     expect(await local.start(WEB)).toMatchObject({ ok: false });
     expect(await local.stop(WEB)).toMatchObject({ ok: false });
   },
@@ -128,7 +128,7 @@ it('a partial start may have left something running, even if the stop reports no
 
 it.each([
   ['an agent', () => needs('gone')],
-  ['a script', () => resource('script', 'app', { file: bed.path('app') })],
+  ['a script', () => resource('script', 'app', { file: fixture.path('app') })],
 ])('%s is missing', async (_, made) => {
   const local = daemon(made());
   expect(await local.probe(WEB)).toMatchObject({ state: 'stopped' });

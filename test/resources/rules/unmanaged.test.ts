@@ -78,8 +78,8 @@ describe('in maintenance', () => {
     expect(left.why).toContain('the state is unknown');
     expect(orders).toEqual([]);
     expect(isOverdue(left)).toBe(true);
-    const looked = step(left, { type: 'thaw' }, { ...BY, maintenance: false });
-    expect(looked).toMatchObject({ entry: { state: 'checking' }, orders: [{ type: 'probe', node: 1 }] });
-    expect(isOverdue(looked.entry)).toBe(false);
+    const probed = step(left, { type: 'thaw' }, { ...BY, maintenance: false });
+    expect(probed).toMatchObject({ entry: { state: 'checking' }, orders: [{ type: 'probe', node: 1 }] });
+    expect(isOverdue(probed.entry)).toBe(false);
   });
 });

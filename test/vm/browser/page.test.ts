@@ -46,13 +46,13 @@ test('a fence asks for the name of the node, and shows its progress and result',
   await question.locator('input').fill('n2');
   await question.locator('button.go').click();
   await question.getByText('nothing was done: the name you typed does not match n1').waitFor();
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   await question.locator('button').click();
   await page.locator('#panel button', { hasText: 'Fence and reboot' }).click();
   await question.locator('input').fill('n1');
   await page.keyboard.press('Enter');
   await page.locator('.orders .done', { hasText: 'picket fence n1' }).waitFor();
-  expect(await cluster.shots()).toContain('off n1');
+  expect(await cluster.powerCommands()).toContain('off n1');
   await page.locator(on('n2'), { hasText: 'service:a' }).waitFor();
   expect(complaints.filter((text) => !text.includes('409'))).toEqual([]);
 });
@@ -64,7 +64,7 @@ test('buttons run the checks and simulate the failures', async () => {
   await page.locator('.findings').waitFor();
   await page.getByRole('button', { name: 'Simulate failures' }).click();
   await page.locator('td', { hasText: 'n1 crashes' }).first().waitFor({ timeout: 300_000 });
-  expect(await cluster.shots()).toEqual([]);
+  expect(await cluster.powerCommands()).toEqual([]);
   expect(complaints).toEqual([]);
 });
 

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** $PICKET_LAB_CACHE, or picket-lab in $XDG_CACHE_HOME or else in /var/cache. */
-function cacheFolder(): string {
+function cacheDirectory(): string {
   const { PICKET_LAB_CACHE: own, XDG_CACHE_HOME: caches } = process.env;
   return own ?? join(caches ?? '/var/cache', 'picket-lab');
 }
@@ -19,22 +19,22 @@ const exists = async (path: string): Promise<boolean> =>
 export async function cached(
   name: string,
   madeOf: readonly (string | Buffer)[],
-  make: (folder: string) => Promise<void>,
+  make: (directory: string) => Promise<void>,
 ): Promise<string> {
   const hash = createHash('sha256');
   for (const part of madeOf) hash.update(part).update('\0');
-  const cache = cacheFolder();
-  const folder = join(cache, `${name}-${hash.digest('hex').slice(0, 16)}`);
-  if (await exists(folder)) return folder;
+  const cache = cacheDirectory();
+  const directory = join(cache, `${name}-${hash.digest('hex').slice(0, 16)}`);
+  if (await exists(directory)) return directory;
   await mkdir(cache, { recursive: true });
   const work = await mkdtemp(join(cache, 'making-'));
   try {
     await make(work);
-    await rename(work, folder).catch(async (error: unknown) => {
-      if (!(await exists(folder))) throw error;
+    await rename(work, directory).catch(async (error: unknown) => {
+      if (!(await exists(directory))) throw error;
     });
   } finally {
     await rm(work, { recursive: true, force: true });
   }
-  return folder;
+  return directory;
 }

@@ -27,7 +27,7 @@ const NEEDLESS = ['man', 'doc', 'locale', 'info'].map(
  * Downloads 250 MB from the machine's own package sources.
  */
 export async function obtainDebian(report: (line: string) => void): Promise<Debian> {
-  const folder = await cached('debian', [SUITE, KERNEL_PACKAGE, ...NODE_PACKAGES], async (work) => {
+  const directory = await cached('debian', [SUITE, KERNEL_PACKAGE, ...NODE_PACKAGES], async (work) => {
     report(`Fetching Debian ${SUITE} for the virtual hosts (some minutes, once) ...`);
     await fetchKernel(work);
     await must(
@@ -40,9 +40,14 @@ export async function obtainDebian(report: (line: string) => void): Promise<Debi
     );
   });
   const suite = process.env['PICKET_LAB_KERNEL'];
-  const kernel = suite ? await cached('kernel', [suite], (work) => fetchKernelOf(suite, work)) : folder;
+  const kernel = suite ? await cached('kernel', [suite], (work) => fetchKernelOf(suite, work)) : directory;
   const [version = ''] = await readdir(`${kernel}/modules/lib/modules`);
-  return { root: `${folder}/root.tar`, kernel: `${kernel}/vmlinux`, modules: `${kernel}/modules`, version };
+  return {
+    root: `${directory}/root.tar`,
+    kernel: `${kernel}/vmlinux`,
+    modules: `${kernel}/modules`,
+    version,
+  };
 }
 
 /** Fetches the kernel of another suite from the machine's Debian mirror, with package lists that the machine's apt never sees. */
@@ -92,9 +97,9 @@ async function fetchKernel(work: string, apt: readonly string[] = []): Promise<v
 
 /** The machine's own Debian sources, which are known to be reachable. Third-party sources are not needed. */
 export async function packageSources(): Promise<readonly string[]> {
-  const folder = '/etc/apt/sources.list.d';
-  const names = await readdir(folder).catch(() => []);
-  const files = ['/etc/apt/sources.list', ...names.map((name) => `${folder}/${name}`)];
+  const directory = '/etc/apt/sources.list.d';
+  const names = await readdir(directory).catch(() => []);
+  const files = ['/etc/apt/sources.list', ...names.map((name) => `${directory}/${name}`)];
   const debian: string[] = [];
   for (const file of files.filter((path) => /\.(list|sources)$/.test(path))) {
     if (/debian\.org|debian-archive/.test(await readFile(file, 'utf8').catch(() => ''))) debian.push(file);

@@ -29,7 +29,7 @@ const MINUTES = 60_000;
 /** Resolves with the image, and builds any missing parts first. Requires root. */
 export async function obtainImage(report: (line: string) => void = () => {}): Promise<Image> {
   const debian = await obtainDebian(report);
-  const folder = await cached(
+  const directory = await cached(
     'image',
     [debian.root, debian.version, ...(await ingredients())],
     async (work) => {
@@ -51,9 +51,9 @@ export async function obtainImage(report: (line: string) => void = () => {}): Pr
   );
   return {
     kernel: debian.kernel,
-    initrd: `${folder}/initrd`,
-    root: `${folder}/root.squashfs`,
-    xen: `${folder}/xen`,
+    initrd: `${directory}/initrd`,
+    root: `${directory}/root.squashfs`,
+    xen: `${directory}/xen`,
   };
 }
 
@@ -93,11 +93,11 @@ async function installModules(debian: Debian, root: string): Promise<void> {
 }
 
 async function installXenGuest(debian: Debian, root: string): Promise<void> {
-  const folder = `${root}${XEN_GUEST}`;
-  await mkdir(folder, { recursive: true });
-  await cp(debian.kernel, `${folder}/vmlinux`);
+  const directory = `${root}${XEN_GUEST}`;
+  await mkdir(directory, { recursive: true });
+  await cp(debian.kernel, `${directory}/vmlinux`);
   const button = `${HERE}/xen-power-button`;
-  await makeInitrd(`${folder}/initrd`, {
+  await makeInitrd(`${directory}/initrd`, {
     files: { init: `${HERE}/xen-guest-init`, 'sbin/poweroff': button, 'sbin/reboot': button },
     modules: await moduleFiles(debian, XEN_GUEST_MODULES),
   });

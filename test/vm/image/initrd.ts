@@ -12,13 +12,14 @@ export interface InitrdParts {
 
 /** Writes the initial file system to `file`. Needs root. */
 export async function makeInitrd(file: string, { files, modules }: InitrdParts): Promise<void> {
-  const folder = `${file}.d`;
-  for (const name of ['bin', 'sbin', 'modules', 'dev']) await mkdir(`${folder}/${name}`, { recursive: true });
-  await cp('/bin/busybox', `${folder}/bin/busybox`);
-  for (const [path, from] of Object.entries(files)) await cp(from, `${folder}/${path}`);
-  for (const path of modules) await cp(path, `${folder}/modules/${basename(path)}`);
-  await writeFile(`${folder}/modules/order`, `${modules.map((path) => basename(path)).join('\n')}\n`);
-  await must(['mknod', `${folder}/dev/console`, 'c', '5', '1']);
-  await must(['sh', '-c', 'find . | cpio --quiet -o -H newc >"$0"', file], { cwd: folder });
-  await rm(folder, { recursive: true });
+  const directory = `${file}.d`;
+  for (const name of ['bin', 'sbin', 'modules', 'dev'])
+    await mkdir(`${directory}/${name}`, { recursive: true });
+  await cp('/bin/busybox', `${directory}/bin/busybox`);
+  for (const [path, from] of Object.entries(files)) await cp(from, `${directory}/${path}`);
+  for (const path of modules) await cp(path, `${directory}/modules/${basename(path)}`);
+  await writeFile(`${directory}/modules/order`, `${modules.map((path) => basename(path)).join('\n')}\n`);
+  await must(['mknod', `${directory}/dev/console`, 'c', '5', '1']);
+  await must(['sh', '-c', 'find . | cpio --quiet -o -H newc >"$0"', file], { cwd: directory });
+  await rm(directory, { recursive: true });
 }

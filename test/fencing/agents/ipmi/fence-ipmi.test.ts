@@ -3,7 +3,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { callAgent, checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { agentFolder } from '#test/fencing/support/agents.ts';
+import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { createTap, type Filter, LOSE, only } from '#test/fencing/support/tap.ts';
 import { method, NO_PROGRAMS, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
@@ -134,7 +134,7 @@ test.each([
 });
 
 test('the old names, IPMI 1.5 and a password_script work, too', async () => {
-  const agents = await agentFolder();
+  const agents = await agentDirectory();
   try {
     const script = await agents.script('password', `echo '${BMC_PASSWORD}'`);
     const { ipport = '' } = bmc.ipmi().attributes;

@@ -2,15 +2,15 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
-import { type AgentFolder, agentFolder } from '#test/fencing/support/agents.ts';
+import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
 // These tests run real processes, which can be slow on a busy machine.
 vi.setConfig({ testTimeout: 30_000 });
 
-let agents: AgentFolder;
+let agents: AgentDirectory;
 beforeAll(async () => {
-  agents = await agentFolder();
+  agents = await agentDirectory();
 });
 afterAll(() => agents.remove());
 

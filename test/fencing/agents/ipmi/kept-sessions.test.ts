@@ -12,7 +12,7 @@ import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap } from '#test/fencing/support/tap.ts';
 import { method, request, watchFence } from '#test/fencing/support/world.ts';
-import { handClock } from '#test/host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 vi.setConfig({ testTimeout: 30_000 });
 const SOON = { timeout: 15_000 };
@@ -23,7 +23,7 @@ const KEPT = 20_000;
 async function stage(options: Parameters<typeof smallBmc>[0] = {}, attributes = {}) {
   const bmc = await smallBmc(options);
   const tap = createTap();
-  const clock = handClock();
+  const clock = manualClock();
   const run = vi.fn(async () => ({ kind: 'exited', code: 0, stdout: BMC_PASSWORD, stderr: '' }) as const);
   const after: Clock['after'] = (delay, fn) => (delay > 0 ? clock : tap.ports.clock).after(delay, fn);
   const ports = { ...tap.ports, clock: { ...clock, after }, commands: { ...tap.ports.commands, run } };

@@ -61,10 +61,10 @@ test.each([
   ['denied administrator privilege', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
   ['operator privilege is required', {}, { privlvl: 'user' }],
   ['has no free session', { slots: 0 }, {}],
-] as const)('"%s" is reported as it is through ipmitool', async (words, options, attributes) => {
+] as const)('"%s" is reported as it is through ipmitool', async (message, options, attributes) => {
   const { bmc, call } = await stage(options);
   const own = await call('off', attributes);
-  expect(own).toMatchObject({ failure: 'refused', reason: expect.stringContaining(words) });
+  expect(own).toMatchObject({ failure: 'refused', reason: expect.stringContaining(message) });
   const device = bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' });
   expect(await callAgent(realPorts(), device, 'off', 'node2')).toEqual({ ...own, ms: expect.any(Number) });
   expect(bmc.chassis.orders).toEqual([]);

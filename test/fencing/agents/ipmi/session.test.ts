@@ -9,7 +9,7 @@ Discovered IPMB address 0x0
 `;
 const UNABLE = 'Error: Unable to establish IPMI v2 / RMCP+ session\n';
 
-const said = (stdout: string, stderr: string, code: number): SessionOutput => ({ stdout, stderr, code });
+const output = (stdout: string, stderr: string, code: number): SessionOutput => ({ stdout, stderr, code });
 const short = (session: Session): string => {
   switch (session.kind) {
     case 'power':
@@ -22,11 +22,11 @@ const short = (session: Session): string => {
 };
 
 test.each<[string, SessionOutput, string]>([
-  ['on', said('Chassis Power is on\n', CHATTER, 0), 'on'],
-  ['off', said('Chassis Power is off\n', CHATTER, 0), 'off'],
+  ['on', output('Chassis Power is on\n', CHATTER, 0), 'on'],
+  ['off', output('Chassis Power is off\n', CHATTER, 0), 'off'],
   [
     'no answer at all',
-    said(
+    output(
       '',
       `Loading IANA PEN Registry...\nGet Auth Capabilities error\nError issuing Get Channel Authentication Capabilities request\n${UNABLE}`,
       1,
@@ -35,7 +35,7 @@ test.each<[string, SessionOutput, string]>([
   ],
   [
     'no answer by IPMI 1.5',
-    said(
+    output(
       '',
       'Loading IANA PEN Registry...\nGet Auth Capabilities command failed\nError: Unable to establish LAN session\nError: Unable to establish IPMI v1.5 / RMCP session\n',
       1,
@@ -44,12 +44,12 @@ test.each<[string, SessionOutput, string]>([
   ],
   [
     'a suite that the BMC refuses',
-    said('', `Error in open session response message : invalid authentication algorithm\n\n${UNABLE}`, 1),
+    output('', `Error in open session response message : invalid authentication algorithm\n\n${UNABLE}`, 1),
     'suite',
   ],
   [
     'a suite that the BMC ignores',
-    said(
+    output(
       '',
       `Loading IANA PEN Registry...\nSet Session Privilege Level to ADMINISTRATOR failed\n${UNABLE}Close Session command failed\n`,
       1,
@@ -58,12 +58,12 @@ test.each<[string, SessionOutput, string]>([
   ],
   [
     'a wrong password',
-    said('', `Loading IANA PEN Registry...\n> RAKP 2 HMAC is invalid\n${UNABLE}`, 1),
+    output('', `Loading IANA PEN Registry...\n> RAKP 2 HMAC is invalid\n${UNABLE}`, 1),
     'refused',
   ],
   [
     'an unknown user',
-    said(
+    output(
       '',
       `Loading IANA PEN Registry...\nRAKP 2 message indicates an error : unauthorized name\n${UNABLE}`,
       1,
@@ -72,23 +72,23 @@ test.each<[string, SessionOutput, string]>([
   ],
   [
     'no answer in the session',
-    said('', `${CHATTER}Unable to get Chassis Power Status\nClose Session command failed\n`, 1),
+    output('', `${CHATTER}Unable to get Chassis Power Status\nClose Session command failed\n`, 1),
     'stalled',
   ],
-  ['an abort', said('', '', 134), 'refused'],
+  ['an abort', output('', '', 134), 'refused'],
 ])('a status: %s', (_, what, expected) => {
   expect(short(readSession(what, 'status'))).toBe(expected);
 });
 
 test.each<[string, SessionOutput]>([
-  ['with an exit code', said('Chassis Power is off\n', '', 1)],
-  ['with a second sentence', said('Chassis Power is off\nChassis Power is on\n', '', 0)],
-  ['printed twice', said('Chassis Power is off\nChassis Power is off\n', '', 0)],
-  ['in the middle of a line', said('I think that Chassis Power is off\n', '', 0)],
-  ['with different spelling', said('Chassis Power is Off\n', '', 0)],
-  ['cut short', said('Chassis Power is of', '', 0)],
-  ['on standard error', said('', 'Chassis Power is off\n', 0)],
-  ['not at all', said('', '', 0)],
+  ['with an exit code', output('Chassis Power is off\n', '', 1)],
+  ['with a second sentence', output('Chassis Power is off\nChassis Power is on\n', '', 0)],
+  ['printed twice', output('Chassis Power is off\nChassis Power is off\n', '', 0)],
+  ['in the middle of a line', output('I think that Chassis Power is off\n', '', 0)],
+  ['with different spelling', output('Chassis Power is Off\n', '', 0)],
+  ['cut short', output('Chassis Power is of', '', 0)],
+  ['on standard error', output('', 'Chassis Power is off\n', 0)],
+  ['not at all', output('', '', 0)],
 ])('ambiguous output is never read as off: %s', (_, what) => {
   expect(readSession(what, 'status').kind).toBe('hindered');
 });
@@ -98,18 +98,22 @@ const shell = (off: string, status: string): string =>
 const TOOK = 'Chassis Power Control: Down/Off\n';
 
 test.each<[string, SessionOutput, string]>([
-  ['accepted, and read off', said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 0), 'accepted, reads off'],
-  ['accepted, and still on', said(shell(TOOK, 'Chassis Power is on\n'), CHATTER, 0), 'accepted, reads on'],
-  ['accepted, and nothing read', said(shell(TOOK, ''), CHATTER, 0), 'accepted, nothing read'],
+  [
+    'accepted, and read off',
+    output(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 0),
+    'accepted, reads off',
+  ],
+  ['accepted, and still on', output(shell(TOOK, 'Chassis Power is on\n'), CHATTER, 0), 'accepted, reads on'],
+  ['accepted, and nothing read', output(shell(TOOK, ''), CHATTER, 0), 'accepted, nothing read'],
   [
     'accepted, then an error',
-    said(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 1),
+    output(shell(TOOK, 'Chassis Power is off\n'), CHATTER, 1),
     'accepted, nothing read',
   ],
-  ['accepted by an ipmitool without a shell', said(TOOK, CHATTER, 0), 'accepted, nothing read'],
+  ['accepted by an ipmitool without a shell', output(TOOK, CHATTER, 0), 'accepted, nothing read'],
   [
     'refused, though the power is off for another reason',
-    said(
+    output(
       shell('', 'Chassis Power is off\n'),
       `${CHATTER}Set Chassis Power Control to Down/Off failed: Insufficient privilege level\n`,
       0,
@@ -118,20 +122,20 @@ test.each<[string, SessionOutput, string]>([
   ],
   [
     'not answered',
-    said(
+    output(
       shell('', ''),
       `${CHATTER}Unable to set Chassis Power Control to Down/Off\nUnable to get Chassis Power Status\nClose Session command failed\n`,
       0,
     ),
     'stalled',
   ],
-  ['a response to a different command', said('Chassis Power Control: Up/On\n', '', 0), 'refused'],
+  ['a response to a different command', output('Chassis Power Control: Up/On\n', '', 0), 'refused'],
 ])('a power-off command: %s', (_, what, expected) => {
   expect(short(readSession(what, 'off'))).toBe(expected);
 });
 
 test('a power-on command is accepted when ipmitool confirms it', () => {
-  expect(short(readSession(said('Chassis Power Control: Up/On\n', CHATTER, 0), 'on'))).toBe(
+  expect(short(readSession(output('Chassis Power Control: Up/On\n', CHATTER, 0), 'on'))).toBe(
     'accepted, nothing read',
   );
 });

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
-import { agentFolder } from '#test/fencing/support/agents.ts';
+import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { smallBmc, type TestBmc } from '#test/fencing/support/small-bmc.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 
@@ -64,7 +64,7 @@ test('an expired watchdog resets the host', async () => {
 });
 
 test('a host feeds and stops the watchdog through its simulated /dev/watchdog', async () => {
-  const directory = await agentFolder();
+  const directory = await agentDirectory();
   const watchdogFile = `${directory.path}/watchdog`;
   const bmc = await smallBmc({ watchdogFile, watchdogMs: 40_000 });
   onTestFinished(() => directory.remove());

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { writeFile } from 'node:fs/promises';
 import { BMC_PASSWORD, startBmc } from '#test/fencing/support/bmc.ts';
 import { must } from '#test/lab/run.ts';
-import { playedChassis } from '#test/lab/small-bmc/chassis.ts';
+import { simulatedChassis } from '#test/lab/small-bmc/chassis.ts';
 import { serveSmallBmc } from '#test/lab/small-bmc/serve.ts';
 
 /** Returns hexadecimal datagrams, prefixed with `>` (to the BMC) or `<` (from the BMC). */
@@ -28,7 +28,7 @@ async function record(port: number, options: string): Promise<readonly string[]>
 const sim = await startBmc();
 const simPort = Number(sim.ipmi().attributes['ipport']);
 const users = [{ name: 'admin', password: BMC_PASSWORD, level: 4 }];
-const small = await serveSmallBmc({ users, chassis: playedChassis(), kg: Buffer.from('abc') });
+const small = await serveSmallBmc({ users, chassis: simulatedChassis(), kg: Buffer.from('abc') });
 try {
   const exchanges = {
     by: (await must(['ipmitool', '-V'])).trim(),

@@ -3,14 +3,14 @@
 import { expect, test } from 'vitest';
 import { createDemoPrinter, type DemoPrinter } from '#src/apps/cli/demo/printer.ts';
 import type { Palette } from '#src/views/columns.ts';
-import { type HandClock, handClock } from '#test/host/hand-clock.ts';
+import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 
 const plain = (text: string): string => text;
 const PLAIN: Palette = { good: plain, bad: plain, careful: plain, heading: plain, dim: plain };
 const ACT = { title: '1. Something happens', explanation: 'Times count from here.' };
 
 interface Fixture {
-  readonly clock: HandClock;
+  readonly clock: ManualClock;
   readonly printer: DemoPrinter;
   readonly printed: readonly string[];
   /** Node `by` reports the event `name`, which occurred `at` ms after the start. */
@@ -19,7 +19,7 @@ interface Fixture {
 }
 
 function createFixture(width = Number.POSITIVE_INFINITY): Fixture {
-  const clock = handClock();
+  const clock = manualClock();
   const begin = clock.wall();
   const printed: string[] = [];
   const print = (line: string): void => void printed.push(...line.split('\n'));

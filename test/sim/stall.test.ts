@@ -4,7 +4,7 @@ import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { createLife } from '#src/sim/life.ts';
 import { createStallGate } from '#src/sim/stall-gate.ts';
 
-function bed() {
+function fixture() {
   const timeline = createTimeline();
   const host = createStallGate(timeline);
   const daemon = createStallGate(timeline);
@@ -16,7 +16,7 @@ function bed() {
 }
 
 test('after a stall, overdue timers fire first and queued input follows, each in order', async () => {
-  const { timeline, host, life, clock, happened, note } = bed();
+  const { timeline, host, life, clock, happened, note } = fixture();
   host.begin();
   life.enter(note('datagram'), 'packet');
   clock.after(20, note('second timer'));
@@ -28,7 +28,7 @@ test('after a stall, overdue timers fire first and queued input follows, each in
 });
 
 test('a timer that was canceled during the stall does not fire', async () => {
-  const { timeline, daemon, clock, happened, note } = bed();
+  const { timeline, daemon, clock, happened, note } = fixture();
   daemon.begin();
   const cancel = clock.after(10, note('cancelled'));
   timeline.after(50, cancel);
@@ -38,7 +38,7 @@ test('a timer that was canceled during the stall does not fire', async () => {
 });
 
 test('a stopped daemon stays stopped when its host resumes', async () => {
-  const { timeline, host, daemon, clock, happened, note } = bed();
+  const { timeline, host, daemon, clock, happened, note } = fixture();
   host.begin();
   daemon.begin();
   clock.after(10, note('timer'));
@@ -49,7 +49,7 @@ test('a stopped daemon stays stopped when its host resumes', async () => {
 });
 
 test('a socket buffers a limited number of datagrams', async () => {
-  const { timeline, daemon, life, happened, note } = bed();
+  const { timeline, daemon, life, happened, note } = fixture();
   daemon.begin();
   for (let count = 0; count < 1_000; count++) life.enter(note('datagram'), 'packet');
   life.enter(note('frame'), 'input');
@@ -60,7 +60,7 @@ test('a socket buffers a limited number of datagrams', async () => {
 });
 
 test('nothing is delivered after the process has exited', async () => {
-  const { timeline, host, life, clock, happened, note } = bed();
+  const { timeline, host, life, clock, happened, note } = fixture();
   host.begin();
   clock.after(10, note('timer'));
   timeline.after(20, () => life.end('power-lost'));
@@ -70,7 +70,7 @@ test('nothing is delivered after the process has exited', async () => {
 });
 
 test('nothing is delivered if power is lost at the moment the stall ends', async () => {
-  const { timeline, host, happened, note } = bed();
+  const { timeline, host, happened, note } = fixture();
   host.begin();
   host.pass(note('boot'));
   timeline.after(10, () => {

@@ -11,12 +11,12 @@ interface Look {
   readonly depth?: number;
   readonly mountpoint?: string;
   /** The result of the OCF agent. */
-  readonly said?: MonitorResult;
+  readonly output?: MonitorResult;
   /** Overrides for the kernel's files. */
   readonly kernel?: Readonly<Record<string, string>>;
 }
 
-function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look): Promise<MonitorResult> {
+function check({ depth = 0, mountpoint = '/images', output = SILENT, kernel }: Look): Promise<MonitorResult> {
   const texts: Readonly<Record<string, string>> = {
     '/proc/self/mountinfo': MOUNTS,
     '/sys/fs/gfs2/vm:images/id': '253:0\n',
@@ -38,7 +38,7 @@ function look({ depth = 0, mountpoint = '/images', said = SILENT, kernel }: Look
     runDirectory: '/run/picket',
     ports: { files, commands },
   } as unknown as Operation;
-  const types = createExistingTypes({ monitor: async () => said } as unknown as Agent);
+  const types = createExistingTypes({ monitor: async () => output } as unknown as Agent);
   return (types.find(({ type }) => type === 'gfs2') as Agent).monitor(operation, depth);
 }
 
@@ -46,8 +46,12 @@ it.each<[string, Look, MonitorResult['status']]>([
   ['that is mounted runs', {}, 'running'],
   ['behind a link runs', { mountpoint: '/srv/images' }, 'running'],
   ['whose deeper check times out is degraded', { depth: 20 }, 'degraded'],
-  ['whose deeper check fails has failed', { depth: 20, said: { status: 'failed', reason: 'EIO' } }, 'failed'],
+  [
+    'whose deeper check fails has failed',
+    { depth: 20, output: { status: 'failed', reason: 'EIO' } },
+    'failed',
+  ],
   ['that has withdrawn has failed', { kernel: { '/sys/fs/gfs2/vm:images/withdraw': '1\n' } }, 'failed'],
   ['that is not mounted is left to the agent', { kernel: { '/proc/self/mountinfo': '' } }, 'unknown'],
   ['of another type is left to the agent', { kernel: { '/sys/fs/gfs2/vm:images/id': '253:1' } }, 'unknown'],
-])('a file system %s', async (_, how, status) => expect((await look(how)).status).toBe(status));
+])('a file system %s', async (_, how, status) => expect((await check(how)).status).toBe(status));

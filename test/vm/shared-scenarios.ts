@@ -4,20 +4,20 @@
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { PATIENCE_MS, statusWhen, together } from './cluster.ts';
+import { statusWhen, together, WAIT_MS } from './cluster.ts';
 import { DESIGNS } from './designs.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
-import { pausesDuring, tellRecovery, writeOnce } from './pauses.ts';
-import { ordersOf, peerOf, tellStories } from './stories.ts';
+import { pausesDuring, reportRecovery, writeOnce } from './pauses.ts';
+import { defineScenarios, ordersOf, peerOf } from './scenarios.ts';
 
-export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
+export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
   let guest: DrbdGuest;
   let lab: VmLab;
 
   /** After a withdrawal, a guest whose disk is a file on GFS2 sees I/O errors. */
   let isWithdrawn = false;
-  tellStories(
+  defineScenarios(
     design,
     (made) => {
       guest = made;
@@ -27,7 +27,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
   );
 
   const shell = (node: string, script: string): Promise<string> =>
-    lab.must(node, ['sh', '-c', script], { timeout: PATIENCE_MS });
+    lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
   /** Resolves with the checksum of what the host has written. The host also takes the lock on its `.held` file. */
   const write = (node: string): Promise<string> =>
     shell(
@@ -72,7 +72,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     const peer = peerOf(host);
     const [before, sum] = [await replays(peer), await write(host)];
     await lab.kill(host);
-    await tellRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
+    await reportRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
     await guest.runsOn(peer);
     expect(await guest.ticks()).toBeGreaterThan(reached);
     expect(await guest.starts()).toBe(starts + 1);
@@ -89,7 +89,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     const [before, sum] = [await replays(peer), await write(host)];
     await lab.reset(host);
     // This write completes once the host has either returned or been fenced.
-    await tellRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
+    await reportRecovery(lab, peer, await writeOnce(lab, peer, `/images/${host}.held`));
     expect(await shell(peer, `md5sum /images/${host}.log`)).toBe(sum);
     await guest.returned(host);
     await whole(await guest.place());
@@ -108,7 +108,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
         const now = await ordersOf(lab);
         return lab.nodes.find((node) => (now[node]?.length ?? 0) > (before[node]?.length ?? 0));
       },
-      PATIENCE_MS,
+      WAIT_MS,
       () => guest.findings(),
       500,
     );
@@ -138,7 +138,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
         const states = lab.nodes.map((node) => shell(node, 'systemctl is-active picket || true'));
         return (await Promise.all(states)).every((state) => state.trim() === 'active') ? true : undefined;
       },
-      PATIENCE_MS,
+      WAIT_MS,
       () => guest.findings(),
       1_000,
     );
@@ -208,7 +208,7 @@ export function tellSharedStories(design: 'gfs2' | 'clvm'): void {
     await until(
       'the journal replay',
       async () => ((await replays(peer)) > before ? true : undefined),
-      PATIENCE_MS,
+      WAIT_MS,
       () => guest.findings(),
       1_000,
     );

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseHostInventory } from '#src/apps/setup/inventory.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
-const TOLD = `== name
+const OUTPUT = `== name
 n1
 
 == user
@@ -45,7 +45,7 @@ cluster.xml
 `;
 
 test('parses a complete inventory', () => {
-  expect(parseHostInventory(TOLD)).toEqual({
+  expect(parseHostInventory(OUTPUT)).toEqual({
     name: 'n1',
     isRoot: true,
     interfaces: [
@@ -74,7 +74,7 @@ test('parses a host without Picket whose BMC has no address', () => {
 });
 
 test('parses damaged output without throwing', () => {
-  forAll(damaged(TOLD), (text) => {
+  forAll(damaged(OUTPUT), (text) => {
     expect(parseHostInventory(text).name).not.toMatch(/\s/);
   });
 });

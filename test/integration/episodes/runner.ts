@@ -9,25 +9,25 @@ import type { Fault } from '#test/lab/faults.ts';
 import type { InterfaceState, NetworkName } from '#test/lab/network.ts';
 import { monotonicMs } from '../witnessed.ts';
 import type { Cluster } from './cluster.ts';
-import type { Story } from './story.ts';
+import type { Episode } from './episode.ts';
 
-export interface Player {
+export interface Runner {
   /** One line for each step and each result, with the seconds since the start. */
   readonly log: readonly string[];
   /** Resolves after the last step. Operator commands may still be running. */
-  play(story: Story): Promise<void>;
+  run(episode: Episode): Promise<void>;
   /**
    * Repairs all faults. One dead host stays down if all other hosts are up and one of them never went down, because they
    * must be able to recover without it. Resolves with the name of that host.
    */
-  mend(): Promise<string | undefined>;
+  repair(): Promise<string | undefined>;
   /** Lifts the known restrictions that keep services from running. Returns true if there were none. */
   lift(): Promise<boolean>;
 }
 
 type Verb = (...args: readonly string[]) => Promise<void>;
 
-export function createPlayer(cluster: Cluster): Player {
+export function createRunner(cluster: Cluster): Runner {
   const { lab, nodes } = cluster;
   const begun = monotonicMs();
   const log: string[] = [];
@@ -124,7 +124,7 @@ export function createPlayer(cluster: Cluster): Player {
         `narrow ${node} ${bytes} ${nets}`,
         [...into(node, nets), ...outOf(node, nets)].map((fault) => ({ ...fault, longerThan: Number(bytes) })),
       ),
-    mend: (...key) => change(key.join(' '), undefined),
+    repair: (...key) => change(key.join(' '), undefined),
     unplug: async (node = '', bmc) => void (await lab.cutLinks(node, { bmc: bmc === 'bmc' })),
     plug: (node = '') => lab.heal(node),
     async interface(node = '', nets, state) {
@@ -219,13 +219,13 @@ export function createPlayer(cluster: Cluster): Player {
 
   return {
     log,
-    async play({ steps }) {
+    async run({ steps }) {
       for (const { at, what } of steps) {
         await sleep(Math.max(0, begun + at * 1_000 - monotonicMs()));
         await runStep(what);
       }
     },
-    async mend() {
+    async repair() {
       record('repairing all faults');
       faults.clear();
       await lab.setFaults([]);

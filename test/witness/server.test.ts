@@ -5,14 +5,14 @@ import type { StoredVote } from '#src/membership/witness/rule.ts';
 import type { WitnessServer } from '#src/membership/witness/server.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import { handClock } from '../host/hand-clock.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { epoch, incarnation } from '../membership/support/samples.ts';
 import { createAsker, witnessServer } from './support.ts';
 
 const LEASE = 10_000;
 
-function bed(store?: (vote: StoredVote) => Promise<void>) {
-  const clock = handClock();
+function fixture(store?: (vote: StoredVote) => Promise<void>) {
+  const clock = manualClock();
   const written: StoredVote[] = [];
   const asker = createAsker();
   const sequences = new Map<number, number>();
@@ -45,11 +45,11 @@ function bed(store?: (vote: StoredVote) => Promise<void>) {
       return server;
     },
     /** Like a real node, introduces itself first if the witness does not know it. */
-    async ask(...words: Parameters<typeof request>): Promise<WitnessAnswer | undefined> {
-      const answer = await send(asker.seal(request(...words)));
+    async ask(...args: Parameters<typeof request>): Promise<WitnessAnswer | undefined> {
+      const answer = await send(asker.seal(request(...args)));
       if (answer === undefined || answer.witness === witness) return answer;
       witness = answer.witness;
-      return send(asker.seal(request(...words)));
+      return send(asker.seal(request(...args)));
     },
     restart() {
       server = start(written.at(-1));
@@ -58,7 +58,7 @@ function bed(store?: (vote: StoredVote) => Promise<void>) {
 }
 
 test('the vote is stored before it is given, and once for each view', async () => {
-  const { ask, written } = bed();
+  const { ask, written } = fixture();
   expect(await ask(1, 1, [1, 2])).toMatchObject({ granted: true, why: '', holder: { members: [1, 2] } });
   expect(written).toMatchObject([{ epoch: { number: 1, proposer: 1 }, members: [1, 2], lease: LEASE }]);
   expect(await ask(2, 1, [1, 2])).toMatchObject({ granted: true });
@@ -66,33 +66,33 @@ test('the vote is stored before it is given, and once for each view', async () =
 });
 
 test('the first request is only an introduction and changes nothing', async () => {
-  const { asker, request, send, written } = bed();
+  const { asker, request, send, written } = fixture();
   const answer = await send(asker.seal(request(1, 1)));
   expect(answer).toMatchObject({ granted: false, why: 'the witness has restarted', holder: undefined });
   expect(written).toEqual([]);
 });
 
 test('a vote that cannot be stored is not granted', async () => {
-  const { ask, server } = bed(() => Promise.reject(new HostError('ENOSPC', 'no space')));
+  const { ask, server } = fixture(() => Promise.reject(new HostError('ENOSPC', 'no space')));
   expect(await ask(1, 1)).toMatchObject({ granted: false, why: 'the witness cannot store the vote' });
   expect(server.holder).toBeUndefined();
 });
 
 test('after a restart, the holder keeps the vote and is treated as recently seen', async () => {
-  const bedOf = bed();
-  await bedOf.ask(2, 5);
-  bedOf.clock.advance(3 * LEASE);
-  bedOf.restart();
-  expect(await bedOf.ask(1, 6)).toMatchObject({
+  const fixtureOf = fixture();
+  await fixtureOf.ask(2, 5);
+  fixtureOf.clock.advance(3 * LEASE);
+  fixtureOf.restart();
+  expect(await fixtureOf.ask(1, 6)).toMatchObject({
     granted: false,
     why: 'another partition holds the vote and is still alive',
   });
-  bedOf.clock.advance(LEASE + 1);
-  expect(await bedOf.ask(1, 6)).toMatchObject({ granted: true });
+  fixtureOf.clock.advance(LEASE + 1);
+  expect(await fixtureOf.ask(1, 6)).toMatchObject({ granted: true });
 });
 
 test('a replayed request gets no reply and does not keep its sender alive', async () => {
-  const { ask, asker, request, send, clock } = bed();
+  const { ask, asker, request, send, clock } = fixture();
   await ask(2, 5);
   const renewal = asker.seal(request(2, 5));
   expect(await send(renewal)).toMatchObject({ granted: true });
@@ -103,16 +103,16 @@ test('a replayed request gets no reply and does not keep its sender alive', asyn
 });
 
 test('a request for an earlier run of the witness gets a reply but has no effect', async () => {
-  const bedOf = bed();
-  await bedOf.ask(2, 5);
-  const recorded = bedOf.asker.seal(bedOf.request(2, 7));
-  bedOf.restart();
-  expect(await bedOf.send(recorded)).toMatchObject({ granted: false, why: 'the witness has restarted' });
-  expect(bedOf.server.holder?.epoch.number).toBe(5);
+  const fixtureOf = fixture();
+  await fixtureOf.ask(2, 5);
+  const recorded = fixtureOf.asker.seal(fixtureOf.request(2, 7));
+  fixtureOf.restart();
+  expect(await fixtureOf.send(recorded)).toMatchObject({ granted: false, why: 'the witness has restarted' });
+  expect(fixtureOf.server.holder?.epoch.number).toBe(5);
 });
 
 test('a request without the key gets no reply', async () => {
-  const { request, send, server } = bed();
+  const { request, send, server } = fixture();
   const stranger = createAsker(deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(4) }]));
   const otherCluster = createAsker(deriveKeys('other', [{ id: 1, secret: new Uint8Array(32).fill(3) }]));
   for (const { seal } of [stranger, otherCluster]) expect(await send(seal(request(1, 1)))).toBeUndefined();

@@ -11,14 +11,14 @@ export interface Driver {
   /** Attributes that make it time out within seconds. By default, fence_ipmilan waits 20 s for a BMC. */
   readonly impatient: Readonly<Record<string, string>>;
   /** The messages that the agent and Picket report. */
-  readonly words: { readonly refused: RegExp; readonly silent: RegExp; readonly powerStays: RegExp };
+  readonly messages: { readonly refused: RegExp; readonly silent: RegExp; readonly powerStays: RegExp };
 }
 
 /** The built-in agent, which has no fixed waits and detects an unresponsive BMC in 2 s. */
 export const IPMI: Driver = {
   agent: 'fence_ipmi',
   impatient: { agent: 'fence_ipmi' },
-  words: {
+  messages: {
     refused: /rejected the password of user "admin"/,
     silent: /no answer from 10\.77\.2\.10\d \(UDP 623\)/,
     powerStays: /still reads on/,
@@ -28,7 +28,7 @@ export const IPMI: Driver = {
 export const IPMILAN: Driver = {
   agent: 'fence_ipmilan',
   impatient: { agent: 'fence_ipmilan', power_timeout: '3' },
-  words: {
+  messages: {
     refused: /wrong user name or password/,
     silent: /Connection timed out \(check the address/,
     powerStays: /the power stayed on|still reads on/,
@@ -42,7 +42,7 @@ function lost(node: string, by: string, summary: string, cause?: string): string
   const causeLine = cause === undefined ? '' : `\\n +Cause: .*${cause}.*`;
   return `CRITICAL +${node} ${summary}${causeLine}${DETAILS}\\n +(Until|Or): +${by} has fenced ${node}`;
 }
-export const statusSays = {
+export const statusPatterns = {
   /** `error` matches the error of the last attempt. A failing fence must offer the operator a remedy. */
   failing: (node: string, by: string, device: string, error: RegExp): RegExp =>
     new RegExp(

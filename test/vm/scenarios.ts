@@ -18,7 +18,7 @@ export async function ordersOf(lab: VmLab): Promise<Readonly<Record<string, read
  * Each test continues from the state that the previous one left. `made` receives the guest before the first test.
  * `isExpected` accepts console errors that a test has caused by removing the guest's disk.
  */
-export function tellStories(
+export function defineScenarios(
   design: DesignName,
   made: (guest: DrbdGuest) => void,
   isExpected: (line: string) => boolean = () => false,

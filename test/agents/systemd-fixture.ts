@@ -2,10 +2,10 @@
 
 import type { Operation } from '#src/agents/agent.ts';
 import type { Command } from '#src/host/ports.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { bootSystemd } from '#test/lab/systemd-hosts.ts';
 
-export interface SystemdBed {
+export interface SystemdFixture {
   /** Commands and files of that host. */
   readonly ports: Operation['ports'];
   /** Adds or replaces a unit. */
@@ -14,7 +14,7 @@ export interface SystemdBed {
   end(): Promise<void>;
 }
 
-export async function makeSystemdBed(): Promise<SystemdBed> {
+export async function makeSystemdFixture(): Promise<SystemdFixture> {
   const hosts = await bootSystemd(['n1']);
   const { lab } = hosts;
   const root = await lab.inside('n1', '');

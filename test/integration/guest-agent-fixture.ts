@@ -11,7 +11,7 @@ import { installLibvirt, type LibvirtHosts } from '#test/lab/libvirt.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
-export interface GuestBed {
+export interface GuestFixture {
   readonly lab: Lab;
   readonly hosts: LibvirtHosts;
   /** Each node has its own agent, as each daemon does. */
@@ -32,10 +32,10 @@ export interface GuestBed {
 export const TCP: Attributes = { migrate_transport: 'tcp' };
 
 /** Resolves when libvirt responds on both hosts. */
-export async function makeGuestBed(): Promise<GuestBed> {
+export async function makeGuestFixture(): Promise<GuestFixture> {
   const lab = await createLab();
   const hosts = await installLibvirt(lab);
-  const agents = new Map<string, ReturnType<GuestBed['agent']>>();
+  const agents = new Map<string, ReturnType<GuestFixture['agent']>>();
   await Promise.all(lab.nodes.map((node) => lab.boot(node)));
   await Promise.all(lab.nodes.map((node) => hosts.ready(node)));
   return {

@@ -17,7 +17,7 @@ export interface Roles {
   readonly others: readonly string[];
 }
 
-export interface Story {
+export interface MemberFixture {
   readonly members: Members;
   roles(): Promise<Roles>;
   /**
@@ -43,7 +43,7 @@ const missing = await labMissing();
  * Call this once per test file. Each test begins with all nodes as members and every service on its home node, and fails if
  * a service ever ran twice. `deadtime` is in ms.
  */
-export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes): Story {
+export function freshMembers(count: number, deadtime = DEADTIME_MS, homes?: Homes): MemberFixture {
   let members: Members | undefined;
   const lab = (): Members => {
     if (members === undefined) throw new Error('the nodes are not booted yet');
@@ -68,7 +68,7 @@ export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes):
   });
   afterAll(async () => members?.destroy());
 
-  const story: Story = {
+  const fixture: MemberFixture = {
     get members() {
       return lab();
     },
@@ -91,7 +91,7 @@ export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes):
       await work();
       await lab().settled();
       expect(await lab().running()).toEqual(running);
-      expect(await lab().shotSince(since)).toEqual([]);
+      expect(await lab().fencedSince(since)).toEqual([]);
       return { sameView: before === (await epoch()) };
     },
     async faultsForAWhile(faults) {
@@ -111,7 +111,7 @@ export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes):
     },
     async rollingRestart() {
       for (const node of lab().nodes) {
-        expect(await story.endOf(node, () => lab().signal(node, 'TERM'))).toBe('0');
+        expect(await fixture.endOf(node, () => lab().signal(node, 'TERM'))).toBe('0');
         await lab().settled();
       }
     },
@@ -121,5 +121,5 @@ export function tellStory(count: number, deadtime = DEADTIME_MS, homes?: Homes):
       return await until('the end of the daemon', async () => (await lab().ends(node))[length]);
     },
   };
-  return story;
+  return fixture;
 }

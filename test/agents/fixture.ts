@@ -11,8 +11,8 @@ import { SILENT } from '#test/host/silent-log.ts';
 
 export const ports = { clock: createClock(), commands: createCommands(), files: createFiles() };
 
-export interface Bed {
-  readonly folder: string;
+export interface Fixture {
+  readonly directory: string;
   path(name: string): string;
   /** The lines of a file in the directory, or none if the file does not exist. */
   lines(name: string): readonly string[];
@@ -21,11 +21,11 @@ export interface Bed {
   clear(): void;
 }
 
-export function makeBed(): Bed {
-  const folder = mkdtempSync(join(tmpdir(), 'picket-bed-'));
-  const path = (name: string): string => join(folder, name);
+export function makeFixture(): Fixture {
+  const directory = mkdtempSync(join(tmpdir(), 'picket-fix-'));
+  const path = (name: string): string => join(directory, name);
   return {
-    folder,
+    directory,
     path,
     lines: (name) => {
       try {
@@ -41,7 +41,7 @@ export function makeBed(): Bed {
       service: 'service:web',
       nodeName: 'node1',
       clusterName: 'lab',
-      runDirectory: join(folder, 'run'),
+      runDirectory: join(directory, 'run'),
       ports,
       log: SILENT,
       timeout: 10_000,
@@ -50,21 +50,21 @@ export function makeBed(): Bed {
       ...fields,
     }),
     clear: () => {
-      for (const process of recorded(join(folder, 'run', 'process')))
+      for (const process of recorded(join(directory, 'run', 'process')))
         ports.commands.signalGroup(process, 'SIGKILL');
-      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+      rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
     },
   };
 }
 
-function recorded(folder: string) {
+function recorded(directory: string) {
   let names: string[] = [];
   try {
-    names = readdirSync(folder).filter((name) => name.endsWith('.stat'));
+    names = readdirSync(directory).filter((name) => name.endsWith('.stat'));
   } catch {
     // No program was started.
   }
   return names
-    .map((name) => parseRecord(readFileSync(join(folder, name), 'utf8')))
+    .map((name) => parseRecord(readFileSync(join(directory, name), 'utf8')))
     .filter((process) => process !== undefined);
 }

@@ -1,6 +1,6 @@
 /**
  * The scenario of an episode: a few seconds of events, generated from a seed. Each step is a line of text, so that a failed
- * episode can be read, shortened and rerun. play.ts defines the verbs.
+ * episode can be read, shortened and rerun. runner.ts defines the verbs.
  */
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { ClusterKind } from './cluster.ts';
@@ -12,7 +12,7 @@ export interface Step {
   readonly what: string;
 }
 
-export interface Story {
+export interface Episode {
   readonly kind: ClusterKind;
   /** ms. */
   readonly deadtime: number;
@@ -25,7 +25,7 @@ const LONGEST_S = 8;
 const SERVICES = ['s1', 's2', 's3', 's4'];
 
 /** Any four consecutive seeds cover the four kinds of clusters. */
-export function tellStory(seed: number): Story {
+export function randomEpisode(seed: number): Episode {
   const dice = createDice(seed);
   const kind = KINDS[seed % KINDS.length] ?? 'two';
   const nodes = kind === 'three' ? ['n1', 'n2', 'n3'] : ['n1', 'n2'];
@@ -37,13 +37,13 @@ export function tellStory(seed: number): Story {
   return { kind, deadtime: dice.pick([2_000, 2_500, 3_000]), steps: steps.toSorted((a, b) => a.at - b.at) };
 }
 
-/** The format that `readStory` parses. */
-export function printStory({ kind, deadtime, steps }: Story): string {
+/** The format that `readEpisode` parses. */
+export function printEpisode({ kind, deadtime, steps }: Episode): string {
   return [`${kind} ${deadtime}`, ...steps.map(({ at, what }) => `${at} ${what}`)].join('; ');
 }
 
 /** Throws at the first part that is not a step. */
-export function readStory(text: string): Story {
+export function readEpisode(text: string): Episode {
   const [first = '', ...rest] = text.split(';').map((part) => part.trim());
   const [word, deadtime] = first.split(' ');
   const kind = KINDS.find((one) => one === word);

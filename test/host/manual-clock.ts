@@ -1,12 +1,12 @@
 /** A clock that advances only when a test advances it. */
 import type { Clock, Millis } from '#src/host/ports.ts';
 
-export interface HandClock extends Clock {
+export interface ManualClock extends Clock {
   /** Runs all timers that become due, in order, including those that they set. */
   advance(by: Millis): void;
 }
 
-export function handClock(): HandClock {
+export function manualClock(): ManualClock {
   let now = 0;
   let due: { readonly at: Millis; readonly fn: () => void }[] = [];
   return {

@@ -4,7 +4,7 @@ import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { type Clock, type Commands, type Millis, pause } from '#src/host/ports.ts';
 import type { DaemonOutcome } from '#src/libvirt/daemon-socket.ts';
 import { createTimeline } from '#src/sim/clock.ts';
-import { ports } from '#test/agents/bed.ts';
+import { ports } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
@@ -23,7 +23,7 @@ export const SILENCE = { error: 'failed to connect to the hypervisor' } as const
 /** The duration of one virsh call. */
 const CALL_MS = 20;
 
-export interface Play {
+export interface ScriptedLibvirt {
   readonly agent: ReturnType<typeof createVmAgent>;
   readonly operation: Operation;
   /** The arguments of each call, starting with the virsh command. */
@@ -33,11 +33,11 @@ export interface Play {
   now(): Millis;
 }
 
-export function play(
+export function scriptLibvirt(
   script: Script,
   attributes: Readonly<Record<string, string>> = {},
   fields: Partial<Operation> = {},
-): Play {
+): ScriptedLibvirt {
   const timeline = createTimeline();
   const clock: Clock = {
     now: () => timeline.now,
@@ -52,9 +52,9 @@ export function play(
     cancel?: AbortSignal,
   ): Promise<DaemonOutcome> {
     // [sh -c SCRIPT virsh] --quiet --connect URI VERB ..., or another program.
-    const words = args.includes('--connect') ? args.slice(args.indexOf('--connect') + 2) : [file, ...args];
-    const [verb = ''] = words;
-    const line = words.join(' ');
+    const argv = args.includes('--connect') ? args.slice(args.indexOf('--connect') + 2) : [file, ...args];
+    const [verb = ''] = argv;
+    const line = argv.join(' ');
     calls.push(line);
     const answers = left.get(verb) ?? [''];
     const next = (answers.length > 1 ? answers.shift() : answers[0]) ?? '';

@@ -7,12 +7,12 @@ import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ActionOverride, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalEvent, LocalServices, TreeResult } from '#src/resources/node/local-types.ts';
-import { type Bed, makeBed, ports } from '#test/agents/bed.ts';
+import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/host/until.ts';
 import { service } from '#test/resources/service-samples.ts';
 
-export interface LocalBed extends Bed {
+export interface LocalFixture extends Fixture {
   readonly events: readonly LocalEvent[];
   /** Creates a daemon's local services. A second call simulates the daemon after a crash. */
   daemon(services: readonly ServiceConfig[], deps?: Partial<LocalDeps>): LocalServices;
@@ -23,12 +23,12 @@ export interface LocalBed extends Bed {
   clearAll(): Promise<void>;
 }
 
-export function makeLocalBed(): LocalBed {
-  const bed = makeBed();
+export function makeLocalFixture(): LocalFixture {
+  const fixture = makeFixture();
   const events: LocalEvent[] = [];
   const daemons: LocalServices[] = [];
   return {
-    ...bed,
+    ...fixture,
     events,
     daemon: (services, deps = {}) => {
       const daemon = createLocalServices({
@@ -38,8 +38,8 @@ export function makeLocalBed(): LocalBed {
         services,
         nodeName: 'node1',
         clusterName: 'lab',
-        runDirectory: bed.path('run'),
-        journalDirectory: bed.folder,
+        runDirectory: fixture.path('run'),
+        journalDirectory: fixture.directory,
         bootId: 'a'.repeat(32),
         reported: (event) => events.push(event),
         ...deps,
@@ -48,7 +48,7 @@ export function makeLocalBed(): LocalBed {
       return daemon;
     },
     traced: (name, ...children) => {
-      const order = bed.path('order');
+      const order = fixture.path('order');
       const command = `trap 'echo -${name} >> ${order}; exit 0' TERM; echo +${name} >> ${order}; while :; do sleep 0.02; done`;
       return { ...program(name, { command, check: `grep -q +${name} ${order}` }), children };
     },
@@ -56,7 +56,7 @@ export function makeLocalBed(): LocalBed {
     clearAll: async () => {
       await Promise.all(daemons.map((daemon) => daemon.close()));
       await until('the end of all orders', () => daemons.every((daemon) => daemon.idle()));
-      bed.clear();
+      fixture.clear();
     },
   };
 }
