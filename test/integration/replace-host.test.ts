@@ -41,8 +41,8 @@ afterAll(async () => hosts?.lab.destroy());
 /** Boots the host from an empty disk, and installs Picket. */
 async function reinstall(node: string): Promise<void> {
   const { lab } = hosts;
-  await rm(`${lab.folder}/nodes/${node}/system`, { recursive: true });
-  await mkdir(`${lab.folder}/nodes/${node}/system`);
+  await rm(`${lab.directory}/nodes/${node}/system`, { recursive: true });
+  await mkdir(`${lab.directory}/nodes/${node}/system`);
   await lab.boot(node);
   await hosts.booted(node);
   const file = (await readdir(lab.shared)).find((name) => name.endsWith('.deb'));
