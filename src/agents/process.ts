@@ -102,20 +102,21 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
       `the program did not start${cwd === undefined ? '' : `; check that the storage for ${cwd} is responding`}`,
     );
   }
-  if (child.ended === undefined && commands.alive(process)) {
-    const result = await untilHealthy(
-      operation,
-      () => child.ended === undefined && commands.alive(process),
-      end,
-    );
-    if (result.ok || child.ended === undefined) return result;
+  const isAlive = (): boolean => child.ended === undefined && commands.alive(process);
+  if (isAlive()) {
+    const result = await untilHealthy(operation, isAlive, end);
+    if (result.ok || isAlive()) return result;
   }
   return failed(await explainEarlyExit(operation, child, await lastOutput(operation, log)));
 }
 
+/** Waits for the exit notification, which may lag behind the exit itself. */
+async function exitReported({ ports }: Operation, child: Child): Promise<void> {
+  await becomes(ports.clock, 500, () => child.ended !== undefined);
+}
+
 async function explainEarlyExit(operation: Operation, child: Child, output: string): Promise<string> {
-  // The exit notification may lag behind the exit itself.
-  await becomes(operation.ports.clock, 500, () => child.ended !== undefined);
+  await exitReported(operation, child);
   const hint = child.exitCode === 0 ? ' (it must stay in the foreground)' : '';
   return `the program exited immediately, ${child.ended ?? 'cause unknown'}${hint}: ${output || `see ${logPath(operation)}`}`;
 }
@@ -166,20 +167,26 @@ async function monitor(operation: Operation, children: Map<string, Child>): Prom
     return { status: 'unknown', reason: errorMessage(error) };
   }
   if (process === undefined) return { status: 'not-running', reason: '' };
-  const child = children.get(recordPath(operation));
-  const how = child?.ended ? `, ${child.ended}` : '';
-  // Without the process ID, the reasons of repeated failures are equal, and status shows them once.
-  const ended = `the program exited${how}`;
-  if (!commands.groupAlive(process)) {
-    const output = child === undefined ? '' : await lastOutput(operation, child.log);
-    return { status: 'not-running', reason: output === '' ? ended : `${ended}: ${output}` };
-  }
-  if (!commands.alive(process)) {
-    return { status: 'failed', reason: `${ended}, but other processes in its group are still running` };
-  }
+  if (!commands.alive(process)) return explainExit(operation, process, children.get(recordPath(operation)));
   const { check } = operation.resource.attributes;
   const why = check === undefined ? undefined : await runCheck(operation, check, operation.timeout);
   return why === undefined ? { status: 'running', reason: '' } : { status: 'failed', reason: why };
+}
+
+async function explainExit(
+  operation: Operation,
+  process: ProcessId,
+  child: Child | undefined,
+): Promise<MonitorResult> {
+  const hasSurvivors = operation.ports.commands.groupAlive(process);
+  if (child !== undefined) await exitReported(operation, child);
+  const how = child?.ended ? `, ${child.ended}` : '';
+  // Without the process ID, the reasons of repeated failures are equal, and status shows them once.
+  const ended = `the program exited${how}`;
+  if (hasSurvivors)
+    return { status: 'failed', reason: `${ended}, but other processes in its group are still running` };
+  const output = child === undefined ? '' : await lastOutput(operation, child.log);
+  return { status: 'not-running', reason: output === '' ? ended : `${ended}: ${output}` };
 }
 
 function watch(child: Child | undefined, changed: () => void): () => void {

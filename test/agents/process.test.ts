@@ -1,4 +1,5 @@
 /** The `process` type against real programs. */
+
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
@@ -7,6 +8,7 @@ import { keepLogsSmall } from '#src/agents/process-log.ts';
 import { readRecord, recordPath } from '#src/agents/process-record.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/host/until.ts';
 
@@ -26,6 +28,26 @@ async function recordOf(operation: Operation): Promise<ProcessId> {
   const record = await readRecord(operation);
   if (record === undefined) throw new Error('no record of the program');
   return record;
+}
+
+/** The clock never advances, so a start waits for the program to exit, however slow the host is. */
+const UNTIL_EXIT = { ports: { ...ports, clock: manualClock() } };
+
+/** The kernel shows an exit before Node.js reports it. These ports widen that gap until the agent has seen the exit. */
+function lateExitPorts(): Operation['ports'] {
+  const seen = Promise.withResolvers<void>();
+  const noted = (isAlive: boolean): boolean => {
+    if (!isAlive) setImmediate(seen.resolve);
+    return isAlive;
+  };
+  const commands: typeof ports.commands = {
+    ...ports.commands,
+    launch: (spec, ended) =>
+      ports.commands.launch(spec, (...exit) => void seen.promise.then(() => ended?.(...exit))),
+    alive: (process) => noted(ports.commands.alive(process)),
+    groupAlive: (process) => noted(ports.commands.groupAlive(process)),
+  };
+  return { ...ports, commands };
 }
 
 describe('start', () => {
@@ -63,10 +85,13 @@ describe('start', () => {
 
   it('fails with the last output of a program that exits immediately', async () => {
     writeFileSync(fixture.path('app.log'), 'an old line\n');
-    const operation = running({
-      command: 'echo trying; echo "no such database" >&2; exit 3',
-      log: fixture.path('app.log'),
-    });
+    const operation = running(
+      {
+        command: 'echo trying; echo "no such database" >&2; exit 3',
+        log: fixture.path('app.log'),
+      },
+      UNTIL_EXIT,
+    );
     expect(await agent.start(operation)).toEqual({
       ok: false,
       timedOut: false,
@@ -75,7 +100,7 @@ describe('start', () => {
   });
 
   it('explains the failure of a program that daemonizes', async () => {
-    const result = await agent.start(running({ command: 'sleep 1000 &' }));
+    const result = await agent.start(running({ command: 'sleep 1000 &' }, UNTIL_EXIT));
     expect(result).toMatchObject({
       ok: false,
       reason: expect.stringMatching(/exit code 0 \(it must stay in the for/),
@@ -98,18 +123,23 @@ describe('start', () => {
   });
 
   it('with check: times out and reports the reason', async () => {
+    // Only the checks advance the clock, so the timeout cannot expire during a check.
+    const now = () => 10_000 * fixture.lines('checks').length;
+    const check = `echo once >> ${fixture.path('checks')}; echo "still loading" >&2; exit 9`;
     const result = await agent.start(
-      running({ check: 'echo "still loading" >&2; exit 9' }, { timeout: 400 }),
+      running({ check }, { timeout: 20_000, ports: { ...ports, clock: { ...ports.clock, now } } }),
     );
     expect(result).toEqual({
       ok: false,
       timedOut: true,
-      reason: 'not healthy within 400 ms: check exited with code 9: still loading',
+      reason: 'not healthy within 20 s: check exited with code 9: still loading',
     });
   });
 
   it('with check: detects that the program exited during startup', async () => {
-    const result = await agent.start(running({ command: 'sleep 0.3; echo crashed; exit 1', check: 'false' }));
+    const command = `until [ -e ${fixture.path('checked')} ]; do sleep 0.02; done; echo crashed; exit 1`;
+    const check = `touch ${fixture.path('checked')}; false`;
+    const result = await agent.start(running({ command, check }, { ports: lateExitPorts() }));
     expect(result).toMatchObject({ ok: false, timedOut: false, reason: expect.stringContaining('crashed') });
   });
 
@@ -254,6 +284,18 @@ describe('monitor and watch', () => {
       reason: expect.stringMatching(/^the program exited, signal SIGKILL$/),
     });
     end?.();
+  });
+
+  it('reports how the program exited, even if the monitor detects the exit first', async () => {
+    const operation = running({}, { ports: lateExitPorts() });
+    await agent.start(operation);
+    const program = await recordOf(operation);
+    process.kill(program.pid, 'SIGKILL');
+    await until('the exit', () => !existsSync(`/proc/${program.pid}`));
+    expect(await agent.monitor(operation, 0)).toEqual({
+      status: 'not-running',
+      reason: 'the program exited, signal SIGKILL',
+    });
   });
 
   it('reports the result of the check', async () => {
