@@ -39,7 +39,7 @@ const BROKEN: readonly (readonly [what: string, mode: FenceMode, reason: string]
 ];
 
 test.each(BROKEN)('failover waits for an agent that %s', async (_what, mode, reason) => {
-  const cluster = await createCluster({ fenceTimeout: '1s' });
+  const cluster = await createCluster({ fenceTimeout: mode === 'hangs' ? '1s' : '15s' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
   await setFenceMode(cluster.directory, mode);

@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, readlink, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -257,12 +257,22 @@ interface Living {
 async function processesOf(cluster: string): Promise<readonly Living[]> {
   const found: Living[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const text = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+    const text = await environmentOf(pid, cluster);
     if (!text.includes(`PICKET_CLUSTER=${cluster}\0`)) continue;
     const variable = (name: string): string => new RegExp(`(?:^|\\0)${name}=([^\\0]*)`).exec(text)?.[1] ?? '';
     found.push({ pid: Number(pid), node: variable('PICKET_NODE'), service: variable('PICKET_SERVICE') });
   }
   return found;
+}
+
+/** The environment is empty during an exec. A service is then recognized by its log, and its environment is read again. */
+function environmentOf(pid: string, cluster: string): Promise<string> {
+  return until(`the environment of process ${pid}`, async () => {
+    const text = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+    if (text !== '') return text;
+    const log = await readlink(`/proc/${pid}/fd/1`).catch(() => '');
+    return log.includes(`picketd-test-${cluster}/`) && log.includes('/run/process/') ? undefined : '';
+  });
 }
 
 function hasCrashed({ exitCode, signalCode }: ChildProcess): boolean {

@@ -96,7 +96,7 @@ function installLater(directory: string): void {
 }
 
 test('a member whose heartbeats contain an unknown state is not declared dead', async () => {
-  const slow = `trap "sleep 3; exit 0" TERM; while :; do sleep 0.1; done`;
+  const slow = `trap "sleep 5; exit 0" TERM; while :; do sleep 0.1; done`;
   const cluster = await createCluster({
     rm: `<service name="b"><process name="b" command='${slow}'/></service>`,
   });

@@ -21,7 +21,7 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
     problems: [expect.stringMatching(/cluster\.xml:1:\d+: error: /)],
   });
 
-  const heartbeat = 'keepalive="100ms" warntime="1s" deadtime="2s" initdead="8s"';
+  const heartbeat = 'keepalive="100ms" warntime="1s" deadtime="4s" initdead="8s"';
   await cluster.configure({ version: 2, heartbeat });
   n2.signal('SIGHUP');
   const refused = await n2.logged('was rejected and is not used by any node');
@@ -90,7 +90,7 @@ test('a push affects only the changed resources, and both nodes record it in the
     expect((await daemon.client.config.show(1)).text).toContain('config_version="1"');
   }
   await n2.statusWhere('its file is replaced', ({ warnings }) => warnings.length === 0);
-  expect(await readFile(other, 'utf8')).toBe(text);
+  await expect.poll(() => readFile(other, 'utf8')).toBe(text);
 
   const running = [...(await cluster.processes('service:b')), ...(await cluster.processes('service:c'))];
   await writeFile(other, 'spoilt');

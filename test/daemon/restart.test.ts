@@ -23,9 +23,10 @@ test.each(['n1', 'n2'])(
     const [daemon, other] = node === 'n1' ? [n1, n2] : [n2, n1];
     const before = (await other.status()).view?.epoch ?? 0;
     const past = await daemon.client.events(0);
+    const logged = daemon.log().length;
     const { stdout } = await run('bin/picket', ['--socket', cluster.socket(node), 'restart-daemon']);
     expect(stdout).toBe(`picketd on ${node} is restarting; services keep running\n`);
-    await daemon.logged('picketd is ready', daemon.log().length);
+    await daemon.logged('picketd is ready', logged);
     const isWhole = (status: Awaited<ReturnType<Daemon['status']>>): boolean =>
       (status.view?.epoch ?? 0) > before && status.view?.members.length === 2;
     for (const one of [n1, n2]) await one.statusWhere('a new view of both', isWhole);
@@ -60,7 +61,7 @@ test('systemctl restart: the daemon exits immediately on SIGTERM, and the peer w
     '--no-pager --no-legend --plain --full list-jobs picket.service\n',
   );
   const waiting = await n1.statusWhere('n2 sends no heartbeat for twice deadtime', ({ nodes }) => {
-    return (nodes[1]?.links[0]?.silentFor ?? 0) > 4_000;
+    return (nodes[1]?.links[0]?.silentFor ?? 0) > 8_000;
   });
   expect(waiting.waits.map(({ what }) => what)).toEqual([
     'n2 is restarting its daemon; its services keep running',

@@ -26,8 +26,8 @@ interface Place {
 
 /** Lets a killed daemon restart within deadtime, even if its startup takes several seconds. */
 export const TOLERANT = 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"';
-/** The deadtime is well above the delays that a healthy daemon experiences on a busy machine. */
-const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="2s" initdead="8s"';
+/** A healthy daemon can stall for three seconds on a busy machine, which must not exceed deadtime. */
+const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="4s" initdead="8s"';
 
 export const DOMAINS = `<failoverdomains>
       <failoverdomain name="first" ordered="1"><failoverdomainnode name="n1" priority="1"/><failoverdomainnode name="n2" priority="2"/></failoverdomain>

@@ -126,7 +126,8 @@ describe('picketd prints one line and exits with code 1, so that it is restarted
   });
 
   test('another picketd is already running for this node', async () => {
-    const cluster = await createCluster();
+    // The first daemon keeps waiting for its peer, however long the other two take to start.
+    const cluster = await createCluster({ spoil: [['initdead="8s"', 'initdead="10min"']] });
     const first = await cluster.start('n1');
     await first.logged('picketd is ready');
     expect(await failure(cluster)).toBe(

@@ -60,9 +60,9 @@ test('a node unfences itself once per boot, before it starts services', async ()
   expect(at('unfence.succeeded')).toBeGreaterThan(at('unfence.started'));
   const onN1 = events.find(({ name, service }) => name === 'service.started' && service === 'service:a');
   expect(onN1?.sequence).toBeGreaterThan(at('unfence.succeeded'));
-  expect((await n2.status()).nodes.find(({ name }) => name === 'n1')?.health).toMatchObject([
-    { name: 'unfence', state: 'ok' },
-  ]);
+  await expect
+    .poll(async () => (await n2.status()).nodes.find(({ name }) => name === 'n1')?.health)
+    .toMatchObject([{ name: 'unfence', state: 'ok' }]);
 
   const before = n1.log().length;
   await run('bin/picket', ['--socket', cluster.socket('n1'), 'restart-daemon']);

@@ -61,8 +61,9 @@ test('the watchdog stays armed during a daemon restart, and the new daemon feeds
   const cluster = await guarded();
   const [n1] = await cluster.startPair({}, { watchdog: cluster.device });
   await cluster.feedings(1);
+  const logged = n1.log().length;
   await run('bin/picket', ['--socket', cluster.socket('n1'), 'restart-daemon']);
-  await n1.logged('picketd is ready', n1.log().length);
+  await n1.logged('picketd is ready', logged);
   await cluster.feedings(3);
   expect(await cluster.fed()).toMatch(/^\0+$/);
   expect(await cluster.powerCommands()).toEqual([]);

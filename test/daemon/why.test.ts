@@ -1,7 +1,9 @@
 /** `picket why` with real daemons explains a blocked failover, and its suggested failback command works verbatim. */
+
 import { expect, test } from 'vitest';
 import type { Why } from '#src/api/types/status.ts';
 import { runCli } from '#test/cli/run-cli.ts';
+import { until } from '#test/lab/until.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';
 
@@ -24,9 +26,12 @@ test('explains a failed fence, and suggests the failback after the failover', as
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
   await cluster.start('n2');
   await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
-  const { stdout } = await runCli('picket', ['why', 'b', '--json'], { socket });
-  const { answers } = JSON.parse(stdout) as { readonly answers: readonly Why[] };
-  const [program = '', ...args] = answers[0]?.next[0]?.steps[0]?.command ?? [];
+  // A new member can run the service only after it has reported its probes.
+  const [program = '', ...args] = await until('a suggestion', async () => {
+    const { stdout } = await runCli('picket', ['why', 'b', '--json'], { socket });
+    const { answers } = JSON.parse(stdout) as { readonly answers: readonly Why[] };
+    return answers[0]?.next[0]?.steps[0]?.command;
+  });
   expect([program, ...args]).toEqual(['picket', 'relocate', 'service:b', 'n2']);
   expect(await runCli(program, args, { socket })).toMatchObject({ code: 0 });
   expect((await runCli('picket', ['why', 'b'], { socket })).stdout).toMatch(/^service:b is running on n2 /);

@@ -32,10 +32,13 @@ test('the surviving node waits for the vote of the witness before it takes over'
   const name = cluster.directory.slice(-6);
   const kill = await startWitness(cluster, name);
   const [n1] = await cluster.startPair();
-  expect(await n1.status()).toMatchObject({
-    view: { quorate: true },
-    witness: { reachable: true, holders: ['n1', 'n2'], ours: true },
-  });
+  // Two members have quorum without the witness, so its vote may arrive after the services have started.
+  await expect
+    .poll(() => n1.status())
+    .toMatchObject({
+      view: { quorate: true },
+      witness: { reachable: true, holders: ['n1', 'n2'], ours: true },
+    });
   kill();
   await n1.event('witness.silent');
   await cluster.cutPower('n2');
