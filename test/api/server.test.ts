@@ -331,6 +331,7 @@ test('closing ends event streams and held requests, and removes the socket', asy
   const held = client.service({ verb: 'enable', service: 'web' });
   const ended = Promise.allSettled([stream, held]);
   await streaming;
+  await expect.poll(() => cluster.received).toHaveLength(1);
   await server.close();
   const [streamEnd, heldEnd] = await ended;
   expect(streamEnd.status).toBe('rejected');

@@ -194,7 +194,8 @@ describe('real operations', () => {
   });
 
   test('a failed start reports the resource, the cause, and that the others are still running', async () => {
-    const broken = SERVICE.replace('exec sleep 100000', 'echo no such port; exit 3');
+    // The check never succeeds, so the start waits for the program to exit, however slow the machine is.
+    const broken = SERVICE.replace('"exec sleep 100000"', '"echo no such port; exit 3" check="false"');
     const { run } = await lab(broken);
     const { code, stdout, stderr } = await run('start');
     expect([code, stdout]).toEqual([1, '[start] ocf:d\n[start] process:p\n']);

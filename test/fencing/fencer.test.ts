@@ -1,10 +1,14 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentDirectory, agentDirectory, POWER_ACTIONS } from '#test/fencing/support/agents.ts';
-import { device, method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
+import {
+  device,
+  method,
+  realPorts,
+  request,
+  skippingClock,
+  watchFence,
+} from '#test/fencing/support/world.ts';
 
 let agents: AgentDirectory;
 let agent: string;
@@ -72,10 +76,10 @@ test('an agent that reports an error but powers the node off has fenced it', asy
 });
 
 test('an agent that reports success while the power stays on has not fenced the node', async () => {
-  const { first, job, seen } = watchFence(
-    request({ methods: [method('m', outlet('1', { timeout: 3_000 }, 'lie'))] }),
-    realPorts(),
-  );
+  const { first, job, seen } = watchFence(request({ methods: [method('m', outlet('1', {}, 'lie'))] }), {
+    ...realPorts(),
+    clock: skippingClock(),
+  });
   const failed = await first('attempt-failed');
   expect(failed).toMatchObject({
     device: 'outlet1',

@@ -1,12 +1,10 @@
 /** In a two-node cluster, a node that can reach nothing does not fence. Uses real ping and real agents. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { CommandOutcome, Commands } from '#src/host/ports.ts';
 import { type AgentDirectory, agentDirectory } from './support/agents.ts';
 import { device, method, realPorts, request, watchFence } from './support/world.ts';
-
-vi.setConfig({ testTimeout: 30_000 });
 
 const HERE = '127.0.0.1';
 /** A reserved address that no host has. */
@@ -75,12 +73,14 @@ test.each([
 
 test('a held fence waits, reports the reason, and proceeds when it is released', async () => {
   let asked = 0;
-  const permit = async (): Promise<string | undefined> => (++asked < 2 ? 'alone' : undefined);
+  const released = Promise.withResolvers<undefined>();
+  const permit = async (): Promise<string | undefined> => (++asked < 2 ? 'alone' : released.promise);
   const methods = [method('power', device({ name: 'outlet1', agent, attributes: { port: '1' } }))];
   const { job, seen, first } = watchFence(request({ methods, permit }), realPorts());
   expect(await first('held-back')).toEqual({ type: 'held-back', why: 'alone' });
   expect(job.state.what).toBe('waiting');
   expect(await agents.journal()).toEqual([]);
+  released.resolve(undefined);
   await first('confirmed');
   expect(seen.map(({ type }) => type)).toEqual(['held-back', 'shot', 'confirmed']);
   expect(asked).toBe(2);

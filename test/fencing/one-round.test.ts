@@ -1,12 +1,9 @@
 /** When the coordinator cannot fence a node, a member tries each method once and requires the same proof. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
 import { fenceOnce, longestRound, powerOnOnce } from '#src/fencing/one-round.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
-import { device, method, realPorts, request } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
+import { device, method, realPorts, request, skippingClock } from '#test/fencing/support/world.ts';
 
 let agents: AgentDirectory;
 let agent: string;
@@ -27,7 +24,7 @@ function once(methods: Parameters<typeof request>[0]['methods'], cancel = new Ab
   const seen: FenceProgress[] = [];
   const result = fenceOnce(
     request({ ...(methods && { methods }) }),
-    realPorts(),
+    { ...realPorts(), clock: skippingClock() },
     (progress) => seen.push(progress),
     cancel.signal,
   );

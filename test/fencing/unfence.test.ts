@@ -1,12 +1,9 @@
 /** One round of <unfence> with real agents. Every device is turned on, and one that still reads off has failed. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { unfenceOnce } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentDirectory;
 beforeEach(async () => {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
 import { type CommandOutcome, HostError, OUTPUT_LIMIT, type ProcessId } from '#src/host/ports.ts';
-import { until } from '#test/host/until.ts';
+import { blockUntil, until } from '#test/host/until.ts';
 
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 const commands = createCommands();
@@ -70,7 +70,10 @@ describe('running a command', () => {
   });
 
   it('keeps the beginning and the end of a long output', async () => {
-    const outcome = await shell('echo first; head -c 1000000 /dev/zero | tr "\\0" x; echo last');
+    // The output keeper of a concurrent test file may truncate a file that exceeds twice the limit.
+    const outcome = await shell(
+      `echo first; head -c ${1.5 * OUTPUT_LIMIT} /dev/zero | tr "\\0" x; echo last`,
+    );
     if (outcome.kind !== 'exited') throw new Error(outcome.kind);
     expect(outcome.stdout.startsWith('first\nxxx')).toBe(true);
     expect(outcome.stdout.endsWith('xxxlast\n')).toBe(true);
@@ -115,6 +118,7 @@ describe('a command that hangs', () => {
       timeout: 300,
       started: (id) => {
         group = id;
+        blockUntil('the first output', () => statSync(`/proc/${id.pid}/fd/1`).size > 0);
       },
     });
     expect(outcome).toMatchObject({ kind: 'timed-out', stdout: 'begun\n' });

@@ -62,9 +62,12 @@ it('is killed with all its descendants, and delivers no further output', async (
 });
 
 it('does not start if it is stopped immediately', async () => {
-  const { stop } = shell('sleep 0.2; echo begun > "$1/begun"');
+  const { stop } = shell('until [ -e "$1/go" ]; do sleep 0.02; done; echo begun > "$1/begun"');
   stop();
-  const other = shell('sleep 0.4');
+  // Programs are spawned in order, so the first one has been killed when the next one exits.
+  const next = shell('true');
+  await until('the next one has ended', () => next.ends.length > 0);
+  const other = shell('touch "$1/go"; sleep 0.4');
   await until('later ones have ended', () => other.ends.length > 0);
   expect(existsSync(join(directory, 'begun'))).toBe(false);
 });

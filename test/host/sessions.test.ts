@@ -1,7 +1,7 @@
 /** Sessions carry the ledger between nodes: real TLS on loopback, with the right key, a wrong one and none. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { SEND_LIMIT } from '#src/host/connection.ts';
 import {
   type Address,
@@ -98,7 +98,10 @@ describe('a session between nodes with the same key', () => {
     far.onClose((reason) => reasons.push(`far: ${reason}`));
     near.onClose((reason) => reasons.push(`near: ${reason}`));
     near.send(new Uint8Array(FRAME_LIMIT)); // This exceeds the kernel's buffers.
+    // The time limit for sending them never expires, because a busy machine may exceed it.
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
     near.close();
+    vi.useRealTimers();
     near.send(Buffer.from('too late'));
     await until('both know', () => reasons.length === 2);
     expect(got).toEqual([FRAME_LIMIT]);

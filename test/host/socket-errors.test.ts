@@ -69,7 +69,8 @@ interface End {
   readonly refused: Address[];
 }
 
-let port = 31_000 + (process.pid % 10_000);
+// These ports are below the ephemeral range, and no other test file uses them.
+let port = 10_000 + (process.pid % 4_000);
 
 async function open(host: string): Promise<End> {
   const at = { host, port: port++ };

@@ -15,7 +15,8 @@ const SECRET = new Uint8Array(32).fill(7);
 const ASK: Request = { type: 'forward', command: 'service', argument: 'web' };
 
 const pools: SessionPool[] = [];
-let nextPort = 20_000 + (process.pid % 20_000);
+// These ports are below the ephemeral range, and no other test file uses them.
+let nextPort = 15_000 + (process.pid % 4_000);
 
 afterEach(() => {
   for (const pool of pools.splice(0)) pool.close();

@@ -96,6 +96,14 @@ async function node(
   return client;
 }
 
+/** Repeats the request until the witness responds, because one request waits for only two keepalives. */
+async function vote(client: WitnessClient, wish: Wish): Promise<boolean> {
+  for (;;) {
+    const isGranted = await client.ask(wish);
+    if (isGranted || client.state.why !== '' || !clients.has(client)) return isGranted;
+  }
+}
+
 test('one side gets the vote and keeps it, also when the witness is killed and started again', async () => {
   const port = await freePort();
   const state = `${directory}/one`;
@@ -108,8 +116,8 @@ test('one side gets the vote and keeps it, also when the witness is killed and s
   // The nodes lose contact.
   const alone = [1, 2].map((id) => ({ epoch: epoch(2, id), members: [id] }));
   first = alone[0] as Wish;
-  expect(await one.ask(first)).toBe(true);
-  expect(await two.ask(alone[1] as Wish)).toBe(false);
+  expect(await vote(one, first)).toBe(true);
+  expect(await vote(two, alone[1] as Wish)).toBe(false);
   expect(two.state).toMatchObject({
     reachable: true,
     holders: [1],
@@ -119,7 +127,7 @@ test('one side gets the vote and keeps it, also when the witness is killed and s
   witness.kill('SIGKILL');
   await once(witness, 'exit');
   await startWitness(port, state);
-  expect(await two.ask(alone[1] as Wish)).toBe(false);
+  expect(await vote(two, alone[1] as Wish)).toBe(false);
   expect(await readFile(`${state}/vote`, 'utf8')).toContain('"members":[1]');
   await until(
     'it is still confirmed',

@@ -99,15 +99,14 @@ describe('fs', () => {
   });
 
   it('without force_unmount, a stop fails while the mount is in use, and kills no process', async () => {
-    const operation = of(
-      'fs',
-      'service:web',
-      { device: disk('a'), mountpoint: fixture.path('srv'), fstype: 'ext4' },
-      3_000,
-    );
+    const operation = of('fs', 'service:web', {
+      device: disk('a'),
+      mountpoint: fixture.path('srv'),
+      fstype: 'ext4',
+    });
     await fs.start(operation);
     const user = visit('srv');
-    expect(await fs.stop(operation)).toMatchObject({ ok: false });
+    expect(await fs.stop({ ...operation, timeout: 3_000 })).toMatchObject({ ok: false });
     expect(user.exitCode).toBeNull();
     expect(user.signalCode).toBeNull();
     expect(mounts()).toEqual([fixture.path('srv')]);

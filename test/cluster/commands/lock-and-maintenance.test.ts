@@ -1,7 +1,7 @@
 /**
  * A locked cluster starts no services, and in maintenance mode all services are unmanaged. Both survive any failure.
  */
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import { mergeView } from '#src/cluster/ledger/merge-view.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
@@ -212,9 +212,9 @@ describe('maintenance', () => {
       const { coordinator, orders } = coordinatorOn(ledger, { committed: true });
       expect(orders).toEqual([]);
       await coordinator.directives.issue('maintenance', { ...lock, on: false }).committed;
-      await vi.waitFor(() => expect(orders).toEqual(['stop service:web on 1']));
+      await expect.poll(() => orders).toEqual(['stop service:web on 1']);
       const later = coordinatorOn(ledgerOf(...members, record('service:web', found)), { committed: true });
-      await vi.waitFor(() => expect(later.orders).toEqual(['stop service:web on 1']));
+      await expect.poll(() => later.orders).toEqual(['stop service:web on 1']);
     });
   });
 });

@@ -1,4 +1,5 @@
 /** `<notify>` with real programs and a real HTTP server: the payload, the sending node, and failure handling. */
+import { statSync } from 'node:fs';
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -12,12 +13,13 @@ import type { NotifyConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
+import type { Commands } from '#src/host/ports.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import { eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
 import { SILENT } from '#test/host/silent-log.ts';
-import { until } from '#test/host/until.ts';
+import { blockUntil, until } from '#test/host/until.ts';
 
 interface Fixture {
   readonly directory: string;
@@ -26,7 +28,11 @@ interface Fixture {
   readonly names: () => readonly string[];
 }
 
-async function fixture(notify: (directory: string) => NotifyConfig, isCoordinator = true): Promise<Fixture> {
+async function fixture(
+  notify: (directory: string) => NotifyConfig,
+  isCoordinator = true,
+  commands = createCommands(),
+): Promise<Fixture> {
   const directory = await mkdtemp(join(tmpdir(), 'picket-notify-'));
   const clock = createClock();
   const files = createFiles();
@@ -39,7 +45,7 @@ async function fixture(notify: (directory: string) => NotifyConfig, isCoordinato
     conditions: () => [],
     events,
     emit: (event) => events.emit(event),
-    ports: { clock, commands: createCommands(), webhooks: createWebhooks() },
+    ports: { clock, commands, webhooks: createWebhooks() },
   });
   onTestFinished(async () => {
     notifier.stop();
@@ -169,7 +175,18 @@ test('a failing program causes one warning and one event, and is not notified of
 });
 
 test('a hanging program is killed with its children and blocks nothing', async () => {
-  const { directory, events, notifier } = await fixture(program(['*'], 300));
+  const real = createCommands();
+  // The short timeout applies only to the program that hangs, and expires only after that program has written its line.
+  const started = (): void =>
+    blockUntil('the first line', () =>
+      Boolean(statSync(`${directory}/told`, { throwIfNoEntry: false })?.size),
+    );
+  const run: Commands['run'] = (command, cancel) =>
+    real.run(
+      { ...command, ...(command.env['PICKET_EVENT'] === 'peer.up' ? { timeout: 30_000 } : { started }) },
+      cancel,
+    );
+  const { directory, events, notifier } = await fixture(program(['*'], 300), true, { ...real, run });
   await script(
     directory,
     `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told\ntest $PICKET_EVENT = peer.up || sleep 1000`,

@@ -1,5 +1,5 @@
 import { chmod, readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction, Answer } from '#src/fencing/drivers/driver.ts';
 import { readOutcome } from '#src/fencing/drivers/program/index.ts';
@@ -73,9 +73,6 @@ test.each<[string, AgentAction, CommandOutcome, string]>([
   expect(short(readOutcome(outcome, device({ agent: 'fence_x' }), action))).toBe(expected);
 });
 
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
-
 let agents: AgentDirectory;
 beforeAll(async () => {
   agents = await agentDirectory();
@@ -116,9 +113,10 @@ test('a password is only passed on standard input, and is not in argv, the envir
 test('an agent that hangs is killed at its deadline, including children that ignore SIGTERM', async () => {
   const agent = await agents.script(
     'hang',
-    `trap '' TERM; (trap '' TERM; echo $$ >/dev/null; exec sleep 600) & echo $! >'${agents.path}/child'; echo 'waiting for the device' >&2; wait; sleep 600`,
+    `trap '' TERM; (trap '' TERM; echo $$ >/dev/null; exec sleep 600) & echo 'waiting for the device' >&2; echo $! >'${agents.path}/child'; wait; sleep 600`,
   );
-  const answer = await callAgent(realPorts(), device({ agent, timeout: 300 }), 'off', 'node2');
+  const ports = { ...realPorts(), agentStarted: () => agents.blockUntilWritten('child') };
+  const answer = await callAgent(ports, device({ agent, timeout: 300 }), 'off', 'node2');
   expect(answer).toMatchObject({ kind: 'failed', failure: 'timeout' });
   expect(answer.kind === 'failed' && answer.reason).toBe(
     `${agent} timed out after 300 ms: waiting for the device`,

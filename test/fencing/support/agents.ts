@@ -1,7 +1,9 @@
 /** Small shell fence agents in a temporary directory, which use the real protocol. */
+import { statSync } from 'node:fs';
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { blockUntil } from '#test/host/until.ts';
 
 export interface AgentDirectory {
   readonly path: string;
@@ -17,6 +19,8 @@ export interface AgentDirectory {
   /** `action port` of every command but metadata, in order. */
   journal(): Promise<readonly string[]>;
   read(file: string): Promise<string>;
+  /** Blocks all timers until an agent has written to the file. */
+  blockUntilWritten(file: string): void;
   remove(): Promise<void>;
 }
 
@@ -36,6 +40,8 @@ export async function agentDirectory(): Promise<AgentDirectory> {
     path,
     script,
     read,
+    blockUntilWritten: (file) =>
+      blockUntil(file, () => Boolean(statSync(join(path, file), { throwIfNoEntry: false })?.size)),
     outlets: (name, actions = POWER_ACTIONS) => script(name, outlets(path, name, actions)),
     setPower: (port, on) => writeFile(join(path, `power-${port}`), on ? '1\n' : '0\n'),
     power: (port) => read(`power-${port}`),

@@ -5,7 +5,7 @@ import { type FencerPorts, startFence } from '#src/fencing/fencer.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
-import type { Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
+import type { Clock, Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 
 export interface ReadableLog extends Log {
@@ -47,10 +47,39 @@ export function request(over: Partial<FenceRequest>): FenceRequest {
   };
 }
 
+/**
+ * A real clock whose timers run in short steps. A stall of the test process consumes only one step, so a response that
+ * has arrived in the meantime is read before a retransmission or a timeout.
+ */
+function stallTolerantClock(): Clock {
+  const clock = createClock();
+  const STEP = 50;
+  const after: Clock['after'] = (delay, fn) => {
+    let cancel = clock.after(Math.min(delay, STEP), () => {
+      if (delay <= STEP) fn();
+      else cancel = after(delay - STEP, fn);
+    });
+    return () => cancel();
+  };
+  return { ...clock, after };
+}
+
+/** A clock that skips every pause and otherwise does not advance, so the run time of an agent affects no deadline. */
+export function skippingClock(): Clock {
+  const real = createClock();
+  let now = 0;
+  const after: Clock['after'] = (delay, fn) =>
+    real.after(0, () => {
+      now += delay;
+      fn();
+    });
+  return { now: () => now, wall: () => now, after };
+}
+
 export function realPorts(): FencerPorts & { readonly log: ReadableLog } {
   return {
     commands: createCommands(),
-    clock: createClock(),
+    clock: stallTolerantClock(),
     datagrams: createDatagrams(),
     random: createRandom(),
     log: readableLog(),

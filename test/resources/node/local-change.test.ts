@@ -1,5 +1,5 @@
 /** Applying a new configuration to a running service. Unchanged resources keep their processes. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { every, type LocalFixture, makeLocalFixture, program, reasonOf, web } from './local-fixture.ts';
 
@@ -45,7 +45,7 @@ test('a failed start leaves the whole service possibly running, until the whole 
   const a = fixture.traced('a');
   const local = fixture.daemon([web(a)], { configId: 'one' });
   await local.start(ID);
-  local.reconfigure([web(a, program('bad', { command: 'exit 1' }))], 'two');
+  local.reconfigure([web(a, program('bad', { command: 'exit 1', check: 'false' }))], 'two');
   expect(await local.change(ID, 'stop-changed')).toEqual({ ok: true });
   expect(reasonOf(await local.change(ID, 'start-changed'))).toMatch(/process:bad failed to start/);
   expect(local.localState(ID)).toBe('may-run');
@@ -61,10 +61,12 @@ test('the service is monitored with the new configuration afterward', async () =
   await local.change(ID, 'stop-changed');
   await local.change(ID, 'start-changed');
   expect(fixture.failures()).toEqual([]);
-  local.reconfigure([web(a, program('short', { command: 'exec sleep 0.3' }, every(100)))], 'three');
+  const command = `until [ -e ${fixture.path('exit')} ]; do sleep 0.02; done`;
+  local.reconfigure([web(a, program('short', { command }, every(100)))], 'three');
   await local.change(ID, 'stop-changed');
   await local.change(ID, 'start-changed');
-  await expect.poll(() => fixture.failures().length, { timeout: 10_000 }).toBe(1);
+  writeFileSync(fixture.path('exit'), '');
+  await expect.poll(() => fixture.failures().length).toBe(1);
 });
 
 test('after a daemon crash, a service is stopped with the configuration it was started with', async () => {

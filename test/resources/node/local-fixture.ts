@@ -48,9 +48,12 @@ export function makeLocalFixture(): LocalFixture {
       return daemon;
     },
     traced: (name, ...children) => {
-      const order = fixture.path('order');
-      const command = `trap 'echo -${name} >> ${order}; exit 0' TERM; echo +${name} >> ${order}; while :; do sleep 0.02; done`;
-      return { ...program(name, { command, check: `grep -q +${name} ${order}` }), children };
+      const [order, ready] = [fixture.path('order'), fixture.path('ready')];
+      const command = `trap 'echo -${name} >> ${order}; exit 0' TERM; echo +${name} >> ${order}; : > ${ready}.$$; while :; do sleep 0.02; done`;
+      // The check looks for the current process, because after a restart `order` already contains its name.
+      const record = `${fixture.path('run/process')}/service.\${PICKET_SERVICE#service:}.${name}.stat`;
+      const check = `read -r pid rest < ${record} && test -e ${ready}.$pid`;
+      return { ...program(name, { command, check }), children };
     },
     failures: () => events.filter(({ type }) => type === 'failed'),
     clearAll: async () => {

@@ -72,11 +72,10 @@ it('a service that was adopted is monitored without being started', async () => 
 });
 
 it('a requested stop is not a failure, and a running monitor does not delay it', async () => {
-  const check = `touch ${fixture.path('looking')}; test ! -e ${fixture.path('up')} || exec sleep 1000`;
+  const check = `test ! -e ${fixture.path('up')} || { touch ${fixture.path('looking')}; exec sleep 1000; }`;
   const daemon = fixture.daemon([web(program('app', { check }, every(10)))]);
   await daemon.start(WEB);
   writeFileSync(fixture.path('up'), '');
-  rmSync(fixture.path('looking'));
   await until('a monitor that hangs', () => existsSync(fixture.path('looking')));
   expect(await daemon.stop(WEB)).toEqual({ ok: true });
   expect(fixture.failures()).toEqual([]);
@@ -89,7 +88,7 @@ it('a degraded resource is reported once, and its progress is shown', async () =
     ({
       status: 'degraded',
       reason: 'resync in progress',
-      progress: { percent, words: `${percent++} %` },
+      progress: { percent, words: `${Math.min(percent++, 5)} %` },
     }) as const;
   const registry = createRegistry([{ ...own, monitor: syncs }]);
   const daemon = fixture.daemon([web(program('disk', {}, every(10)))], { registry });

@@ -176,9 +176,13 @@ it('after a failed start whose agent survives SIGKILL, nothing is confirmed stop
     groupAlive: (id: ProcessId) =>
       (hanging && groups.at(-1)?.pid === id.pid) || ports.commands.groupAlive(id),
   };
-  const daemon = fixture.daemon([web(program('app', { check: 'false', start_timeout: '300ms' }))], {
-    ports: { ...ports, commands },
-  });
+  const command = `until [ -e ${fixture.path('checked')} ]; do sleep 0.02; done; exit 1`;
+  const daemon = fixture.daemon(
+    [web(program('app', { command, check: `touch ${fixture.path('checked')}; false` }))],
+    {
+      ports: { ...ports, commands },
+    },
+  );
   expect(await daemon.start(WEB)).toMatchObject({ ok: false });
   expect(daemon.localState(WEB)).toBe('may-run');
   expect(await daemon.stop(WEB)).toMatchObject({

@@ -269,7 +269,11 @@ describe('many commands', () => {
       service({ id: `service:s${at}`, name: `s${at}`, resources: [program('p')] }),
     );
     let writes = 0;
-    const daemon = fixture.daemon(services, { ports: countingWrites(() => (writes += 1)) });
+    // The journal also writes every 50 ms while it changes. Those writes measure the speed of the machine, so they are disabled.
+    const after: typeof ports.clock.after = (delay, fn) =>
+      delay === 50 ? () => {} : ports.clock.after(delay, fn);
+    const clock = { ...ports.clock, after };
+    const daemon = fixture.daemon(services, { ports: { ...countingWrites(() => (writes += 1)), clock } });
     const results = await Promise.all(services.map(({ id }) => daemon.start(id)));
     expect(results.every(({ ok }) => ok)).toBe(true);
     expect(writes).toBeLessThan(50);

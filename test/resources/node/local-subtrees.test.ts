@@ -27,7 +27,7 @@ const nonCritical = { independent: 'non-critical' } as const;
 /** A program that only starts while the file `ok` exists. */
 function fussy(name: string, fields: Partial<ResourceConfig> = {}): ResourceConfig {
   const command = `test -e ${fixture.path('ok')} || exit 3; echo +${name} >> ${fixture.path('order')}; exec sleep 1000`;
-  const check = `test -e ${fixture.path('ok')}`;
+  const check = `test -e ${fixture.path('ok')} && grep -q +${name} ${fixture.path('order')}`;
   return { ...program(name, { command, check }, every(30)), ...fields };
 }
 

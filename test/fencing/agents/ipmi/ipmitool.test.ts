@@ -1,12 +1,9 @@
 /** How fence_ipmi handles ipmitool, including an ipmitool that misbehaves. */
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 let agents: AgentDirectory;
 beforeAll(async () => {
@@ -55,7 +52,8 @@ test('an ipmitool that hangs is killed at the deadline, including children that 
     'hang',
     `trap '' TERM; (trap '' TERM; exec sleep 600) & echo $! >'${agents.path}/child'; wait; sleep 600`,
   );
-  const answer = await callAgent(realPorts(), bmc(hang, {}, 300), 'off', 'node2');
+  const ports = { ...realPorts(), agentStarted: () => agents.blockUntilWritten('child') };
+  const answer = await callAgent(ports, bmc(hang, {}, 300), 'off', 'node2');
   expect(answer).toMatchObject({
     failure: 'timeout',
     reason: expect.stringMatching(/^no answer from 10\.0\.0\.5 \(UDP 623\) within \d+ ms/),

@@ -14,7 +14,6 @@ import { createTap } from '#test/fencing/support/tap.ts';
 import { method, request, watchFence } from '#test/fencing/support/world.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
-vi.setConfig({ testTimeout: 30_000 });
 const SOON = { timeout: 15_000 };
 const [READING, ORDER] = ['0 0x01', '0 0x02'];
 const KEPT = 20_000;
