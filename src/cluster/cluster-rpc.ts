@@ -24,7 +24,7 @@ import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
-export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'> {
+export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership' | 'nodeName'> {
   readonly self: Member;
   readonly orderExecutor: () => OrderExecutor;
   readonly coordinator: () => Coordinator | undefined;
@@ -114,14 +114,14 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   return {
     async order(view, node, service, operation, target) {
       const member = view.members.find((one) => one.id === node);
-      if (member === undefined) return { kind: 'unknown', reason: `node ${node} is not a member` };
+      if (member === undefined) return { kind: 'unknown', reason: `${deps.nodeName(node)} is not a member` };
       // The first release closes the session when it receives an unknown operation.
       if (
         operation === 'pause' &&
         node !== self.id &&
         !hasAbility(deps.membership().peer(node), 'controls-guests')
       )
-        return { kind: 'unknown', reason: `node ${node} runs a release that cannot pause guests` };
+        return { kind: 'unknown', reason: `${deps.nodeName(node)} runs a release that cannot pause guests` };
       await deps.membership().stallCheck.confirmed();
       const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };
@@ -150,7 +150,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     },
     async fence(view, node, order, timeout) {
       const member = view.members.find((one) => one.id === node);
-      if (member === undefined) return new Error(`node ${node} is not a member`);
+      if (member === undefined) return new Error(`${deps.nodeName(node)} is not a member`);
       const over = (): boolean => !sameEpoch(deps.membership().agreement.activeView?.epoch, view.epoch);
       await deps.membership().stallCheck.confirmed();
       if (over()) return new Error('the view has ended');

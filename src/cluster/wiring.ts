@@ -294,6 +294,7 @@ function membershipConfig(config: ClusterConfig, self: NodeId): MembershipConfig
   if (own === undefined) throw new Error(`node ${self} is not in cluster.xml`);
   return {
     cluster: config.name,
+    nodeName: (id) => nameOfNode(config.nodes, id),
     keepalive,
     warntime,
     deadtime,

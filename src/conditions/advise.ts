@@ -32,6 +32,10 @@ export function alternatives(all: readonly Advice[]): Advice {
   return joined(all, ALTERNATIVE);
 }
 
+export function capitalized({ text, steps }: Advice): Advice {
+  return { text: text.charAt(0).toUpperCase() + text.slice(1), steps };
+}
+
 /** Converts advice to the fields of a command result. */
 export function messageOf({ text, steps }: Advice): {
   readonly message: string;

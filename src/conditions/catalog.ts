@@ -1,6 +1,6 @@
 /** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
 import type { Millis } from '#src/host/ports.ts';
-import { type Advice, advise, alternatives, joined } from './advise.ts';
+import { advise, alternatives, capitalized, joined } from './advise.ts';
 import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';
 import { WAITS } from './waits.ts';
 import { WARNINGS } from './warnings.ts';
@@ -52,9 +52,7 @@ export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition
     ...(endings && { ends: endings }),
   };
 }
-function capitalized({ text, steps }: Advice): Advice {
-  return { text: text.charAt(0).toUpperCase() + text.slice(1), steps };
-}
+
 export interface Outline {
   readonly title: string;
   readonly cause?: string | undefined;

@@ -1,5 +1,6 @@
 /** Remedies that several conditions and commands share. */
 
+import type { FenceMethod } from '#src/config/model.ts';
 import { type Advice, advise, alternatives } from './advise.ts';
 import { picket, startDaemon } from './picket.ts';
 import { run, type Step, whenRepaired } from './step.ts';
@@ -20,7 +21,7 @@ export function toRun(commands: Step | Advice): Ending {
   return { ...advise`run: ${commands}`, manual: true };
 }
 
-/** The remedy for a mistake in cluster.xml, such as a wrong password or path. `apply` activates the corrected file. */
+/** The remedy for a mistake in cluster.xml, such as a wrong address or path. `apply` activates the corrected file. */
 export function correctFile(
   { configFile = '/etc/picket/cluster.xml' }: { readonly configFile?: string | undefined },
   about: 'the fence device' | 'the service' = 'the fence device',
@@ -33,6 +34,21 @@ export function correctFile(
   };
 }
 
+/** The remedy for a wrong password that a `password_script` provides; empty if all passwords are in cluster.xml. */
+export function correctPassword(fence: readonly FenceMethod[]): readonly Ending[] {
+  const scripts = fence.flatMap(({ devices }) =>
+    devices.flatMap(({ attributes }) => attributes['password_script'] ?? attributes['passwd_script'] ?? []),
+  );
+  if (scripts.length === 0) return [];
+  // Any other command is not quoted, because it may contain the password itself.
+  const files = scripts.flatMap((script) => /^\s*(?:\S*\/)?cat\s+(\/\S+)\s*$/.exec(script)?.[1] ?? []);
+  const remedy =
+    files.length < scripts.length
+      ? 'correct the password_script of the fence device'
+      : `correct it in ${[...new Set(files)].join(' or ')} on every node (no restart is needed)`;
+  return [{ ...advise`if the password is wrong, ${remedy}`, manual: true }];
+}
+
 export function freeSpaceAdvice(node: string): Advice {
   return advise`free up disk space on ${node} (large service logs are a common cause), and check with: ${run(node, 'df', '-h', '/var/lib/picket')}`;
 }
@@ -42,7 +58,7 @@ export function largeFiles({ mount, large }: { readonly mount: string; readonly 
   return { command: ['du', '-xah', `--threshold=${large}M`, mount] };
 }
 
-/** The ways in which a wait ends, as one text. */
-export function endingText(ends: readonly Ending[]): string {
-  return `${ends[0]?.manual ? '' : 'ends when: '}${alternatives(ends).text}`;
+/** The ways in which a wait ends, as one text. `lead` introduces an event; an instruction needs no introduction. */
+export function endingText(ends: readonly Ending[], lead = 'this ends when'): string {
+  return `${ends[0]?.manual ? '' : `${lead} `}${alternatives(ends).text}`;
 }

@@ -132,10 +132,14 @@ export const WAITS = {
   'fence.delegated': {
     area: 'fencing',
     meaning: 'Fencing failed on the coordinator, and another member is trying.',
-    title: ({ node }) => `${node} is lost, and the coordinator could not fence it`,
+    title: ({ node }) => `${node} is lost, and another node is now trying to fence it`,
     impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause' | 'helper'>) =>
-      lost(facts, facts.cause, confirmsOff({ ...facts, fencer: facts.helper })),
+      lost(
+        facts,
+        `${facts.helper} is trying because fencing from ${facts.fencer} failed (${facts.cause})`,
+        confirmsOff({ ...facts, fencer: facts.helper }),
+      ),
   },
   'fence.failed': {
     area: 'fencing',
@@ -410,12 +414,7 @@ export const WAITS = {
     meaning: 'A service starts but fails repeatedly.',
     title: ({ service }) => `${service} keeps failing`,
     /** `target`: the optional argument of `picket relocate`; undefined if the service has failed on every node. */
-    render({
-      service,
-      where,
-      cause,
-      target,
-    }: Named<'service' | 'where' | 'cause'> & { target: readonly string[] | undefined }) {
+    render({ service, target }: Named<'service' | 'cause'> & { target: readonly string[] | undefined }) {
       const move =
         target === undefined
           ? []
@@ -426,7 +425,6 @@ export const WAITS = {
         advise`to stop the service, run: ${picket('disable', service)}`,
       ];
       return {
-        cause: `${where}, ${cause}`,
         ends: ['it has run for a minute without failing', ...remedies.map(manual)],
       };
     },

@@ -1,10 +1,11 @@
 /** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
 import { took } from '#src/config/elapsed-time.ts';
+import type { FenceMethod } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { by } from './format.ts';
 import { picket } from './picket.ts';
-import { correctFile, freeSpaceAdvice } from './remedies.ts';
+import { correctFile, correctPassword, freeSpaceAdvice } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
 
@@ -69,6 +70,7 @@ export const WARNINGS = {
         canTest: boolean;
         hasView: boolean;
         configFile: string | undefined;
+        fence?: readonly FenceMethod[] | undefined;
       },
     ) {
       const { node, device, cause, from, canTest, hasView } = facts;
@@ -77,7 +79,7 @@ export const WARNINGS = {
       const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
       return {
         summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
-        remedies: canTest ? [test, correct] : [correct],
+        remedies: [...(canTest ? [test] : []), ...correctPassword(facts.fence ?? []), correct],
       };
     },
   },
@@ -133,7 +135,7 @@ export const WARNINGS = {
     area: 'disk',
     meaning: 'The node cannot record resource operations, so it starts no services.',
     title: () => 'cannot record resource operations on disk',
-    impact: () => 'no services start on this node',
+    impact: ({ node = 'this node' }) => `no services start on ${node}`,
     render: (_: Named<'cause'>) => ({}),
   },
   'drbd.resume-failed': {
@@ -194,7 +196,7 @@ export const WARNINGS = {
   'resource.not-ready': {
     area: 'services',
     meaning: 'A prerequisite of a resource could not be set up on this node.',
-    title: ({ service, resource }) => `${resource} of ${service} is not ready on this node`,
+    title: ({ service, resource, node = 'this node' }) => `${resource} of ${service} is not ready on ${node}`,
     render: (_: Named<'service' | 'resource' | 'cause'>) => ({}),
   },
   'service.host-unfit': {
@@ -206,7 +208,7 @@ export const WARNINGS = {
     area: 'services',
     meaning: 'A service could not be stopped after the node lost quorum.',
     title: ({ service }) => `${service} could not be stopped after quorum was lost`,
-    impact: () => 'it may still be running on this node',
+    impact: ({ node = 'this node' }) => `it may still be running on ${node}`,
     render: (_: Named<'service' | 'cause'>) => ({}),
   },
   'service.frozen': {
@@ -317,14 +319,26 @@ export const WARNINGS = {
   'config.file-newer': {
     area: 'cluster.xml',
     meaning: 'The local file has a higher version that has not been pushed.',
-    render({ node, path, applied, version, hasView }: ConfigFile & { hasView: boolean }) {
+    /** `isLoaded`: the daemon was started with this file, so another restart would change nothing. */
+    render({
+      node,
+      path,
+      applied,
+      version,
+      hasView,
+      isLoaded,
+    }: ConfigFile & { hasView: boolean; isLoaded?: boolean }) {
       const summary = `${path} on ${node} has version ${version}, but ${applied} is active`;
       const push = run(node, 'picket', 'config', 'push', path);
+      const settings = 'its nodes, links, timings and fence device passwords';
+      const now = isLoaded
+        ? advise`${settings} are already in use`
+        : advise`to apply ${settings} now, run: ${run(node, 'picket', 'restart-daemon')}`;
       if (!hasView)
         return {
           summary: `${summary} until the cluster has formed again`,
           remedies: [
-            advise`to apply its nodes, links, timings and fence device passwords now, run: ${run(node, 'picket', 'restart-daemon')}. When the cluster has formed, apply the rest with: ${whenRepaired('the cluster has formed again', push)}`,
+            advise`${now}. When the cluster has formed, apply the rest with: ${whenRepaired('the cluster has formed again', push)}`,
           ],
         };
       // The edit may be incomplete, so the operator should review the changes before choosing.
@@ -465,7 +479,8 @@ function cannotJoin({
   when,
   how,
 }: Named<'node' | 'sign' | 'when'> & { how: Advice | undefined }): Wording {
-  return { summary: `${sign}. It is admitted when ${when}`, ...(how && { remedies: [how] }) };
+  const remedy = advise`make sure that ${when}`;
+  return { summary: `${sign}, so it cannot join`, remedies: [how ? advise`${remedy}. Run ${how}` : remedy] };
 }
 
 function restore(node: string): Advice {

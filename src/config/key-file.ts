@@ -125,7 +125,7 @@ function decode(secret: string): Uint8Array | undefined {
 }
 
 function keygenHint(path: string): string {
-  return `create one with picket keygen ${path}, and copy it to every node`;
+  return `copy it from a cluster node; only if no node has a key yet, create one with picket keygen ${path}`;
 }
 
 function refuse(summary: string, remedy: string | Step): KeyResult {

@@ -55,7 +55,7 @@ export const MARGIN: Millis = 1_000;
 const LEAST_MARGIN: Millis = 400;
 
 /** The node with the higher weight goes first. If the weights are equal, the lower node ID does. */
-export function turnOf(self: Contender, peer: Contender): Turn {
+export function turnOf(self: Contender, peer: Contender, peerName: string): Turn {
   const weights = `weight ${self.weight} vs. ${peer.weight}`;
   if (self.weight > peer.weight)
     return { place: 'first', why: `this node has the higher fencing priority (${weights})` };
@@ -66,9 +66,9 @@ export function turnOf(self: Contender, peer: Contender): Turn {
     };
   const because =
     self.weight < peer.weight
-      ? `node ${peer.id} has the higher fencing priority (weight ${peer.weight} vs. ${self.weight})`
-      : `node ${peer.id} has the same fencing priority (${weights}) and the lower node ID`;
-  return { place: 'second', why: `yielding to the peer because ${because}` };
+      ? `${peerName} has the higher fencing priority (weight ${peer.weight} vs. ${self.weight})`
+      : `${peerName} has the same fencing priority (${weights}) and the lower node ID`;
+  return { place: 'second', why: because };
 }
 
 /**

@@ -30,6 +30,7 @@ export interface Health {
 export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' | 'log'> {
   readonly self: Member;
   readonly links: readonly HeartbeatLink[];
+  readonly nodeName?: ((id: NodeId) => string) | undefined;
   readonly keepalive: Millis;
   /** Local stalls longer than this are recorded. */
   readonly warntime: Millis;
@@ -89,7 +90,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   const warned = new Map<string, Millis>();
   const sealed = new Map<NodeId, number>();
   const counts = { sent: 0, received: 0, refused: 0, failed: 0, longestPause: 0 };
-  const refusals = createRefusals(links, log);
+  const refusals = createRefusals(links, log, deps.nodeName);
   let sequence = 0;
   let due = 0;
   let pausedMs = 0;

@@ -14,6 +14,8 @@ import type { HeartbeatLink, Member, NodeId } from './types.ts';
 export interface MembershipConfig
   extends Pick<HeartbeatConfig, 'keepalive' | 'warntime' | 'deadtime' | 'initdead' | 'restartHold'> {
   readonly cluster: string;
+  /** Provides node names for messages. The default form is `node 2`. */
+  readonly nodeName?: (id: NodeId) => string;
   readonly fastDeath?: boolean;
   readonly links: readonly HeartbeatLink[];
   readonly votes: Votes;

@@ -94,6 +94,7 @@ export class Membership {
           echoing: this.echoing,
         }),
       }),
+      nodeName: config.nodeName,
       refused: (peer, link) => this.#refused(peer, link),
       turned: () => this.#stallCheck.turned(),
       sent: (sequence, at) => this.#detector.sent(sequence, at),
@@ -103,6 +104,7 @@ export class Membership {
     this.#sessions = createSessionPool({
       self,
       cluster: config.cluster,
+      nodeName: config.nodeName,
       psks: () => this.#keys.sessions,
       listenOn: config.links.map((link) => link.local),
       peers,

@@ -47,7 +47,11 @@ interface Refused {
   readonly why: RefusedFor;
 }
 
-export function createRefusals(links: readonly HeartbeatLink[], log: Log): Refusals {
+export function createRefusals(
+  links: readonly HeartbeatLink[],
+  log: Log,
+  nodeName = (id: NodeId): string => `node ${id}`,
+): Refusals {
   const last = links.map(() => new Map<NodeId, Refused>());
   const warned = new Map<string, Millis>();
 
@@ -63,7 +67,7 @@ export function createRefusals(links: readonly HeartbeatLink[], log: Log): Refus
       const about = `${link} ${peer ?? 'a stranger'} ${why}`;
       if (now - (warned.get(about) ?? -Infinity) < WARN_GAP_MS) return;
       warned.set(about, now);
-      const sender = peer === undefined ? 'an address that is not in cluster.xml' : `node ${peer}`;
+      const sender = peer === undefined ? 'an address that is not in cluster.xml' : nodeName(peer);
       const { what, wayOut } = MESSAGES[why];
       log.warn(
         { link: links[link]?.name, from: `${from.host}:${from.port}` },

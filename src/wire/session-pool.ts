@@ -29,6 +29,7 @@ export interface SessionPoolDeps {
   readonly psks: () => readonly Psk[];
   readonly listenOn: readonly Address[];
   readonly peers: readonly NodeId[];
+  readonly nodeName?: ((id: NodeId) => string) | undefined;
   /** The routes to a peer, best first. Empty while no link to it is up. */
   readonly routes: (peer: NodeId) => readonly { readonly from: string; readonly to: Address }[];
   /** The maximum bytes per write on the link with that remote address, or undefined for no limit. */
@@ -77,6 +78,7 @@ const HELLO_TIMEOUT_MS = 2_000;
 const REDIAL_MS = 250;
 
 export function createSessionPool(deps: SessionPoolDeps): SessionPool {
+  const { nodeName = (id) => `node ${id}` } = deps;
   const open = new Map<NodeId, Session>();
   const dialing = new Set<NodeId>();
   const redials = new Map<NodeId, Cancel>();
@@ -135,7 +137,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
 
   function ended(peer: NodeId, session: Session, reason: string): void {
     for (const settle of session.pending.values())
-      settle(new Error(`the session with node ${peer} was closed: ${reason}`));
+      settle(new Error(`the session with ${nodeName(peer)} was closed: ${reason}`));
     session.pending.clear();
     if (open.get(peer) !== session) return;
     open.delete(peer);
@@ -152,7 +154,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       session.pending.delete(frame.id);
       settle?.(
         frame.body.type === 'unknown'
-          ? new Error(`node ${peer} sent a reply that requires a newer version of Picket`)
+          ? new Error(`${nodeName(peer)} sent a reply that requires a newer version of Picket`)
           : (frame.body as Reply),
       );
       return;
@@ -168,7 +170,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       return;
     }
     if (frame.body.type === 'unknown') {
-      const reason = `Picket ${VERSION} on node ${deps.self.id} does not support this request`;
+      const reason = `Picket ${VERSION} on ${nodeName(deps.self.id)} does not support this request`;
       answer({ type: 'refused', reason, promised: 0 });
       return;
     }
@@ -259,13 +261,15 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       const session = open.get(to.id);
       const { boot, count } = to.incarnation;
       if (session === undefined || session.remote.boot !== boot || session.remote.count !== count) {
-        return Promise.reject(new Error(`no session with node ${to.id}`));
+        return Promise.reject(new Error(`no session with ${nodeName(to.id)}`));
       }
       const { promise, resolve, reject } = Promise.withResolvers<Reply>();
       const id = nextId++;
       const cancelTimeout = deps.clock.after(timeout, () => {
         session.pending.delete(id);
-        reject(new Error(`node ${to.id} did not respond to the ${body.type} request within ${timeout} ms`));
+        reject(
+          new Error(`${nodeName(to.id)} did not respond to the ${body.type} request within ${timeout} ms`),
+        );
       });
       session.pending.set(id, (answer) => {
         cancelTimeout();

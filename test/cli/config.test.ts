@@ -51,7 +51,7 @@ test('diff lists what would stop and start, and changes nothing', async () => {
     '  ip:10.0.0.1: nic',
     '  stop: ip:10.0.0.1',
     '  start: ip:10.0.0.1',
-    'applied immediately: how node2 is fenced',
+    'other changes, applied immediately: how node2 is fenced',
     '',
   ]);
   expect(cluster.received).toEqual([]);

@@ -393,6 +393,7 @@ describe('the cluster', () => {
     const condition = { kind: 'service-is-stopped', service: 'service:old', nodes: ['node1'] } as const;
     const services = [
       service('service:flaky', { unsteady }),
+      service('service:down', { unsteady, state: 'stopped', owner: null }),
       service('service:old', {
         state: 'failed',
         why: 'stop timed out; stop by hand what of it runs on node1, then: picket disable service:old; picket enable service:old',
@@ -409,6 +410,7 @@ describe('the cluster', () => {
     ];
     expect(judged(healthy({ services }))).toEqual([
       'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket relocate service:flaky',
+      'error node1: service:down keeps failing on node1 (57 times): too many open files | picket enable service:down',
       'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
       'warning node1: service:db is frozen; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
       'warning : service:past is disabled: disabled by root | picket enable service:past',

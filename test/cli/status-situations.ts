@@ -150,8 +150,7 @@ export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
       ...reporting(
         condition('service.flapping', {
           service: 'service:shop',
-          where: 'on node1',
-          cause: `it has failed 57 times, most recently 2 s ago: ${why}`,
+          cause: `${why} (failed 57 times on node1, most recently 2 s ago)`,
           target: [],
           since: series.since,
           until: NOW + 58_500,

@@ -199,7 +199,7 @@ describe('real operations', () => {
     const { run } = await lab(broken);
     const { code, stdout, stderr } = await run('start');
     expect([code, stdout]).toEqual([1, '[start] ocf:d\n[start] process:p\n']);
-    expect(stderr).toMatch(/picket: process:p: .*no such port.*still running/);
+    expect(stderr).toMatch(/picket: start of service:web failed: process:p: .*no such port.*still running/);
     expect((await run('status')).stdout).toContain('[status] ocf:d: running');
   });
 

@@ -83,7 +83,7 @@ describe('picketd refuses to start and reports the cause for', () => {
     const cluster = await createCluster();
     await rm(cluster.key);
     expect(await refusal(cluster)).toEqual([
-      'key file /key is missing (create one with picket keygen /key, and copy it to every node)',
+      'key file /key is missing (copy it from a cluster node; only if no node has a key yet, create one with picket keygen /key)',
     ]);
   });
 
@@ -99,7 +99,7 @@ describe('picketd refuses to start and reports the cause for', () => {
     const cluster = await createCluster();
     await writeFile(cluster.key, Buffer.from([0, 255, 254, 7]));
     expect(await refusal(cluster)).toEqual([
-      'key file /key, line 1: the key is shorter than 32 characters (create one with picket keygen /key, and copy it to every node)',
+      'key file /key, line 1: the key is shorter than 32 characters (copy it from a cluster node; only if no node has a key yet, create one with picket keygen /key)',
     ]);
   });
 

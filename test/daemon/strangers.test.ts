@@ -74,7 +74,7 @@ test('garbage on the ports of a running pair causes only two log lines', async (
   await openSessions(cluster);
   await throwGarbage(cluster);
   await n1.logged('rejecting datagrams from an address that is not in cluster.xml', lines[0]);
-  await n2.logged('rejecting datagrams from node 1', lines[1]);
+  await n2.logged('rejecting datagrams from n1', lines[1]);
   // Commands and sessions keep working.
   expect(await n2.client.service({ verb: 'freeze', service: 'service:a' })).toMatchObject({
     code: 'SUCCESS',
@@ -139,7 +139,7 @@ test.skipIf(process.getuid?.() !== 0)(
     };
     const lines = [n1.log().length, n2.log().length] as const;
     for (let round = 0; round < 5; round++) await replay();
-    await n1.logged('rejecting datagrams from node 2');
+    await n1.logged('rejecting datagrams from n2');
     expect(await running(cluster)).toEqual(before);
     expectQuietSince(n1, lines[0]);
     expectQuietSince(n2, lines[1]);

@@ -27,12 +27,12 @@ describe('of two nodes', () => {
     ['with equal loads the lower id goes first', [1, 7], [2, 7], 'first'],
     ['with equal loads the higher id goes second', [2, 7], [1, 7], 'second'],
   ])('%s', (_, [id, weight], [other, its], place) => {
-    expect(turnOf({ id, weight }, { id: other, weight: its }).place).toBe(place);
+    expect(turnOf({ id, weight }, { id: other, weight: its }, 'n2').place).toBe(place);
   });
 
   test('the reason names the weights', () => {
-    expect(turnOf({ id: 1, weight: 5 }, { id: 2, weight: 10 }).why).toBe(
-      'yielding to the peer because node 2 has the higher fencing priority (weight 10 vs. 5)',
+    expect(turnOf({ id: 1, weight: 5 }, { id: 2, weight: 10 }, 'n2').why).toBe(
+      'n2 has the higher fencing priority (weight 10 vs. 5)',
     );
   });
 });

@@ -37,7 +37,7 @@ test('the same boot resumes heartbeats during the fence delay: no node is fenced
   const { n1 } = await bootBoth(hosts);
   await signal(hosts, 'n2', 'STOP');
   await n1.wait('the wait', (event) => event.name === 'fence.waiting' && event.node === 'n2');
-  const first = /yielding to the peer because node 2 has the higher fencing priority/;
+  const first = /n2 has the higher fencing priority/;
   const shown = await hosts.statusShows('n1', statusPatterns.waiting('n2', 'n1', first));
   expect(shown).toMatch(/Next: +deadline at .* \(in .*\)/);
   const due = (await hosts.status('n1')).waits.find(({ what }) => what.startsWith('n2 is lost'))?.until ?? 0;

@@ -47,14 +47,10 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
     // The push waits for services that may still start.
     const pushed = night.push({ version: 2, services: [...wrong, address('')].join('\n') });
 
-    const missing = await night.both(
-      /^service:missing (failed to start|keeps failing): on .*shopd: not found/,
-    );
-    const flaky = await night.both(
-      /^service:flaky (failed to start|keeps failing): on .*too many open files/,
-    );
+    const missing = await night.both(/^service:missing (failed to start|keeps failing): .*shopd: not found/);
+    const flaky = await night.both(/^service:flaky (failed to start|keeps failing): .*too many open files/);
     const wait = await night.both(
-      /^service:address failed to start: on n1 and n2: .*the ip parameter\) is mandatory/,
+      /^service:address failed to start: .*the ip parameter\) is mandatory.* \(on n1 and n2\)/,
     );
 
     await writeFile(`${shared}/shopd`, '#!/bin/sh\nexec sleep infinity\n', { mode: 0o755 });

@@ -12,7 +12,9 @@ export function diffLines(diff: ConfigDiff): readonly string[] {
     names,
     ...(nothing ? ['nothing stops, starts or changes'] : []),
     ...services.flatMap(serviceLines),
-    ...(others.length === 0 ? [] : [`applied immediately: ${others.join('; ')}`]),
+    ...(others.length === 0
+      ? []
+      : [`other changes${objections.length === 0 ? ', applied immediately' : ''}: ${others.join('; ')}`]),
     ...objections.map((objection) => `refused: ${objection}`),
   ];
 }

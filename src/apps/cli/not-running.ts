@@ -36,7 +36,9 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
     return withFullDisk(error, (await hostHere(createFiles())).disk);
   }
   const fix = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
-  const message = `picketd is not running on this host and cannot start: ${first.text}. To fix this, run: ${fix}. For details, see journalctl -u picket`;
+  // Copying the key is the second of two alternatives in the text, and not the only fix.
+  const lead = first.steps[0]?.command[0] === 'scp' ? ' with' : '. To fix this, run';
+  const message = `picketd is not running on this host and cannot start: ${first.text}${lead}: ${fix}. For details, see journalctl -u picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }
 

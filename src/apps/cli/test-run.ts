@@ -121,9 +121,9 @@ function createBench(options: {
       if (json) print(JSON.stringify({ ...result, service: service.id, op, steps }));
       else if (result.ok) print(`${service.id}: ${op === 'start' ? 'started' : 'stopped'}`);
       else {
-        const reason = cancel.aborted ? 'interrupted' : result.reason;
+        const reason = cancel.aborted ? 'was interrupted' : `failed: ${result.reason}`;
         throw new CliError(
-          `${reason}; ${op === 'start' ? 'the resources that were started are still running' : 'the service may still be running'}`,
+          `${op} of ${service.id} ${reason}; ${op === 'start' ? 'the resources that were started are still running' : 'the service may still be running'}`,
         );
       }
       return result.ok ? 0 : 1;

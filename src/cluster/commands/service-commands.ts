@@ -12,6 +12,7 @@ import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
 import { inState, mentions } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
@@ -181,6 +182,16 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   }
 
   function refused(id: string, refusal: Refusal, entry: ServiceEntry | undefined): CommandResult {
+    // The ledger shows the service as started until its lost owner is fenced, but it is probably down.
+    if (
+      refusal.code === 'RUN' &&
+      entry !== undefined &&
+      deps.coordinator.fences.lost().includes(entry.owner)
+    ) {
+      const owner = nameOf(entry.owner) ?? '';
+      const why = advise`${id} is waiting for ${owner} to be fenced, because ${owner} is lost and may still be running it. For details, run: ${picket('why', owner)}`;
+      return { code: 'FENCE', ...messageOf(why), owner };
+    }
     const isStuck = entry !== undefined && needsCleanup(entry) && refusal.code !== 'FROZEN';
     if (!isStuck) return { ...refusal, owner: nameOf(entry?.owner ?? 0) };
     const why = advise`${refusal.message}: ${whyOf(id, entry, deps.nodes())}`;
@@ -391,5 +402,5 @@ async function runOnInstances(
 
 /** Whether the result is acceptable. That includes an instance that is already running or whose node is offline. */
 function isGood({ code }: CommandResult, isMember: boolean): boolean {
-  return code === 'SUCCESS' || code === 'RUN' || (!isMember && (code === 'FAIL' || code === 'NODE'));
+  return code === 'SUCCESS' || code === 'RUN' || (!isMember && ['FAIL', 'NODE', 'FENCE'].includes(code));
 }

@@ -5,6 +5,7 @@ import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
+import { took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -78,8 +79,10 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
   lines.push(...namedChanges('health', before.health, after.health));
   if (!sameJson(before.notify, after.notify)) lines.push('<notify>');
   const { noQuorumGrace, noQuorumPolicy } = before.quorum;
-  if (noQuorumGrace !== after.quorum.noQuorumGrace || noQuorumPolicy !== after.quorum.noQuorumPolicy)
-    lines.push('behavior without quorum');
+  if (noQuorumGrace !== after.quorum.noQuorumGrace)
+    lines.push(`no_quorum_grace becomes ${took(after.quorum.noQuorumGrace)}`);
+  if (noQuorumPolicy !== after.quorum.noQuorumPolicy)
+    lines.push(`no_quorum_policy becomes ${after.quorum.noQuorumPolicy}`);
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
     lines.push('<rm> settings');
   return lines;

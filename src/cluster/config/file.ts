@@ -44,6 +44,7 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
   const { source, nodeName } = deps;
   const { path } = source;
   let { configuration: file, problems } = source.file;
+  const atStart = { file: file?.digest, active: source.first.digest };
   let writeProblem: string | undefined;
 
   async function write(next: Configuration): Promise<string | undefined> {
@@ -75,8 +76,9 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
     if (file.digest === current.digest || nameFor(file).meaning === nameFor(current).meaning)
       return undefined;
     const { version } = file.config;
+    const isLoaded = file.digest === atStart.file && current.digest === atStart.active;
     if (version > current.config.version)
-      return condition('config.file-newer', { ...facts, version, hasView: deps.inView() });
+      return condition('config.file-newer', { ...facts, version, hasView: deps.inView(), isLoaded });
     if (version < current.config.version) return condition('config.file-older', { ...facts, version });
     return condition('config.file-differs', { ...facts, digest: shortDigest(file.digest) });
   }

@@ -175,7 +175,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
 
   function emitCallEvent(call: DrbdCall, name: EventFields['name'], text: string): void {
     const data = { resource: call.note.resource, why: call.decision?.why ?? '' };
-    emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource}: ${text}`, data });
+    emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource} ${text}`, data });
   }
 
   function step(call: DrbdCall, event: DrbdCallEvent): boolean {
@@ -273,7 +273,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         if (call.state !== 'held') return;
         step(call, 'settle');
         answer(call, clock, 'connected');
-        return emitCallEvent(call, 'drbd.connected', `${decision.why}; no fencing was needed`);
+        return emitCallEvent(
+          call,
+          'drbd.connected',
+          `is connected to ${nameOf(call)} again; no fencing was needed`,
+        );
       case 'refuse':
         return freeze(call, 'refuse');
       case 'wait':
@@ -303,7 +307,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       step(call, 'settle');
       answer(call, clock, 'fenced');
       void saveNotes();
-      return emitCallEvent(call, 'drbd.fenced', `allowed to continue: ${detail}`);
+      return emitCallEvent(call, 'drbd.fenced', `is allowed to continue because ${detail}`);
     }
     if (call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
     if (!step(call, 'settle')) return;
@@ -313,11 +317,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     call.answeredAt = clock.now();
     if (problem === undefined) {
       step(call, 'done');
-      return emitCallEvent(call, 'drbd.resumed', `I/O resumed: ${detail}`);
+      return emitCallEvent(call, 'drbd.resumed', `has resumed I/O because ${detail}`);
     }
     call.resumeProblem = problem;
     step(call, call.resumeTries < RESUME_TRIES ? 'failed' : 'give-up');
-    emitCallEvent(call, 'drbd.resume-failed', `${detail}, but resuming I/O failed: ${problem}`);
+    emitCallEvent(call, 'drbd.resume-failed', `could not resume I/O although ${detail} (${problem})`);
   }
 
   function freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void {
@@ -328,7 +332,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     const why = call.decision?.why ?? 'not decided yet';
     if (call.lastFrozenReason === why) return;
     call.lastFrozenReason = why;
-    emitCallEvent(call, 'drbd.frozen', `not allowed to continue: ${why}`);
+    emitCallEvent(call, 'drbd.frozen', `is not allowed to continue: ${why}`);
   }
 
   async function readPower(call: DrbdCall, peer: NodeConfig): Promise<void> {

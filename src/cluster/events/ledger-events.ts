@@ -20,6 +20,7 @@ import { inState } from '#src/conditions/format.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
+import { reasonOf } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -173,7 +174,7 @@ function serviceEvents(
     ...(entry.owner === 0 ? {} : { node: nodeName(entry.owner) }),
     ...(failover === undefined ? {} : { failover }),
     ...(rgmanager === undefined ? {} : { data: { rgmanager } }),
-    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${entry.why}`}`,
+    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${reasonOf(entry)}`}`,
   });
   return events;
 }

@@ -6,6 +6,7 @@
 import { slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { type FenceRecord, fenceRecords, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -44,6 +45,7 @@ export function raceTurn(input: RaceInput): Turn {
     turnOf(
       { id: self, weight: weightOf(config, ledger, self) },
       { id: peer, weight: weightOf(config, ledger, peer) },
+      nameOfNode(config.nodes, peer),
     );
   // The peer may be equally uncertain if both daemons have just started.
   const place = self < peer ? 'unsure' : 'last';

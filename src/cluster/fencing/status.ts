@@ -11,7 +11,7 @@ import {
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { correctFile } from '#src/conditions/remedies.ts';
+import { correctFile, correctPassword } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -81,7 +81,10 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     hasServices: servicesOn(id, config, ledger).length > 0,
     signs: isOpen ? observationsOf(id, input) : power === undefined ? [] : [power.what],
     ownLinks: repairOwnLinks(input),
-    remedies: [...(hasFailed && !isAlive ? [correctFile(input)] : []), ...manualSteps(id, run, input)],
+    remedies: [
+      ...(hasFailed && !isAlive ? correctDevice(fence, run, input) : []),
+      ...manualSteps(id, run, input),
+    ],
   };
   if (fence.length === 0) return condition('fence.no-method', facts);
   if (run === undefined) return condition('fence.running', facts);
@@ -110,6 +113,15 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     until,
     retries: until !== null,
   });
+}
+
+/** The remedies for a misconfigured fence device. The password cannot be the cause if the device did not respond. */
+export function correctDevice(
+  fence: NodeConfig['fence'],
+  run: FenceRecord | undefined,
+  input: Observation,
+): readonly Advice[] {
+  return [...(run === undefined || isMute(run) ? [] : correctPassword(fence)), correctFile(input)];
 }
 
 /** The operator's options: reconnect the nodes, or confirm that the lost node is off. */

@@ -3,6 +3,7 @@
  * (`warnings:ID`), so that every node can report them.
  */
 
+import type { Advice } from '#src/conditions/advise.ts';
 import { legacySubject } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -11,7 +12,10 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
 export interface StoredWarning
-  extends Pick<Condition, 'text' | 'steps' | 'since' | 'node' | 'summary' | 'action'> {
+  extends Pick<
+    Condition,
+    'text' | 'steps' | 'since' | 'node' | 'summary' | 'action' | 'service' | 'resource' | 'cause' | 'ends'
+  > {
   readonly code?: string;
   readonly subject?: string;
 }
@@ -31,16 +35,29 @@ export function warningsKey(node: NodeId): string {
 export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
   const stored = warnings
     .slice(0, MAX_WARNINGS)
-    .map(({ text, steps, since, subject, code, node, summary, action }) => ({
+    .map(({ text, steps, since, subject, code, node, summary, action, service, resource, cause, ends }) => ({
       text: text.slice(0, MAX_LENGTH),
       steps,
       ...(typeof since === 'number' && { since }),
       ...Object.fromEntries(
-        Object.entries({ subject: subject ?? legacySubject(code, node), code, node, summary }).flatMap(
-          ([name, value]) => (typeof value === 'string' ? [[name, value.slice(0, MAX_LENGTH)] as const] : []),
+        Object.entries({
+          subject: subject ?? legacySubject(code, node),
+          code,
+          node,
+          summary,
+          service,
+          resource,
+          cause,
+        }).flatMap(([name, value]) =>
+          typeof value === 'string' ? [[name, value.slice(0, MAX_LENGTH)] as const] : [],
         ),
       ),
       ...(isStep(action) && { action }),
+      ...(Array.isArray(ends) && {
+        ends: ends
+          .filter(isAdvice)
+          .map((end) => ({ text: end.text.slice(0, MAX_LENGTH), steps: end.steps, manual: true as const })),
+      }),
     }));
   return { warnings: stored };
 }
@@ -64,10 +81,10 @@ export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarn
 /** Checks each field, because another version may have written the record. */
 function read(value: unknown): WarningsRecord | undefined {
   const { warnings } = (value ?? {}) as { readonly warnings?: unknown };
-  return Array.isArray(warnings) ? warningsRecord(warnings.filter(isWarning)) : undefined;
+  return Array.isArray(warnings) ? warningsRecord(warnings.filter(isAdvice)) : undefined;
 }
 
-function isWarning(value: unknown): value is StoredWarning {
+function isAdvice(value: unknown): value is Advice {
   const { text, steps } = (value ?? {}) as { readonly text?: unknown; readonly steps?: unknown };
   return typeof text === 'string' && Array.isArray(steps) && steps.every(isStep);
 }

@@ -1,16 +1,14 @@
 /** The operator's remedy for a service in `failed` or `error`, so that all views show the same text and commands. */
 
-import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { type Advice, advise, capitalized, joined } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { disableCleaned, picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { mayRunOn } from '#src/resources/rules/service-record.ts';
+import { mayRunOn, reasonOf } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Copies } from './copies.ts';
 
 type Nodes = readonly { readonly id: number; readonly name: string }[];
-
-const REMOVE_CAUSE = 'first fix the cause';
 
 export function needsCleanup({ state }: Pick<ServiceEntry, 'state'>): boolean {
   return state === 'failed' || state === 'error';
@@ -18,17 +16,18 @@ export function needsCleanup({ state }: Pick<ServiceEntry, 'state'>): boolean {
 
 /** The reason for the service's state, plus the remedy if it needs an operator. `nodes` are all configured nodes. */
 export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
-  const why = legacy.withoutAdvice(entry.why);
+  const why = legacy.withoutAdvice(reasonOf(entry));
   if (!needsCleanup(entry)) return advise`${why}`;
-  const link = entry.foreignState === undefined ? ';' : ', or';
-  const summary = entry.state === 'failed' ? `${why}${link} ${REMOVE_CAUSE}` : why;
-  return { ...advise`${why}${link} ${cleanUp(id, entry, nodes)}`, summary };
+  const remedy = cleanUp(id, entry, nodes);
+  if (entry.foreignState !== undefined) return { ...advise`${why}, or ${remedy}`, summary: why };
+  const rest = entry.state === 'failed' ? advise`. ${capitalized(remedy)}` : advise`; ${remedy}`;
+  return { ...advise`${why}${rest}`, summary: why };
 }
 
 export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
   const where = entry.state === 'error' ? 'any node' : suspects(entry, nodes).join(' or ');
   // The same stop would fail in the same way.
-  const first = entry.state === 'failed' ? `${REMOVE_CAUSE}; then ` : '';
+  const first = entry.state === 'failed' ? 'fix the cause, ' : '';
   return advise`${first}${cleanedOn(id, where, suspects(entry, nodes))}`;
 }
 

@@ -12,7 +12,7 @@ export interface CopiesDeps {
 }
 
 export interface Copies {
-  /** Members on which the service was found running. */
+  /** Members on which the service, or a part of it, was found running. */
   readonly running: readonly NodeId[];
   /** Members with an unclear result, and the reason. */
   readonly unclear: readonly { readonly node: NodeId; readonly why: string }[];
@@ -38,7 +38,7 @@ export async function findCopies(
       if (ended.aborted) return;
       unclear.set(node, probe.reason);
       if (probe.kind === 'done') {
-        const runs = probe.state === 'running' || probe.stillRuns === true;
+        const runs = probe.state === 'running' || probe.stillRuns === true || probe.active === true;
         if (runs) running.push(node);
         if (runs || probe.state === 'stopped') unclear.delete(node);
         return;

@@ -43,7 +43,8 @@ export function stuckOn(node: NodeId, ledger: Ledger, { services, nodes }: Known
     const entry = serviceEntry(ledger, id);
     // A service in `error` may be running on any node, so no node is recorded as left until that is resolved.
     if (entry === undefined || (entry.state !== 'error' && !mayRunOn(entry).includes(node))) return [];
-    if (needsCleanup(entry)) return [{ id, why: entry.why, ends: cleanUp(id, entry, nodes) }];
+    if (needsCleanup(entry))
+      return [{ id, why: entry.why, ends: { ...cleanUp(id, entry, nodes), manual: true } }];
     if (entry.state !== 'started') return [];
     if (inMaintenance(ledger)) return [{ id, why: 'maintenance', ends: toRun(picket('maintenance', 'off')) }];
     return entry.frozen ? [{ id, why: 'frozen', ends: toRun(picket('thaw', id)) }] : [];

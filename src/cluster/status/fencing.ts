@@ -91,6 +91,7 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
         canTest: isMember,
         hasView: view !== undefined,
         configFile,
+        fence: input.config.nodes.find(({ name }) => name === node)?.fence,
       }),
     ];
   });

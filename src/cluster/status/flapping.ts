@@ -33,7 +33,7 @@ export function flappingText(
   { node, count, why }: Flapping,
   nodeName: Named,
   members: readonly number[],
-  last = '',
+  ago?: string,
 ): { readonly where: string; readonly why: string; readonly everywhere: boolean } {
   const failures = new Map([
     ...failedOn.map((failure) => [failure.node, failureSummary(failure)] as const),
@@ -44,11 +44,11 @@ export function flappingText(
   const where = everywhere && nodes.length > 1 ? 'every node' : nodes.map(nodeName).join(' and ');
   const reasons = Map.groupBy(failures, ([, text]) => text);
   const each = [...reasons].map(
-    ([text, same]) => `on ${same.map(([id]) => nodeName(id)).join(' and ')}: ${text}`,
+    ([text, same]) => `${text} (on ${same.map(([id]) => nodeName(id)).join(' and ')})`,
   );
-  const frequency = `it has failed ${count} times${last === '' ? '' : `, most recently${last}`}`;
-  const because = reasons.size === 1 ? `: ${[...reasons.keys()].join()}` : `; ${each.join('; ')}`;
-  return { where: `on ${where}`, why: `${frequency}${because}`, everywhere };
+  const frequency = `failed ${count} times${ago === undefined ? '' : ` on ${where}, most recently ${ago} ago`}`;
+  const because = reasons.size === 1 ? `${why} (${frequency})` : [...each, `it has ${frequency}`].join('; ');
+  return { where: `on ${where}`, why: because, everywhere };
 }
 
 /** The wait of a flapping service. */
@@ -68,7 +68,7 @@ export function flappingWait(
   const { node, last, since } = series;
   const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
-  const text = flappingText(entry, series, nodeName, members, ` ${seconds} s ago`);
+  const text = flappingText(entry, series, nodeName, members, `${seconds} s`);
   // A running service has no deadline, because it has also started before each earlier failure.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   // Naming the target keeps the command correct even if the service has already moved there automatically.
@@ -76,6 +76,6 @@ export function flappingWait(
     (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
   );
   const target = untried.length === 1 ? untried.map(nodeName) : [];
-  const facts = { service: id, where: text.where, cause: text.why, since, until, retries: until !== null };
+  const facts = { service: id, cause: text.why, since, until, retries: until !== null };
   return [condition('service.flapping', { ...facts, target: text.everywhere ? undefined : target })];
 }

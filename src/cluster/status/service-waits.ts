@@ -111,7 +111,7 @@ function undecided(input: ServiceWaitsInput): readonly Condition[] {
   return [condition('service.undecided', { node: elsewhere, ids: waiting.map(({ id }) => id), since })];
 }
 
-/** `on n1 and n2: no such program`; undefined when no start has failed. */
+/** `no such program (on n1 and n2)`; undefined when no start has failed. */
 function failedStarts(
   { failedOn, since }: ServiceEntry,
   { nodes }: Pick<ClusterConfig, 'nodes'>,
@@ -121,7 +121,7 @@ function failedStarts(
   const reasons = Map.groupBy(latest, failureSummary);
   const where = [...reasons].map(([why, failures]) => {
     const names = nodes.filter(({ id }) => failures.some(({ node }) => node === id)).map(({ name }) => name);
-    return `on ${names.join(' and ')}: ${why}`;
+    return `${why} (on ${names.join(' and ')})`;
   });
   return { cause: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
 }

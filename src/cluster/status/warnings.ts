@@ -3,6 +3,7 @@
 import { type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { classify, isCode } from '#src/conditions/catalog.ts';
 import { legacyStored } from '#src/conditions/legacy.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -28,15 +29,27 @@ export function publishedByPeers({
 }
 
 function relayed(
-  { code, subject: _, ...stored }: StoredWarning,
+  { code, subject: _, cause, ends, ...stored }: StoredWarning,
   peer: string,
   names: readonly string[],
 ): Condition {
   const found = isCode(code) ? { ...classify(code), ...stored } : legacyStored(stored, peer, names);
   // The commands are for the peer, unless they name another node.
-  const steps = found.steps.map((step) => ({ on: peer, ...step }));
+  const onPeer = (steps: readonly Step[]): readonly Step[] => steps.map((step) => ({ on: peer, ...step }));
+  // The title is rendered from `node`, so the parts are only usable if the warning is about the peer itself.
+  const parts = isCode(code) &&
+    (found.node ?? peer) === peer && {
+      ...(cause !== undefined && { cause }),
+      ...(ends && { ends: ends.map((end) => ({ ...end, steps: onPeer(end.steps) })) }),
+    };
   const prefixed = { node: peer, text: `${peer}: ${found.text}`, summary: found.summary ?? found.text };
-  return { ...found, ...(found.node !== peer && prefixed), steps, reportedBy: peer };
+  return {
+    ...found,
+    ...(found.node !== peer && prefixed),
+    ...parts,
+    steps: onPeer(found.steps),
+    reportedBy: peer,
+  };
 }
 
 /** Drops the warnings that the affected member has published itself, because its report is more accurate. */

@@ -6,8 +6,9 @@ import {
   observationsOf,
   repairOwnLinks,
   signOfLife,
+  signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';
-import { manualSteps } from '#src/cluster/fencing/status.ts';
+import { correctDevice, manualSteps } from '#src/cluster/fencing/status.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
@@ -18,7 +19,6 @@ import {
   STOPPED_RESPONDING,
 } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
-import { correctFile } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -43,6 +43,8 @@ export function fenceProgress(node: NodeId, input: FenceInput): readonly string[
   if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   const fence = lastFence(node, input);
   if (fence === undefined) return [];
+  if (fence.helper !== undefined)
+    return [`fencing failed: ${fence.lastError}`, `${nameOf(fence.helper, input)} is trying now`, ...hosts];
   if (fence.attempts > 0) return [`fencing failed: ${fence.lastError}`, ...hosts];
   return fence.state === 'waiting'
     ? [`fencing is delayed: ${fence.lastError}`, ...hosts]
@@ -54,14 +56,16 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
   const name = nameOf(node, input);
   const sign = signOfLife(node, input);
   if (sign !== undefined && sign.wayOut.text !== '') return [advise`${name} is admitted when ${sign.wayOut}`];
-  const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
-  const hasFailed = (lastFence(node, input)?.attempts ?? 0) > 0;
-  if (hasMethod && !hasFailed) return [];
+  const methods = input.config.nodes.find(({ id }) => id === node)?.fence ?? [];
+  const run = lastFence(node, input);
+  if (methods.length > 0 && (run?.attempts ?? 0) === 0) return [];
+  const ownLinks = repairOwnLinks(input);
+  const manual = alternatives(manualSteps(node, run, input));
   // The safe remedies come first.
   const remedies = [
-    repairOwnLinks(input),
-    correctFile(input),
-    alternatives(manualSteps(node, lastFence(node, input), input)),
+    ownLinks.text === '' ? ownLinks : advise`make sure that ${ownLinks}`,
+    ...correctDevice(methods, run, input),
+    manual.text === '' || signOfPower(node, input) === undefined ? manual : advise`make sure that ${manual}`,
   ];
   return remedies.filter(({ text }) => text !== '');
 }

@@ -38,7 +38,11 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
   // These waits suggest a command that involves the node, for example after a reboot or too many fences.
   const own = waits.filter(({ steps }) => steps.some((step) => isAbout(step, node.name)));
   const known = new Set(found.next.flatMap(({ steps }) => steps.map(lineOf)));
-  const others = own.filter(({ steps }) => !steps.every((step) => known.has(lineOf(step))));
+  const others = waits.filter(
+    (wait) =>
+      (own.includes(wait) && !wait.steps.every((step) => known.has(lineOf(step)))) ||
+      (found.since !== null && isEvacuating(wait, node.name)),
+  );
   return {
     about: 'node',
     name: node.name,
@@ -70,7 +74,7 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
   const back = rejoinAdvice(name, standing === 'fenced' || isRebootPending(standbyDirective(ledger, id)));
   switch (standing) {
     case 'member':
-      return member(node, input, found);
+      return member(node, input, { since, because: alive.map(({ what }) => what) });
     case 'lost': {
       const waiting = servicesOn(id, input.config, ledger).map((service) => service.id);
       const held =
@@ -144,7 +148,15 @@ export function whyStateUnknown({ view, status }: WhyInput): Pick<Finding, 'beca
 const MOST_WAITS = 3;
 
 function endOf({ ends = [], steps }: Condition): Advice {
-  return { text: endingText(ends), steps };
+  return { text: endingText(ends, 'wait until'), steps };
+}
+
+/** Whether the wait keeps the node from leaving or from handing over its services. */
+function isEvacuating(wait: Condition, node: string): boolean {
+  return (
+    wait.node === node &&
+    hasCode(wait, 'leave.blocked', 'leave.postponed', 'leave.draining', 'standby.blocked')
+  );
 }
 
 function isAbout({ command, on }: Step, node: string): boolean {

@@ -13,7 +13,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
-import { causeOf, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
+import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
@@ -59,7 +59,7 @@ function explainState(given: Case): Finding {
   if (owner === 0) return waiting(given);
   if (state === 'started') return running(given, where);
   const waits = given.explained?.waits ?? undefined;
-  const because = waits === undefined ? [entry.why] : [entry.why, waits];
+  const because = waits === undefined ? [reasonOf(entry)] : [reasonOf(entry), waits];
   return { is: `is ${state}${where}`, since: entry.since, because, next: [] };
 }
 

@@ -30,6 +30,11 @@ export function byOperator(command: string): Pick<ServiceEntry, 'why' | 'cause'>
   return { why, cause: { of: why, command } };
 }
 
+/** The reason for display. An operator's command is stored in a terse form that released daemons match. */
+export function reasonOf({ why, cause }: Pick<ServiceEntry, 'why' | 'cause'>): string {
+  return cause?.of === why && cause.command !== undefined ? `${cause.command} requested by an operator` : why;
+}
+
 /** Why a service without a node needs one, as text and as data. */
 export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
   readonly cause: string;
@@ -83,7 +88,7 @@ export function contradiction(entry: ServiceEntry): string | undefined {
     case 'uninitialized':
     case 'stopped':
     case 'disabled':
-      return entry.owner === 0 ? undefined : `recorded as ${entry.state}, but owned by node ${entry.owner}`;
+      return entry.owner === 0 ? undefined : `recorded as ${entry.state}, but still has an owner`;
     case 'starting':
     case 'started':
     case 'checking':

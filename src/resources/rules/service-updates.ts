@@ -109,7 +109,7 @@ export function partsReported(_: Context, { partial }: EventOf<'parts'>): Patch 
 
 export function migrating(_: Context, event: EventOf<'migrate'>): Patch {
   const by = event.why === undefined ? 'operator' : 'picket';
-  const why = event.why ?? 'operator: migrate';
+  const why = event.why ?? 'requested by an operator';
   return { migration: { to: event.target, by, since: event.by.now, why }, why };
 }
 
@@ -343,7 +343,7 @@ export function cleanedUp(entry: Context): Patch {
     lastOwner: entry.owner === 0 ? entry.lastOwner : entry.owner,
     after: undefined,
     target: 0,
-    why: `operator: disable (was: ${entry.why})`,
+    why: `requested by an operator (was: ${entry.why})`,
   };
 }
 
@@ -406,7 +406,7 @@ function died(event: EventOf<'migrated'>): string {
 }
 
 function whatFollows(entry: Context, event: MachineEvent): readonly [detail: string, consequence: string] {
-  if (entry.after === 'disable') return ['; disabled', ''];
+  if (entry.after === 'disable') return ['', ''];
   if (entry.after === 'stop') return [' by an operator', ''];
   if (entry.frozen) {
     if (event.by.maintenance === true) return ['', '; maintenance: stays stopped until maintenance ends'];

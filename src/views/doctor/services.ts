@@ -3,8 +3,9 @@
 import type { MemberDiagnostics } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { by } from '#src/conditions/format.ts';
-import { withoutRemedy } from '#src/conditions/legacy.ts';
+import { waitsOf, withoutRemedy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
 import { stuckText } from '../status/services.ts';
 import { type Finding, FORGOTTEN, type Well } from './finding.ts';
 
@@ -25,7 +26,8 @@ export function strayFindings(node: string, { strays = [], status }: MemberDiagn
   });
 }
 
-function findingsFor(service: ServiceStatus, { view, at }: StatusDocument): readonly Finding[] {
+function findingsFor(service: ServiceStatus, status: StatusDocument): readonly Finding[] {
+  const { at } = status;
   const { id, state, owner, since, why, steps = [], unsteady, frozen, partial = [] } = service;
   const about = { area: 'services', nodes: owner === null ? [] : [owner], since } as const;
   const found: Finding[] = [];
@@ -40,8 +42,7 @@ function findingsFor(service: ServiceStatus, { view, at }: StatusDocument): read
   } else if (unsteady !== undefined) {
     const { node, count, why: cause } = unsteady;
     const text = `${id} keeps failing on ${node} (${count} times): ${cause}`;
-    const canMove = (view?.members.length ?? 0) > 1 && service.only === undefined;
-    const steps = [picket(canMove ? 'relocate' : 'explain', id)];
+    const steps = [flappingRemedy(service, status)];
     found.push({ ...about, nodes: [node], since: unsteady.since, severity: 'error', text, steps });
   } else if (state === 'disabled' && at - since > FORGOTTEN) {
     add('warning', `${id} is disabled: ${why}`, 'enable');
@@ -61,6 +62,16 @@ function findingsFor(service: ServiceStatus, { view, at }: StatusDocument): read
     found.push({ ...rest, ...when, severity: 'warning', text, steps: [picket('thaw', id)] });
   }
   return found;
+}
+
+/** The command that `picket status` suggests, unless that would only take the service down. */
+function flappingRemedy({ id, owner, only }: ServiceStatus, status: StatusDocument): Step {
+  const wait = waitsOf(status).find(({ service }) => service === id);
+  if (wait !== undefined)
+    return wait.steps.find(({ command }) => command[1] !== 'disable') ?? picket('explain', id);
+  if (owner === null) return picket('enable', id);
+  const canMove = (status.view?.members.length ?? 0) > 1 && only === undefined;
+  return picket(canMove ? 'relocate' : 'explain', id);
 }
 
 export function healthyServices(status: StatusDocument): readonly Well[] {

@@ -3,7 +3,7 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, type Outline, outline } from '#src/conditions/catalog.ts';
-import { firstOf } from '#src/conditions/format.ts';
+import { firstOf, mentions } from '#src/conditions/format.ts';
 import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
@@ -80,7 +80,7 @@ function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: 
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
   const stop = picket('test', 'stop', id);
-  const fix = `stop its remaining resources by running ${commandLine(stop)} on each affected node. Then, ${condition && conditionText(condition)}, run: ${steps.map(commandLine).join('; ')}`;
+  const fix = `${first.state === 'failed' ? 'fix the cause, and ' : ''}stop its remaining resources by running ${commandLine(stop)} on each affected node. Then, ${condition && conditionText(condition)}, run: ${steps.map(commandLine).join('; ')}`;
   return {
     severity: 'CRITICAL',
     title: stuckText(first),
@@ -96,12 +96,15 @@ function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: 
 function conditionProblem({ first, others }: ProblemGroup<Condition>, status: StatusDocument): Problem {
   const { at } = status;
   const until = first.until ?? at;
-  // A released daemon, and a warning that a peer published in the ledger, provide the complete text but not its parts.
-  const hasFacts = status.conditions !== undefined && first.reportedBy === undefined;
+  const { reportedBy } = first;
+  // A released daemon provides the complete text but not its parts, also in the warnings that it stores in the ledger.
+  const hasFacts =
+    status.conditions !== undefined &&
+    (reportedBy === undefined || (first.cause ?? first.ends) !== undefined);
   const { title, cause, impact }: Outline = hasFacts ? outline(first) : { title: first.text };
   return {
     severity: severityOf(first, status),
-    title,
+    title: reportedBy === undefined || mentions(title, reportedBy) ? title : `${reportedBy}: ${title}`,
     details: [
       ['Also:', firstOf(others, MAX_NAMES)],
       ['Cause:', cause],

@@ -1,6 +1,7 @@
 /** Services in `failed` and `error`: every member verifies an operator's claim that nothing is still running. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import { type CopiesDeps, findCopies } from '#src/cluster/services/copies.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
@@ -122,4 +123,20 @@ test('a command that an error suggests is accepted verbatim', async () => {
   const there = await give(world, 'enable', { service: 'disk' });
   expect([there.code, typed(there)]).toEqual(['RUN', ['picket relocate service:disk']]);
   expect(await give(world, 'relocate', { service: 'disk' })).toMatchObject({ code: 'SUCCESS' });
+});
+
+test('a service that is partly running after a failed stop is reported as running', async () => {
+  const probe = {
+    kind: 'done',
+    ok: true,
+    state: 'may-run',
+    reason: 'ip not-running, unit running',
+    active: true,
+  };
+  const deps = { perform: async () => probe, members: [1], clock: { after: () => () => {} } };
+  const copies = await findCopies(
+    { ...deps, over: new AbortController().signal } as unknown as CopiesDeps,
+    WEB,
+  );
+  expect(copies).toEqual({ running: [1], unclear: [] });
 });

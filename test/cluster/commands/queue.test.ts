@@ -116,7 +116,7 @@ describe('commands on a service', () => {
     expect(await asked(world, give(world, 'freeze', 2), 1_000)).toMatchObject({
       code: 'AGAIN',
       message: expect.stringMatching(
-        /^service:a is in state failed: stop failed on node1: .*; first fix the cause; then stop its remaining resources on node1 .*, then run: picket disable service:a;/,
+        /^service:a is in state failed: stop failed on node1: .*\. Fix the cause, stop its remaining resources on node1 .*, then run: picket disable service:a;/,
       ),
     });
   });

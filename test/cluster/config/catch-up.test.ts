@@ -162,7 +162,7 @@ describe('a cluster that starts', () => {
     expect(activeResources(world, ['service:web'])).toEqual({ 'service:web@1': 'httpd=2 ip=1' });
   });
 
-  test('with one node and a newer file shows how to apply its fence device passwords', async () => {
+  test('with one node and a newer file does not suggest another restart', async () => {
     const world = await runningCluster(PLAN);
     for (const host of world.hosts) host.powerOff();
     file(world, 1, nextVersion(world.config, 2, changed(world.config)));
@@ -174,7 +174,7 @@ describe('a cluster that starts', () => {
     );
     expect(statusOf(world, 1).warnings).toContainEqual(
       expect.stringMatching(
-        /until the cluster has formed again\. To apply .* fence device passwords now, run: picket restart-daemon\. .* picket config push /,
+        /until the cluster has formed again\. Its .* fence device passwords are already in use\. .* picket config push /,
       ),
     );
   });

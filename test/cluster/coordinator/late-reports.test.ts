@@ -24,6 +24,7 @@ function coordinatorOf(number: number) {
   const rpc = createClusterRpc({
     self: member(1),
     membership: never,
+    nodeName: never,
     orderExecutor: never,
     coordinator: () => coordinator,
     command: never,

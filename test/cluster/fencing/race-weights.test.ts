@@ -43,7 +43,7 @@ describe('of two nodes', () => {
     expect(race(first, owners).place).toBe('first');
     expect(race(3 - first, owners)).toMatchObject({
       place: 'second',
-      why: expect.stringContaining('yielding to the peer'),
+      why: expect.stringMatching(/^node\d has the /),
     });
   });
 

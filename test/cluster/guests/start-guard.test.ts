@@ -69,7 +69,7 @@ test.each([
   [{ state: 'stopped', frozen: true }, /picket thaw service:disk, then picket enable/],
   [
     { state: 'failed', owner: 2 },
-    /it is in the failed state \(because; first fix the cause; then stop its remaining resources on node2 .*, then run: picket disable service:disk;/,
+    /it is in the failed state \(because\. Fix the cause, stop its remaining resources on node2 .*, then run: picket disable service:disk;/,
   ],
   [
     { state: 'started', owner: 2, frozen: true },

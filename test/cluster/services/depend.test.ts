@@ -163,7 +163,7 @@ describe('a service with a hard dependency', () => {
       expect.stringContaining(`${DISK} will stop after ${GUEST} (failed: clean up`),
     );
     expect(waits).toContainEqual(
-      expect.stringContaining(`the services that depend on it have stopped; ${GUEST}: first fix the cause`),
+      expect.stringContaining(`the services that depend on it have stopped; ${GUEST}: fix the cause`),
     );
     world.services.cleanUp(GUEST, 1);
     await order(world, { verb: 'disable', service: 'guest' });

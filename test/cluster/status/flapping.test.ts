@@ -34,7 +34,9 @@ test('failures on a previous node are no longer reported after the service has m
   let wasReported = false;
   while (!world.where(WEB).includes(2)) {
     await dies(world, [1], 300);
-    wasReported ||= statusOf(world, 2).waits.some(({ what }) => what.includes('keeps failing: on node1'));
+    wasReported ||= statusOf(world, 2).waits.some(({ what }) =>
+      /keeps failing: .* times on node1/.test(what),
+    );
   }
   expect(wasReported).toBe(true);
   await world.until('node 1 has heard', () => serviceOn(world, 1, WEB).owner === 'node2');
@@ -61,7 +63,7 @@ test('a service that keeps failing everywhere is restarted once a minute, and ev
     expect(serviceOn(world, node, WEB)).toMatchObject({ unsteady: { count: expect.any(Number) } });
     const [wait] = statusOf(world, node).waits;
     expect(wait?.what).toMatch(
-      /service:web keeps failing: on every node, it has failed \d+ times, most recently/,
+      /service:web keeps failing: sim:web: .* \(failed \d+ times on every node, most recently/,
     );
     expect(wait?.steps).toMatchObject([{ command: ['picket', 'disable', WEB] }]);
   }
@@ -98,7 +100,7 @@ test('a service that failed on all eligible nodes shows when it is retried', asy
   world.services.crash(WEB, 1);
   await world.run(20_000);
   const waits = [1, 2].flatMap((node) => statusOf(world, node).waits);
-  const what = 'service:web failed to start: on node1 and node2: sim:web: simulated start failure';
+  const what = 'service:web failed to start: sim:web: simulated start failure (on node1 and node2)';
   const correct =
     'if the settings for the service in /etc/picket/cluster.xml are wrong, correct them, increase config_version, and run: picket config push /etc/picket/cluster.xml';
   const remedies = `correct the cause, then retry immediately with: picket enable service:web; or, ${correct}; or, to stop retrying, run: picket disable service:web`;

@@ -7,7 +7,7 @@ import {
   warningsRecord,
 } from '#src/cluster/ledger/warning-records.ts';
 import { publishedByPeers } from '#src/cluster/status/warnings.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition, outline } from '#src/conditions/catalog.ts';
 
 const OWN = [
   condition('daemon.restarting', { node: 'n2', count: 4, since: 5 }),
@@ -46,4 +46,18 @@ test.each([
 test('released peers find the subject that they match, and their copy needs no update', () => {
   expect(CURRENT.warnings[0]?.subject).toBe('restarts of n2');
   expect(sameWarnings(CURRENT.warnings, readWarnings(JSON.stringify(RELEASED))?.warnings ?? [])).toBe(true);
+});
+
+test("a peer's warning keeps its cause, impact and remedies", () => {
+  const [disk, journal] = seenByPeer(
+    warningsRecord([
+      condition('ledger.write-failed', { node: 'n2', cause: 'disk full' }),
+      condition('journal.write-failed', { cause: 'read-only' }),
+    ]),
+  );
+  expect(disk).toMatchObject({ cause: 'disk full', ends: [{ manual: true, steps: [{ on: 'n2' }] }] });
+  expect(journal && outline(journal)).toMatchObject({
+    cause: 'read-only',
+    impact: 'no services start on n2',
+  });
 });

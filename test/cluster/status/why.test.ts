@@ -63,6 +63,13 @@ describe('a lost node that cannot be fenced', () => {
     return world;
   }
 
+  test('starting its service fails, and names the fence that the service is waiting for', async () => {
+    const world = await lost();
+    const result = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'web' }));
+    expect(result).toMatchObject({ code: 'FENCE', steps: [{ command: ['picket', 'why', 'node2'] }] });
+    expect(result.message).toContain(`${WEB} is waiting for node2 to be fenced`);
+  });
+
   test('its service is in an unknown state, not down, and shows the successor and the fence error', async () => {
     const world = await lost();
     const answer = await why(world, 1, 'web');
@@ -304,7 +311,7 @@ test('a flapping service shows the number of failures and the last reason', asyn
   await world.until('it runs', () => serviceOn(world, 1, WEB).state === 'started');
   const answer = await why(world, 1, 'web');
   expect(answer.is).toBe('keeps failing on node2');
-  expect(causes(answer)).toMatch(/^it has failed 3 times: sim:web/);
+  expect(causes(answer)).toMatch(/^sim:web: .* \(failed 3 times\)$/);
   expect(proposed(answer)).toEqual([`picket relocate ${WEB} node1`, `picket disable ${WEB}`]);
   expect(await type(world, proposed(answer)[0])).toBe('SUCCESS');
 });
@@ -350,4 +357,40 @@ test('an unknown name lists the closest matches, or all valid names', async () =
   expect(await messageFor('wbe')).toMatch(/Did you mean service:web\?$/);
   expect(await messageFor('nod2')).toMatch(/Did you mean node2\?$/);
   expect(await messageFor('printer')).toMatch(/Valid names: node1, node2, service:web, service:db$/);
+});
+
+test('a healthy member has no cause, and a member whose shutdown is blocked names the failed stop', async () => {
+  const world = await runningCluster(PLAN);
+  expect((await why(world, 1, 'node2')).because).toEqual([]);
+  world.services.behave(WEB, 2, { stop: 'fail' });
+  world.apply({ kind: 'leave', node: 2 });
+  await world.until('the leave is blocked', () =>
+    statusOf(world, 1).waits.some(({ what }) => what.includes('cannot leave')),
+  );
+  const answer = await why(world, 1, 'node2');
+  expect(causes(answer)).toContain(
+    `node2 cannot leave the cluster because ${WEB} cannot be moved: stop failed`,
+  );
+  expect(answer.next[0]?.text).toMatch(/^fix the cause, stop its remaining resources on node2 /);
+});
+
+test.each([
+  [
+    '/bin/cat /etc/picket/fence-bmc-node2.passwd',
+    'correct it in /etc/picket/fence-bmc-node2.passwd on every node',
+  ],
+  ['echo hunter2', 'correct the password_script of the fence device'],
+])('a failed fence names the source of a password that comes from %s', async (script, advice) => {
+  const world = await runningCluster(PLAN);
+  for (const { devices } of world.config.nodes.flatMap(({ fence }) => fence))
+    for (const { attributes } of devices) Object.assign(attributes, { password_script: script });
+  world.power.setMode(2, 'wrong-password');
+  world.apply({ kind: 'power-off', node: 2 });
+  await world.until('its fence has failed', () =>
+    statusOf(world, 1).fences.some(({ attempts }) => attempts > 0),
+  );
+  for (const shown of [statusOf(world, 1).waits, (await why(world, 1, 'node2')).next]) {
+    expect(JSON.stringify(shown)).toContain(advice);
+    expect(JSON.stringify(shown)).not.toContain('hunter2');
+  }
 });

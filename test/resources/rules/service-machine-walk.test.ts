@@ -133,7 +133,7 @@ const IGNORED: Readonly<Record<ServiceState, readonly ServiceEvent['type'][]>> =
   error: ['start', ...FROM_AN_OWNER, 'reported', 'changed'],
 };
 
-const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'operator: migrate' } as const;
+const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'requested by an operator' } as const;
 
 /** All entries of a state that differ in a field that affects transitions. */
 function variants(state: ServiceState): readonly ServiceEntry[] {

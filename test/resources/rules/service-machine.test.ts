@@ -200,7 +200,7 @@ describe('a failed stop', () => {
   it('is resolved when an operator disables the service, and the record names the operator', () => {
     const { entry: now } = applyEvents(entry('failed', { why: 'stop failed' }), [disable]);
     expect(now).toMatchObject({ state: 'disabled', owner: 0, lastOwner: 1 });
-    expect(now.why).toBe('operator: disable (was: stop failed)');
+    expect(now.why).toBe('requested by an operator (was: stop failed)');
   });
 
   it('is not forgotten because the node reports it stopped later', () => {
@@ -424,7 +424,7 @@ describe('the record of a service', () => {
 
   it('that is inconsistent is an error and does not allow a start', () => {
     const odd = entry('stopped', { owner: 2 });
-    expect(contradiction(odd)).toBe('recorded as stopped, but owned by node 2');
+    expect(contradiction(odd)).toBe('recorded as stopped, but still has an owner');
     expect(applyEvents(odd, [start(1)])).toMatchObject({ entry: { state: 'error', owner: 2 }, orders: [] });
     expect(applyEvents(entry('started', { owner: 0 }), [died(0)]).entry.state).toBe('error');
   });

@@ -4,7 +4,7 @@ import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/servic
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { applyEvents, entry, NOW, resource, service } from '#test/resources/service-samples.ts';
 
-const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'operator: migrate' } as const;
+const TO_2 = { to: 2, by: 'operator', since: NOW, why: 'requested by an operator' } as const;
 const migrate = (target: number): ServiceEvent => ({ type: 'migrate', target });
 const ended = (outcome: MigrationOutcome, reason = ''): ServiceEvent => ({
   type: 'migrated',

@@ -54,7 +54,7 @@ function fileFindings(node: string, { path, problems, key, config }: CheckedFile
   // This host cannot determine whether the other nodes have a key.
   const isNew = other !== undefined && key.steps.length === 0;
   const more = isNew
-    ? `; if this is a new cluster and no node has a key yet, generate one: picket keygen ${auth}`
+    ? `. If no node has a key yet, generate one with picket keygen ${auth}. Otherwise, copy it from ${other}`
     : '';
   return [keyFinding(node, { ...key, summary: `${key.summary}${more}` }, asStep(copy, node)), ...found];
 }
