@@ -58,7 +58,7 @@ export interface DrbdConnection {
 }
 
 export interface DrbdResync {
-  /** DRBD's replication state, such as `SyncTarget`, `SyncSource`, `PausedSyncT` or `VerifyS`. */
+  /** DRBD's replication state, such as `SyncTarget`, `SyncSource` or `PausedSyncT`. */
   readonly state: string;
   /** Progress in percent. Undefined if DRBD did not report it. */
   readonly done: number | undefined;

@@ -40,6 +40,11 @@ export function connectionState(
   return state === 'Connected' && (peerRole === 'Unknown' || agreed.length < volumes) ? 'Connecting' : state;
 }
 
+/** Whether a volume in this replication state is being resynced. `drbdadm verify` only compares the copies. */
+export function isResync(replication: string): boolean {
+  return !['Established', 'Off', 'VerifyS', 'VerifyT'].includes(replication);
+}
+
 /** A resync that makes no progress for this long requires an operator. */
 const STALLED_S = 60;
 

@@ -13,7 +13,7 @@ import type {
   DrbdResync,
   Millis,
 } from '#src/host/ports.ts';
-import { connectionState } from './condition.ts';
+import { connectionState, isResync } from './condition.ts';
 import { parseStatusText } from './status-text.ts';
 
 const USUAL_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
@@ -209,8 +209,9 @@ function connection(fields: Fields, volumes: number): DrbdConnection {
 
 function resync(device: Fields): readonly DrbdResync[] {
   const state = device['replication-state'];
-  const done = device['percent-in-sync'];
-  if (typeof state !== 'string' || state === 'Established' || state === 'Off') return [];
+  // `percent-in-sync` refers to the whole volume, so it starts near 100 in a partial resync.
+  const done = device['percent-resync-done'] ?? device['percent-in-sync'];
+  if (typeof state !== 'string' || !isResync(state)) return [];
   return [{ state, done: typeof done === 'number' ? done : undefined }];
 }
 

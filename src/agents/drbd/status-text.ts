@@ -14,7 +14,7 @@
  * list a StandAlone connection at all.
  */
 import type { DrbdConnection, DrbdResource, DrbdResync } from '#src/host/ports.ts';
-import { connectionState } from './condition.ts';
+import { connectionState, isResync } from './condition.ts';
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 type ConnectionDraft = Draft<Omit<DrbdConnection, 'peerDisks' | 'resyncs'>> & {
@@ -27,7 +27,6 @@ type ResourceDraft = Draft<Omit<DrbdResource, 'disks' | 'connections'>> & {
   readonly connections: ConnectionDraft[];
 };
 
-const IN_STEP = 'Established';
 /** `replication:Off` is never printed. Such a volume is omitted, or shows a disk state that outlasts a connection. */
 const REMEMBERED: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent', 'DUnknown']);
 
@@ -55,10 +54,10 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
     const peerDisk = fields.get('peer-disk');
     const peer = resource.connections.at(-1);
     if (peer === undefined || peerDisk === undefined) continue;
-    const state = fields.get('replication') ?? (REMEMBERED.has(peerDisk) ? 'Off' : IN_STEP);
+    const state = fields.get('replication') ?? (REMEMBERED.has(peerDisk) ? 'Off' : 'Established');
     peer.peerDisks.push(peerDisk);
     peer.replication.push(state);
-    if (state !== IN_STEP && state !== 'Off')
+    if (isResync(state))
       peer.resyncs = [...(peer.resyncs ?? []), { state, done: percent(fields.get('done')) }];
   }
   return resources.map((resource) => ({

@@ -1,5 +1,6 @@
 /** Parsing of both output formats of `drbdsetup status`. */
 import { describe, expect, test } from 'vitest';
+import { faultOf, resyncDone } from '#src/agents/drbd/condition.ts';
 import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
@@ -95,7 +96,31 @@ describe('text output', () => {
   );
 });
 
+describe.each(['VerifyS', 'VerifyT'])('an online verification (%s)', (state) => {
+  const device = { 'replication-state': state, 'peer-disk-state': 'UpToDate', 'percent-resync-done': 17.16 };
+  const text = `r0 role:Primary\n  disk:UpToDate\n  n1 role:Secondary\n    replication:${state} peer-disk:UpToDate done:17.21\n`;
+
+  test.each([
+    ['text', parseStatusText(text)],
+    ['JSON', parseStatusJson(json9({}, { peer_devices: [device] }))],
+  ])('is not a resync in the %s output', (_, resources) => {
+    expect(resources?.map((resource) => faultOf(resource))).toEqual([undefined]);
+  });
+});
+
 describe('--json', () => {
+  test('the progress of a resync refers to the data to copy, not to the whole volume', () => {
+    const device = {
+      'replication-state': 'SyncSource',
+      'peer-disk-state': 'Inconsistent',
+      'percent-in-sync': 99.5,
+    };
+    const done = (more: object) =>
+      parseStatusJson(json9({}, { peer_devices: [{ ...device, ...more }] }))?.map(resyncDone);
+    expect(done({ 'percent-resync-done': 4.2 })).toEqual([4.2]);
+    expect(done({})).toEqual([99.5]);
+  });
+
   test('connected and suspended', () => {
     const data = { name: 'data', role: 'Primary', suspended: [], disks: ['UpToDate'] };
     const alpha = { ...peer, name: 'alpha', peerId: 0, peerDisks: ['UpToDate'] };
