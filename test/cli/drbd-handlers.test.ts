@@ -1,7 +1,7 @@
 /** The DRBD handlers, called as DRBD calls them: with only its variables in the environment. DRBD acts on the exit code. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -150,6 +150,21 @@ test('the daemon is notified after a resync, and a failure does not block DRBD',
     code: 0,
     stderr: expect.stringContaining('picketd is not running'),
   });
+});
+
+test('the post-resync handler exits before the daemon is notified, because DRBD 9 blocks writes until then', async () => {
+  const home = await tempDirectory();
+  await mkdir(`${home}/bin`);
+  await copyFile(`${BIN}/picket-drbd-unfence-peer`, `${home}/bin/handler`);
+  await writeFile(
+    `${home}/bin/node`,
+    `#!/bin/sh\nuntil [ -e ${home}/exited ]; do sleep 0.05; done\ntouch ${home}/notified\n`,
+    { mode: 0o755 },
+  );
+  const child = spawn('sh', [`${home}/bin/handler`], { env: ENV_84, stdio: 'ignore' });
+  expect(await once(child, 'exit')).toEqual([0, null]);
+  await writeFile(`${home}/exited`, '');
+  await expect.poll(() => readdir(home)).toContain('notified');
 });
 
 /** Seconds since this host's boot. */

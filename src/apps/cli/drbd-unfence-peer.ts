@@ -1,7 +1,7 @@
 /**
  * `picket-drbd-unfence-peer`: DRBD's handler after a resync (unfence-peer, after-resync-target). There is nothing to
- * undo after a fence, so it only notifies the daemon to keep the log and the status accurate. It always exits with 0
- * within seconds, so that DRBD does not have to wait.
+ * undo after a fence, so it only notifies the daemon to keep the log and the status accurate. The script in bin/ runs it
+ * in the background.
  */
 import { createControlClient } from '#src/api/client.ts';
 import { drbdCall } from './drbd-environment.ts';
