@@ -61,6 +61,14 @@ export function judgeUnit(state: UnitState, isProbe = false): MonitorResult {
   }
 }
 
+/** Whether the unit is stopping, or is between the stop and the start of a restart. */
+export function isCycling({ ActiveState, Job }: UnitState): boolean {
+  return (
+    ActiveState === 'deactivating' ||
+    ((ActiveState === 'inactive' || ActiveState === 'failed') && Number(Job) > 0)
+  );
+}
+
 function whyDown(name: string, state: UnitState): string {
   if (state.LoadState === 'not-found') return `${name} does not exist on this node`;
   if (state.LoadState === 'masked') return `${name} is masked`;

@@ -12,7 +12,7 @@ import { attribute } from './mapped/attribute-kinds.ts';
 import { catchHostError, failed } from './outcome-messages.ts';
 import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
-import { judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
+import { isCycling, judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
 import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
 const TIMING: AgentTiming = {
@@ -84,7 +84,11 @@ async function stop(operation: Operation, unit: string): Promise<OperationResult
 }
 
 async function monitor(operation: Operation, unit: string): Promise<MonitorResult> {
-  const found = await judge(operation, unit);
+  const state = await show(operation, unit);
+  // Recovery would cancel the `systemctl restart` of a package upgrade. If the unit stays down, the next monitor fails.
+  if (operation.probe !== true && typeof state !== 'string' && isCycling(state))
+    return { status: 'degraded', reason: `systemd is stopping or restarting ${unit}` };
+  const found = judgeState(operation, state);
   await updatePermit(operation, unit, found);
   if (operation.probe === true) return found;
   // This also covers a unit that an earlier release of Picket started.
@@ -120,7 +124,10 @@ async function stopUnit(operation: Operation, unit: string): Promise<OperationRe
 }
 
 async function judge(operation: Operation, unit: string): Promise<MonitorResult> {
-  const state = await show(operation, unit);
+  return judgeState(operation, await show(operation, unit));
+}
+
+function judgeState(operation: Operation, state: UnitState | string): MonitorResult {
   return typeof state === 'string' ? { status: 'unknown', reason: state } : judgeUnit(state, operation.probe);
 }
 

@@ -1,6 +1,6 @@
 /** The `systemd` type against a real systemd. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
+import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
 import { judgeUnit, parseSpan, parseUnit } from '#src/agents/systemd-unit.ts';
 import { createUnitGuard } from '#src/agents/unit-guard.ts';
@@ -92,11 +92,30 @@ describe('a unit', () => {
     await init.write('slow.service', ['[Service]', 'ExecStart=/bin/sleep 1000', 'ExecStop=/bin/sleep 1000']);
     await systemd.start(of('slow'));
     expect(await systemd.stop(of('slow', {}, 3_000))).toMatchObject({ ok: false, timedOut: true });
-    expect(await systemd.monitor(of('slow'), 0)).toEqual({
+    expect(await systemd.monitor({ ...of('slow'), probe: true }, 0)).toEqual({
       status: 'failed',
       reason: 'systemd is stopping slow.service',
     });
     await init.run('systemctl', 'kill', '--signal=KILL', 'slow.service');
+  });
+
+  it('that an upgrade restarts does not fail while it is stopping', async () => {
+    await init.write('upgraded.service', [
+      ...['[Service]', 'ExecStart=/bin/sleep 1000'],
+      'ExecStop=/bin/sh -c "until [ -e /run/upgraded ]; do sleep 0.1; done"',
+    ]);
+    const monitor = (): Promise<MonitorResult> => systemd.monitor(of('upgraded'), 0);
+    await systemd.start(of('upgraded'));
+    await init.run('systemctl', 'restart', '--no-block', 'upgraded.service');
+    await expect.poll(() => init.run('systemctl', 'is-active', 'upgraded.service')).toBe('deactivating');
+    expect(await monitor()).toEqual({
+      status: 'degraded',
+      reason: 'systemd is stopping or restarting upgraded.service',
+    });
+    await init.run('touch', '/run/upgraded');
+    await expect.poll(monitor).toEqual({ status: 'running', reason: '' });
+    await init.run('systemctl', 'stop', 'upgraded.service');
+    expect(await monitor()).toEqual({ status: 'not-running', reason: '' });
   });
 
   it('that leaves a process behind is not stopped', async () => {
