@@ -55,7 +55,7 @@ const plans = Array.from(
   { length: numbers.guests },
   (_, index) => [`g${index + 1}`, { home: 'n1' }] as const,
 );
-const hosts = await createGuestHosts(Object.fromEntries(plans), '', await installed());
+const hosts = await createGuestHosts(Object.fromEntries(plans), { picket: await installed() });
 try {
   const quiet = await idle(hosts);
   if (flags.busy) keepBusy();

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { type Ran, runCli } from '#test/cli/run-cli.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
+import { type Settings, TOLERANT } from './settings.ts';
 
 interface Fixture {
   readonly cluster: TestCluster;
@@ -24,8 +25,8 @@ const STATES = {
   connected: 'r0 role:Primary\n  disk:UpToDate\n  peer role:Secondary\n    peer-disk:UpToDate\n',
 };
 
-async function fixture(): Promise<Fixture> {
-  const cluster = await createCluster({ fenceTimeout: '2s' });
+async function fixture(settings: Settings = {}): Promise<Fixture> {
+  const cluster = await createCluster({ fenceTimeout: '2s', ...settings });
   const directory = `${cluster.directory}/drbd`;
   await mkdir(directory);
   // The file is replaced atomically, because a concurrent reader would otherwise find no resource.
@@ -59,7 +60,8 @@ async function fixture(): Promise<Fixture> {
 }
 
 test('a dead peer is fenced once, and the handlers of both resources report it', async () => {
-  const { cluster, kernel, handler } = await fixture();
+  // An agent that timed out would be run a second time.
+  const { cluster, kernel, handler } = await fixture({ fenceTimeout: '15s' });
   await kernel('frozen');
   await cluster.cutPower('n2');
   const ran = await Promise.all([handler('r0'), handler('r1')]);
@@ -69,7 +71,8 @@ test('a dead peer is fenced once, and the handlers of both resources report it',
 });
 
 test('no node is fenced if DRBD reconnects while the handler waits', async () => {
-  const { cluster, n1, kernel, handler } = await fixture();
+  // The time that DRBD has to reconnect depends on deadtime.
+  const { cluster, n1, kernel, handler } = await fixture({ heartbeat: TOLERANT });
   await kernel('frozen');
   const ran = handler();
   await n1.event('drbd.lost');

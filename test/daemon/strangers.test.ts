@@ -66,14 +66,19 @@ function expectQuietSince(daemon: Daemon, from: number): void {
 }
 
 test('garbage on the ports of a running pair causes only two log lines', async () => {
-  const cluster = await createCluster();
+  // A late heartbeat would be logged too.
+  const cluster = await createCluster({
+    heartbeat: 'keepalive="200ms" warntime="10s" deadtime="15s" initdead="20s"',
+  });
   const [n1, n2] = await cluster.startPair();
   const before = await running(cluster);
   for (const daemon of [n1, n2]) await daemon.logged('picketd is ready');
   const lines = [n1.log().length, n2.log().length] as const;
   await openSessions(cluster);
   await throwGarbage(cluster);
-  await n1.logged('rejecting datagrams from an address that is not in cluster.xml', lines[0]);
+  for (const [index, daemon] of [n1, n2].entries())
+    await daemon.logged('rejecting datagrams from an address that is not in cluster.xml', lines[index]);
+  await n1.logged('rejecting datagrams from n2', lines[0]);
   await n2.logged('rejecting datagrams from n1', lines[1]);
   // Commands and sessions keep working.
   expect(await n2.client.service({ verb: 'freeze', service: 'service:a' })).toMatchObject({
@@ -126,7 +131,9 @@ async function record(cluster: TestCluster, count: number): Promise<readonly Uin
 test.skipIf(process.getuid?.() !== 0)(
   'recorded heartbeats neither disturb a pair nor keep a dead node alive',
   async () => {
-    const cluster = await createCluster();
+    const cluster = await createCluster({
+      heartbeat: 'keepalive="200ms" warntime="4s" deadtime="5s" initdead="20s"',
+    });
     const [n1, n2] = await cluster.startPair();
     const before = await running(cluster);
     const recording = await record(cluster, 20);
@@ -159,7 +166,8 @@ test.skipIf(process.getuid?.() !== 0)(
       over = true;
       await replaying;
     }
-    expect(await cluster.powerCommands()).toEqual(['off n2']);
+    // The power-on may already have followed.
+    expect((await cluster.powerCommands()).filter((call) => call !== 'on n2')).toEqual(['off n2']);
     expect((await n1.status()).nodes[1]).toMatchObject({ standing: 'fenced', peer: 'dead' });
   },
 );

@@ -15,6 +15,7 @@ test('a bridge whose uplink has no carrier is unhealthy', { timeout: 120_000 }, 
   const [n1] = await Promise.all(lab.nodes.map((node) => hosts.boot(node)));
   if (n1 === undefined) throw new Error('the lab has no nodes');
   await startedOn(n1, 'n2', 'web');
+  await Promise.all([hosts.witnessedOn('n2', 'web'), hosts.witnessedOn('n1', 'base')]);
 
   await lab.exec('n2', ['ip', 'link', 'set', 'pkwall', 'down']);
   const own = await lab.exec('n2', ['cat', '/sys/class/net/brv/carrier']);

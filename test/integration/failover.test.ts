@@ -56,6 +56,8 @@ test('a fenced node rejoins without taking services back', { timeout: 120_000 },
     60_000,
   );
   await hosts.together('n1');
+  await hosts.together('n2');
+  await hosts.witnessedOn('n1', 'web');
   expect((await hosts.status('n2')).services.map(({ owner }) => owner)).toEqual(['n1', 'n1']);
   expect(await hosts.witnessed('web')).toEqual(['n2', 'n1']);
 });

@@ -84,7 +84,7 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
 );
 
 // The built-in agent does not wait for the power to go off, so Picket's own status readings must suffice.
-test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
+test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 6 }, 'ipmi'))(
   'the BMC acknowledges immediately but powers off after $seconds s, $agent: no service starts in between',
   {
     timeout: 150_000,
@@ -95,12 +95,12 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 3 }, 'ipmi'))(
     await hosts.configure(1, { fence: { agent }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setSlow('n2', { off: seconds });
+    await lab.setReach('n1', 'silent');
     // The node is isolated but keeps running, so only the lab's log can show that it stopped in time.
     const cut = await lab.setFaults([
       { from: 'n1', to: 'n2' },
       { from: 'n2', to: 'n1' },
     ]);
-    await lab.setReach('n1', 'silent');
     await hosts.statusShows('n1', statusPatterns.shooting('n2', 'n1'));
     const off = await wentOff(lab, 'n2', cut);
     const fenced = await takenOver(hosts, n1, cut, 60_000);

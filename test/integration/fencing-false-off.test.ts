@@ -62,8 +62,8 @@ test(
 
     await lab.setReach('n2', 'well');
     expect(await outcome(n1, /may have restarted/)).toBe('fence.failed');
+    // The next attempt may succeed at any moment. takenOver asserts that nothing started before n2 was really off.
     await lab.setFalseOff('n2', 'never');
-    await nothingTakenOver(hosts, n1, since);
     await takenOver(hosts, n1, since, 90_000);
   },
 );
@@ -71,7 +71,7 @@ test(
 test('power_wait covers a BMC that reports "off" before the power is gone', LONG, async () => {
   const { hosts } = fixture;
   const { lab } = hosts;
-  await hosts.configure(1, { fence: { agent: IPMI.agent, power_wait: '6' }, fenceDaemon: FENCE_DAEMON });
+  await hosts.configure(1, { fence: { agent: IPMI.agent, power_wait: '9' }, fenceDaemon: FENCE_DAEMON });
   const { n1 } = await bootBoth(hosts);
   const since = Date.now();
   await lab.setSlow('n2', { off: 3 });

@@ -65,6 +65,8 @@ test.each([IPMILAN])(
     expect(others).toEqual([]);
 
     await hosts.together('n1');
+    // The first supply is enough to boot the node.
+    await until('the second supply', async () => (await ordersOf(all)).length >= 4 || undefined);
     expect(await ordersOf(all)).toEqual([
       ...['strip-0: n2 off', 'strip-1: n2 off'],
       ...['strip-0: n2 on', 'strip-1: n2 on'],

@@ -51,8 +51,8 @@ test.each([IPMI])(
       0,
       expect.stringMatching(/n2 is recorded as down: confirmed down by \S+/),
     ]);
-    const before = failures(n1, 'n2').length;
     const fenced = await takenOver(hosts, n1, killed);
+    const before = failures(n1, 'n2').length;
     expect(fenced).toMatchObject({ name: 'node.fenced', node: 'n2' });
     expect(await hosts.statusShows('n1', /n2 +fenced/)).toMatch(/confirmed down by \S+/);
     expect((await hosts.status('n1')).fences[0]).toMatchObject({ state: 'fenced', method: 'operator' });

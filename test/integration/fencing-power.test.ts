@@ -21,6 +21,8 @@ test.each([IPMILAN, IPMI])(
     expect(fenced.message).toBe('n2 is confirmed off: status read off twice on power-n2');
 
     await hosts.together('n1');
+    // The node can join before the agent that powered it on has exited.
+    await n1.wait('the power-on', ({ name }) => name === 'fence.powered-on');
     expect(await powerOrders(hosts.lab, 'n2', killed)).toEqual(['set power 0', 'set power 1']);
     expect((await hosts.lab.powerLog('n2')).map(({ what }) => what)).toEqual([
       'boot',

@@ -10,11 +10,14 @@ let hosts: GuestHosts;
 
 beforeAll(async () => {
   if (missing !== undefined) return;
-  hosts = await createGuestHosts({
-    g1: { home: 'n1', drbd: true },
-    // Its memory takes about 6 s to transfer.
-    g2: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
-  });
+  hosts = await createGuestHosts(
+    {
+      g1: { home: 'n1', drbd: true },
+      // Its memory takes about 6 s to transfer.
+      g2: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
+    },
+    { deadtime: '10s' },
+  );
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await hosts?.logs());
@@ -44,6 +47,7 @@ test.skipIf(missing)(
       expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
       await closed('g1', to, 2_000);
       await hosts.guest('g1').ticks();
+      await hosts.watch.seenOn('g1', to);
       places.push(to);
     }
     expect(hosts.watch.places('g1')).toEqual(places);
@@ -81,7 +85,8 @@ test.skipIf(missing).each(['n1', 'n2'])(
     await hosts.together();
     await hosts.started('g2');
     await hosts.guest('g2').ticks();
-    const place = hosts.watch.places('g2').at(-1) ?? '';
+    const place = (await hosts.status('n1')).services.find(({ id }) => id === 'service:g2')?.owner ?? '';
+    await hosts.watch.seenOn('g2', place);
     await hosts.started('g2', place);
     await closed('g2', place, 30_000);
     expect(await hosts.boots('g2')).toBe(1);

@@ -13,7 +13,7 @@ let hosts: GuestHosts;
 beforeAll(async () => {
   if (missing !== undefined) return;
   const plans = { g1: { home: 'n1', drbd: true }, g2: { home: 'n2', drbd: true } };
-  hosts = await createGuestHosts(plans, 'auto_failback="on" failback_delay="500ms"');
+  hosts = await createGuestHosts(plans, { rm: 'auto_failback="on" failback_delay="500ms"' });
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await hosts?.logs());
@@ -46,22 +46,22 @@ test.skipIf(missing)(
   'the host returns: the guest stays until the resync has finished, then fails back live',
   async () => {
     const { lab, drbd, watch } = hosts;
+    await watch.seenOn('g1', 'n2');
     const [boots, places] = [await hosts.boots('g1'), watch.places('g1')];
-    expect(places.at(-1)).toBe('n2');
     drbd.setResyncTime(8_000);
     await lab.setBootDelay('n1', 0);
     await hosts.boot('n1');
     await drbd.when('n1', 'g1', 'being filled', ({ resync }) => resync?.state === 'SyncTarget', 60_000);
     await hosts.together();
-    const explained = await until('the reason why it stays', async () => {
+    await until('the reason why it stays', async () => {
       const { stdout } = await hosts.picket('n2', 'explain', 'g1');
-      return stdout.includes('n1') && /resync/.test(stdout) ? stdout : undefined;
+      return stdout.includes('n1') && /resync/.test(stdout) && /g1.*\d+ %/.test(stdout) ? stdout : undefined;
     });
-    expect(explained).toMatch(/g1.*\d+ %/);
     await drbd.when('n1', 'g1', 'up to date', ({ disk }) => disk === 'UpToDate');
     expect(watch.places('g1')).toEqual(places);
     await hosts.started('g1', 'n1');
     await hosts.guest('g1').ticks();
+    await watch.seenOn('g1', 'n1');
     expect(watch.places('g1')).toEqual([...places, 'n1']);
     expect(await hosts.boots('g1')).toBe(boots);
     await hosts.neverTwice();

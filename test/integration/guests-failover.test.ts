@@ -13,6 +13,7 @@ test('a dead host is powered off before its guests start on the peer', { timeout
   await hosts.started('g1', 'n2');
   const ticked = await hosts.guest('g1').ticks();
   expect(ticked).toBeGreaterThan(reached);
+  await hosts.watch.seenOn('g1', 'n2');
 
   const off = (await lab.orders('n1')).find(({ at, order }) => at >= killed && order === 'set power 0');
   const starting = hosts

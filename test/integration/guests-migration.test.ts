@@ -11,12 +11,15 @@ let hosts: GuestHosts;
 
 beforeAll(async () => {
   if (missing !== undefined) return;
-  hosts = await createGuestHosts({
-    g1: { home: 'n1' },
-    // Its memory takes about 24 s to transfer, which leaves time to abort the migration.
-    g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '1' } },
-    g3: { home: 'n1' },
-  });
+  hosts = await createGuestHosts(
+    {
+      g1: { home: 'n1' },
+      // Its memory takes about 24 s to transfer, which leaves time to abort the migration.
+      g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '1' } },
+      g3: { home: 'n1' },
+    },
+    { deadtime: '10s' },
+  );
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await hosts?.logs());
@@ -42,7 +45,7 @@ test.skipIf(missing)('a guest migrates back and forth twenty times', { timeout: 
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
     expect((await hosts.libvirt.virsh(to, 'domstate', 'g1')).stdout.trim()).toBe('running');
-    // This gives the watch time to observe the guest there.
+    await hosts.watch.seenOn('g1', to);
     await hosts.guest('g1').ticks();
     places.push(to);
   }

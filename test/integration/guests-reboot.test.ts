@@ -64,6 +64,7 @@ async function neverInterrupted(): Promise<void> {
 async function reboot(node: string, other: string): Promise<void> {
   const { lab } = hosts;
   await guest.ticks();
+  await watch.seenOn('web', node);
   expect(await hosts.shell(node, 'systemctl is-active machine-qemu*web.scope')).toBe('active');
   await hosts.shell(node, 'systemctl reboot');
   const alone = await hosts.statusWhen(
@@ -73,6 +74,7 @@ async function reboot(node: string, other: string): Promise<void> {
   );
   expect(alone.fences).toEqual([]);
   await neverInterrupted();
+  await watch.seenOn('web', other);
   expect(watch.places('web').slice(-2)).toEqual([node, other]);
   await hosts.statusWhen(other, `${node} back`, ({ view }) => view?.members.length === 2);
   // libvirt-guests shuts down every guest that it finds. Its list may still include a guest that has just left.

@@ -3,7 +3,7 @@
  * migrated copy if that was complete, and otherwise from its disk. It never runs on both. An incomplete copy, which exits
  * 6.7 s after its source, must not be mistaken for the guest.
  */
-import { expect, test } from 'vitest';
+import { test } from 'vitest';
 import { thorough } from '#test/thorough.ts';
 import { back, MOVING, migrate, moment, other, settledOn, undisturbed } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
@@ -22,7 +22,7 @@ test(`the source dies at ${MOMENTS} moments of a migration`, { timeout: 600_000 
     await moment((whole * (part + 0.5)) / MOMENTS);
     const killed = await hosts.lab.kill(source);
     await settledOn(hosts, target, source, killed);
-    expect(hosts.watch.places('g1').at(-1)).toBe(target);
+    await hosts.watch.seenOn('g1', target);
     await moved;
     await back(hosts, source);
     source = target;

@@ -15,12 +15,14 @@ test('standby moves all guests live, and online brings them back', { timeout: 24
     await hosts.started(name, 'n2');
     await hosts.guest(name).ticks();
     expect(await hosts.boots(name)).toBe(1);
+    await hosts.watch.seenOn(name, 'n2');
     expect(hosts.watch.places(name)).toEqual(['n1', 'n2']);
   }
   expect((await hosts.libvirt.virsh('n1', 'list', '--name')).stdout.trim()).toBe('');
   expect(await control.restrict({ verb: 'online', node: 'n1' })).toMatchObject({ code: 'SUCCESS' });
   for (const name of NAMES) {
     await hosts.started(name, 'n1', 120_000);
+    await hosts.guest(name).ticks();
     expect(await hosts.boots(name)).toBe(1);
     await expect.poll(() => hosts.watch.places(name), { timeout: 30_000 }).toEqual(['n1', 'n2', 'n1']);
   }
@@ -34,6 +36,7 @@ test('a host that shuts down migrates its guests live, and is not fenced', {
   await hosts.lab.exec('n1', ['pkill', '-TERM', '-o', '-f', 'picketd']);
   for (const name of NAMES) {
     await hosts.started(name, 'n2', 120_000);
+    await hosts.guest(name).ticks();
     expect(await hosts.boots(name)).toBe(1);
     await expect.poll(() => hosts.watch.places(name), { timeout: 30_000 }).toEqual(['n1', 'n2']);
   }

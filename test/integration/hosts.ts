@@ -3,6 +3,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Events, followEvents, getStatus } from '#test/lab/control.ts';
+import { PICKET_HOME } from '#test/lab/install.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
 import {
   failoverDomain,
@@ -10,7 +11,6 @@ import {
   lastOutput,
   PASSWORD,
   picketd,
-  ROOT,
   SOCKET,
   writeCluster,
   writeKey,
@@ -52,7 +52,8 @@ export interface Hosts {
   destroy(): Promise<void>;
 }
 
-const PICKET = `${ROOT}/src/apps/cli/picket.ts`;
+/** The bundled CLI starts much faster than the sources, which matters when status must show a transient state. */
+const PICKET = `${PICKET_HOME}/bin/picket`;
 
 /** Logs the time and its host name twenty times a second. It uses only shell builtins, to keep the load low. */
 const WITNESS = `#!/bin/bash
@@ -138,9 +139,9 @@ async function createHosts(): Promise<Hosts> {
       return events;
     },
     status: async (node) => getStatus(await lab.inside(node, SOCKET)),
-    command: (...args) => [process.execPath, PICKET, '--socket', SOCKET, ...args].join(' '),
+    command: (...args) => [PICKET, '--socket', SOCKET, ...args].join(' '),
     picket: (node, ...args) =>
-      lab.exec(node, [process.execPath, PICKET, '--socket', SOCKET, ...args], {
+      lab.exec(node, [PICKET, '--socket', SOCKET, ...args], {
         timeout: 60_000,
       }),
     async statusShows(node, pattern, within) {
@@ -194,6 +195,8 @@ function alternates(lines: readonly { at: number; node: string }[]): boolean {
 export async function bootBoth(hosts: Hosts): Promise<{ readonly n1: Events; readonly n2: Events }> {
   const [n1, n2] = await Promise.all([hosts.boot('n1'), hosts.boot('n2')]);
   await Promise.all([startedOn(n1, 'n2', 'web'), startedOn(n1, 'n1', 'base')]);
+  // A process is reported as started before it has written its first line.
+  await Promise.all([hosts.witnessedOn('n2', 'web'), hosts.witnessedOn('n1', 'base')]);
   return { n1, n2 };
 }
 

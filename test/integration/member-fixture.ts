@@ -83,14 +83,11 @@ export function freshMembers(count: number, deadtime = DEADTIME_MS, homes?: Home
       const [first = ''] = lab().nodes;
       const epoch = async (): Promise<number | undefined> => (await lab().status(first)).view?.epoch;
       await lab().settled();
-      const running = await until('every service at work', async () => {
-        const found = await lab().running();
-        return found.size === lab().nodes.length ? found : undefined;
-      });
+      const running = await lab().allRunning();
       const [since, before] = [Date.now(), await epoch()];
       await work();
       await lab().settled();
-      expect(await lab().running()).toEqual(running);
+      expect(await lab().allRunning()).toEqual(running);
       expect(await lab().fencedSince(since)).toEqual([]);
       return { sameView: before === (await epoch()) };
     },

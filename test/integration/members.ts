@@ -41,6 +41,8 @@ export interface Members {
   runs(): Promise<readonly Run[]>;
   /** SERVICE -> `NODE PID`, according to the witnesses. */
   running(): Promise<ReadonlyMap<string, string>>;
+  /** Like `running`, but waits until every service runs, because a witness that stalls appears to have stopped. */
+  allRunning(): Promise<ReadonlyMap<string, string>>;
   /** Resolves when these nodes form one quorate view and run all services, as confirmed by the witnesses. */
   carriedBy(nodes: readonly string[]): Promise<void>;
   /** Resolves when all nodes are members of one view and every service runs at home. */
@@ -168,6 +170,16 @@ function assemble(lab: Lab): Members {
     coordinator: async (node = nodes[0] ?? '') => (await status(node)).view?.coordinator ?? '',
     runs,
     running,
+    allRunning: () =>
+      until(
+        'every service to run',
+        async () => {
+          const found = await running();
+          return found.size === services.length ? found : undefined;
+        },
+        TIMEOUT_MS,
+        known,
+      ),
     async carriedBy(members) {
       await carry(`${members.join(' ')} with all services`, members, (_, node) => members.includes(node));
     },

@@ -14,11 +14,11 @@ const fixture = freshMembers(3);
 test('a node that is cut off is fenced; the majority keeps its own services and takes over the others', async () => {
   const { members } = fixture;
   const { member, others: majority } = await fixture.roles();
-  const before = await members.running();
+  const before = await members.allRunning();
   const cut = await members.lab.setFaults(partition([member], majority));
   await members.carriedBy(majority);
   expect(await members.fencedSince(cut)).toEqual([member]);
-  const now = await members.running();
+  const now = await members.allRunning();
   for (const [service, where] of before) {
     if (!where.startsWith(member)) expect(now.get(service)).toBe(where);
   }
@@ -84,11 +84,11 @@ test.each(['member', 'coordinator'] as const)(
   async (role) => {
     const { members } = fixture;
     const node = (await fixture.roles())[role];
-    const before = await members.running();
+    const before = await members.allRunning();
     await members.lab.setStuck(node, true);
     await members.signal(node, 'STOP');
     await sleep(2 * DEADTIME_MS);
-    expect(await members.running()).toEqual(before);
+    expect(await members.allRunning()).toEqual(before);
     await members.signal(node, 'CONT');
     await sleep(DEADTIME_MS);
     await fixture.nothingNewSince(before);

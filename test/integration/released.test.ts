@@ -8,6 +8,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { ROOT, SOCKET } from '#test/lab/picket.ts';
+import { until } from '#test/lab/until.ts';
 import { installReleased } from '#test/released/install.ts';
 import { freshMembers } from './member-fixture.ts';
 import { DEADTIME_MS } from './members.ts';
@@ -34,10 +35,20 @@ async function update(node: string): Promise<void> {
   const { members } = fixture;
   await fixture.undisturbed(async () => {
     await put(members.lab, node, PICKET_HOME);
+    const before = (await members.status(node)).view?.epoch ?? 0;
     const restart = [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, 'restart-daemon'];
     const { code, stderr } = await members.lab.exec(node, restart, { timeout: 60_000 });
     expect(stderr).toBe('');
     expect(code).toBe(0);
+    // The command returns before the daemon exits, so both nodes may still be in the old view.
+    await until(
+      'the view of the new daemon',
+      async () => {
+        const status = await members.status(node).catch(() => undefined);
+        return (status?.view?.epoch ?? 0) > before || undefined;
+      },
+      60_000,
+    );
   });
 }
 

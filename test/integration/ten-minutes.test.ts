@@ -99,6 +99,10 @@ test.skipIf(packages === undefined)(
   },
 );
 
+/** systemd reports the web server as started before it listens. */
+const servedHostname = (): Promise<string> =>
+  run('n2', `wget -qO- --retry-connrefused --waitretry=1 --tries=60 http://${ADDRESS}/hostname`);
+
 const bothOn =
   (node: string) =>
   ({ services }: StatusDocument): boolean =>
@@ -116,11 +120,11 @@ test.skipIf(packages === undefined)(
     await type('n1', `picket service add web shop --address ${ADDRESS}/24 --yes`);
     await type('n1', 'picket guest add web0 --set migrate_transport=tcp --yes');
     await hosts.statusWhen('n2', 'both on n1', bothOn('n1'));
-    expect(await run('n2', `wget -qO- http://${ADDRESS}/hostname`)).toBe('n1');
+    expect(await servedHostname()).toBe('n1');
     await lab.kill('n1');
     await hosts.statusWhen('n2', 'both on n2', bothOn('n2'), 120_000);
     expect((await lab.orders('n1')).map(({ order }) => order)).toContain('set power 0');
-    expect(await run('n2', `wget -qO- http://${ADDRESS}/hostname`)).toBe('n2');
+    expect(await servedHostname()).toBe('n2');
     await guest.ticks();
     expect(typed.length).toBeLessThanOrEqual(10);
   },

@@ -6,18 +6,10 @@ import { type Events, followEvents, getStatus } from './control.ts';
 import { installDrbd, type LabDrbd } from './drbd.ts';
 import type { ConsoleLine, GuestOptions } from './guest/guest.ts';
 import { type GuestWatch, watchGuests } from './guest-watch.ts';
+import { PICKET_HOME } from './install.ts';
 import { createLab, type Lab } from './lab.ts';
 import { type Guest, installLibvirt, type LibvirtHosts } from './libvirt.ts';
-import {
-  failoverDomain,
-  lastOutput,
-  PASSWORD,
-  picketd,
-  ROOT,
-  SOCKET,
-  writeCluster,
-  writeKey,
-} from './picket.ts';
+import { failoverDomain, lastOutput, PASSWORD, picketd, SOCKET, writeCluster, writeKey } from './picket.ts';
 import type { RunResult } from './run.ts';
 import { until } from './until.ts';
 
@@ -97,11 +89,19 @@ function rmXml(vms: readonly string[], attributes: string): string {
 const daemonScript = (lab: Lab, node: string, home?: string): string =>
   `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node, home)}\n`;
 
-/** Boots both nodes and waits until every guest runs at home. `rm` has attributes for <rm>, `picket` another installation. */
+interface GuestHostsOptions {
+  /** Attributes of <rm>. */
+  readonly rm?: string;
+  /** The directory of another installation. */
+  readonly picket?: string;
+  /** A long deadtime costs no time in tests where no host dies. */
+  readonly deadtime?: string;
+}
+
+/** Boots both nodes and waits until every guest runs at home. */
 export async function createGuestHosts(
   plans: Readonly<Record<string, GuestPlan>>,
-  rm = '',
-  picket?: string,
+  { rm = '', picket, deadtime = '2s' }: GuestHostsOptions = {},
 ): Promise<GuestHosts> {
   const lab = await createLab({ nodes: NODES, password: PASSWORD });
   let drbd: LabDrbd | undefined;
@@ -116,7 +116,7 @@ export async function createGuestHosts(
     await writeCluster(lab, {
       name: 'guests',
       // The deadtime is well above the delays that a loaded machine causes.
-      timing: { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '20s' },
+      timing: { keepalive: '200ms', warntime: '1s', deadtime, initdead: '20s' },
       // These tests never fence a node that could fence back.
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
       fence: { agent: 'fence_ipmi' },
@@ -131,7 +131,10 @@ export async function createGuestHosts(
     await Promise.all(lab.nodes.map((node) => hosts.boot(node)));
     lab.audit(() => hosts.neverTwice().then(() => []));
     await hosts.together();
-    for (const [name, { home }] of Object.entries(plans)) await hosts.started(name, home);
+    for (const [name, { home }] of Object.entries(plans)) {
+      await hosts.started(name, home);
+      await hosts.watch.seenOn(name, home);
+    }
     return hosts;
   } catch (error) {
     console.error(await lastOutput(lab));
@@ -166,7 +169,7 @@ function assemble(
     throw new Error('no node is on');
   };
   const picket: GuestHosts['picket'] = (node, ...args) =>
-    lab.exec(node, [process.execPath, `${ROOT}/src/apps/cli/picket.ts`, '--socket', SOCKET, ...args], {
+    lab.exec(node, [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, ...args], {
       timeout: 120_000,
     });
   return {

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lab } from './lab.ts';
+import { until } from './until.ts';
 import { openVirsh, type VirshShell } from './virsh-shell.ts';
 
 const PAUSE_MS = 50;
@@ -15,6 +16,8 @@ export interface GuestWatch {
   readonly doubles: readonly string[];
   /** Where it executed, one entry for each change: `['n1', 'n2']` = first on n1, then on n2. */
   places(guest: string): readonly string[];
+  /** Resolves when `places` ends with that node. The watch can lag seconds behind Picket and the guest's console. */
+  seenOn(guest: string, node: string): Promise<void>;
   /** The number of rounds in which every host responded. */
   rounds(): number;
   /** The last round is over when it resolves. */
@@ -76,6 +79,14 @@ export function watchGuests(lab: Lab): GuestWatch {
   return {
     doubles,
     places: (guest) => [...(places.get(guest) ?? [])],
+    async seenOn(guest, node) {
+      await until(
+        `the watch to find ${guest} on ${node}`,
+        () => places.get(guest)?.at(-1) === node || undefined,
+        30_000,
+        () => String(places.get(guest)),
+      );
+    },
     rounds: () => rounds,
     async stop() {
       stopped = true;

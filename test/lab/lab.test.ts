@@ -36,10 +36,14 @@ const boots = async (node: string): Promise<number> => (await lab.output(node)).
 /** A running kernel refuses a closed port immediately, and a dead one does not respond. */
 const reaches = async (from: string, address: string): Promise<boolean> =>
   (await lab.exec(from, ['timeout', '1', 'bash', '-c', `</dev/tcp/${address}/1`])).stderr.includes('refused');
+/** A single probe can time out on a busy machine, or while an earlier ARP request is pending. */
+async function expectReaches(from: string, address: string): Promise<void> {
+  await until(`${from} to reach ${address}`, async () => (await reaches(from, address)) || undefined);
+}
 
 test.skipIf(missing)('nodes reach each other on every network, and have names of their own', async () => {
   for (const network of ['lan0', 'lan1', 'bmc'] as const) {
-    expect(await reaches('n1', lab.address('n2', network))).toBe(true);
+    await expectReaches('n1', lab.address('n2', network));
   }
   expect((await lab.exec('n2', ['hostname'])).stdout.trim()).toBe('n2');
 });
@@ -58,7 +62,7 @@ test.skipIf(missing)(
     await until('the next boot', async () => ((await boots('n2')) === count + 1 ? true : undefined));
     expect(await lab.power('n2')).toBe('on');
     expect(await readFile(lab.bootIdFile('n2'), 'utf8')).not.toBe(before);
-    expect(await reaches('n1', lab.address('n2', 'lan0'))).toBe(true);
+    await expectReaches('n1', lab.address('n2', 'lan0'));
   },
 );
 
@@ -122,7 +126,7 @@ test.skipIf(missing)('a killed node stops responding while its BMC still reports
 test.skipIf(missing)('cut cables stay cut over a boot until they are plugged in again', async () => {
   await lab.cutLinks('n2');
   expect(await reaches('n1', lab.address('n2', 'lan0'))).toBe(false);
-  expect(await reaches('n1', lab.address('n2', 'bmc'))).toBe(true);
+  await expectReaches('n1', lab.address('n2', 'bmc'));
   await lab.powerOff('n2');
   // A dead node does not respond even when its cables are plugged in.
   await lab.heal('n2');
@@ -131,7 +135,7 @@ test.skipIf(missing)('cut cables stay cut over a boot until they are plugged in 
   await lab.boot('n2');
   expect(await reaches('n1', lab.address('n2', 'lan1'))).toBe(false);
   await lab.heal('n2');
-  expect(await reaches('n1', lab.address('n2', 'lan1'))).toBe(true);
+  await expectReaches('n1', lab.address('n2', 'lan1'));
   await lab.cutLinks('n1', { bmc: true });
   expect(await reaches('n1', lab.bmcAddress('n2'))).toBe(false);
   await lab.heal('n1');
@@ -171,9 +175,9 @@ time.sleep(0.05); s.sendto(b"end", ("${lab.address(to, 'bmc')}", 999))`;
   expect(left).toBeLessThan(180);
   await lab.setFaults(partition(['n1'], ['n2']));
   expect(await flow('n2', 'n1')).toBe(0);
-  expect(await reaches('n1', lab.bmcAddress('n2'))).toBe(true);
+  await expectReaches('n1', lab.bmcAddress('n2'));
   await lab.setFaults([]);
-  expect(await reaches('n1', lab.address('n2', 'lan0'))).toBe(true);
+  await expectReaches('n1', lab.address('n2', 'lan0'));
 });
 
 test.skipIf(missing)(
@@ -181,7 +185,7 @@ test.skipIf(missing)(
   async () => {
     const there = lab.address('n2', 'lan0');
     const connectError = async (from: string, address: string): Promise<string> =>
-      (await lab.exec(from, ['timeout', '1', 'bash', '-c', `</dev/tcp/${address}/1`])).stderr;
+      (await lab.exec(from, ['timeout', '15', 'bash', '-c', `</dev/tcp/${address}/1`])).stderr;
     const shown = async (command: string): Promise<string> =>
       (await lab.exec('n1', ['sh', '-c', `ip ${command} show dev eth0`])).stdout;
     for (const state of ['down', 'no-address', 'no-route'] as const) {
@@ -189,23 +193,22 @@ test.skipIf(missing)(
       expect(await connectError('n1', there), state).toContain('Network is unreachable');
       expect((await shown('link')).includes('state UP'), state).toBe(state !== 'down');
       expect((await shown('addr')).includes(lab.address('n1', 'lan0')), state).toBe(state !== 'no-address');
-      expect(await reaches('n1', lab.address('n2', 'lan1'))).toBe(true);
+      await expectReaches('n1', lab.address('n2', 'lan1'));
     }
     await lab.setInterface('n1', 'lan0', 'well');
-    expect(await reaches('n1', there)).toBe(true);
-    expect(await reaches('n2', lab.address('n1', 'lan0'))).toBe(true);
+    await expectReaches('n1', there);
+    await expectReaches('n2', lab.address('n1', 'lan0'));
   },
 );
 
 test.skipIf(missing)('a host that boots has its own addresses and no others', async () => {
   await lab.exec('n2', ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'eth0']);
   await lab.setInterface('n2', 'lan1', 'down');
-  expect(await reaches('n1', '10.77.0.200')).toBe(true);
+  await expectReaches('n1', '10.77.0.200');
   await lab.powerOff('n2');
   await lab.boot('n2');
   expect(await reaches('n1', '10.77.0.200')).toBe(false);
-  for (const network of ['lan0', 'lan1'] as const)
-    expect(await reaches('n1', lab.address('n2', network))).toBe(true);
+  for (const network of ['lan0', 'lan1'] as const) await expectReaches('n1', lab.address('n2', network));
 });
 
 test.skipIf(missing)('a smaller MTU on the way lets short packets through and loses long ones', async () => {
@@ -214,8 +217,8 @@ test.skipIf(missing)('a smaller MTU on the way lets short packets through and lo
     return (await lab.exec(from, ['ping', ...words, lab.address(to, 'lan0')])).code === 0;
   };
   const [address, ready] = [lab.address('n2', 'lan0'), `${lab.shared}/ready`];
-  const listen = `import socket
-s = socket.create_server(("", 998)); open("${ready}", "w"); s.settimeout(5); c = s.accept()[0]; c.settimeout(1); got = 0
+  const listen = `import socket, sys
+s = socket.create_server(("", 998)); open("${ready}", "w"); s.settimeout(15); c = s.accept()[0]; c.settimeout(int(sys.argv[1])); got = 0
 try:
   while part := c.recv(65536): got += len(part)
 except TimeoutError: pass
@@ -224,9 +227,9 @@ print(got)`;
 s = socket.create_connection(("${address}", 998)); s.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 200_000)
 s.sendall(b"x" * 100_000); s.close()`;
   // Counts how much of 100,000 bytes arrives. A kernel would pass them in packets far longer than the MTU.
-  const stream = async (): Promise<number> => {
+  const stream = async (idleSeconds: number): Promise<number> => {
     await rm(ready, { force: true });
-    const heard = lab.exec('n2', ['python3', '-c', listen]);
+    const heard = lab.exec('n2', ['python3', '-c', listen, String(idleSeconds)]);
     await until('the listener', () =>
       access(ready).then(
         () => true,
@@ -240,9 +243,9 @@ s.sendall(b"x" * 100_000); s.close()`;
   await lab.setFaults([{ from: 'n1', to: 'n2', longerThan: 1_400 }]);
   expect(await ping('n1', 'n2', 1_400)).toBe(true);
   expect(await ping('n1', 'n2', 1_401)).toBe(false);
-  expect(await stream()).toBe(0);
+  expect(await stream(1)).toBe(0);
   await lab.setFaults([{ from: 'n1', to: 'n2', longerThan: 1_500 }]);
-  expect(await stream()).toBe(100_000);
+  expect(await stream(15)).toBe(100_000);
   await lab.setFaults([]);
   expect(await ping('n1', 'n2', 1_500)).toBe(true);
 });

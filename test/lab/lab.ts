@@ -238,7 +238,8 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     powerOff: async (node) => Number(await mains(node, 'off')),
     async cutLinks(node, { bmc = false, only } = {}) {
       const at = Date.now();
-      for (const name of NETWORKS) {
+      // The BMC network goes first, so that the node cannot fence its peer between two cuts.
+      for (const name of NETWORKS.toReversed()) {
         if (only === undefined ? name === 'bmc' && !bmc : name !== only) continue;
         await writeFile(own(node, `cut-${name}`), '');
         await unplug(node, name);

@@ -46,24 +46,27 @@ const migrate = (to: string, ...more: readonly string[]): readonly string[] => [
   ...['migrate', '--live', '--p2p', ...more, guest.name],
   libvirtUri(lab.address(to, 'lan0')),
 ];
-const argv = async (): Promise<readonly string[]> => (await guest.console()).map(({ word }) => word);
+const consoleWords = async (): Promise<readonly string[]> => (await guest.console()).map(({ word }) => word);
 
 test.skipIf(missing)(
   'a guest starts, counts, obeys its power button, and continues its count from disk',
   async () => {
     await ok('n1', 'start', guest.name);
     const reached = await guest.ticks();
+    await watch.seenOn(guest.name, 'n1');
     await ok('n1', 'shutdown', guest.name);
     await until('its end', async () =>
       (await ok('n1', 'domstate', guest.name)) === 'shut off' ? true : undefined,
     );
-    expect((await argv()).at(-1)).toBe('POWER-BUTTON');
+    // The console is written by virtlogd, which may lag behind QEMU.
+    await expect.poll(async () => (await consoleWords()).at(-1)).toBe('POWER-BUTTON');
     await ok('n2', 'start', guest.name);
     expect(await guest.ticks()).toBeGreaterThan(reached);
+    await watch.seenOn(guest.name, 'n2');
     expect(watch.places(guest.name)).toEqual(['n1', 'n2']);
     await ok('n2', 'destroy', guest.name);
-    expect((await argv()).filter((word) => word === 'UP').length).toBe(2);
-    expect(await argv()).not.toContain('SPLIT-BRAIN');
+    expect((await consoleWords()).filter((word) => word === 'UP').length).toBe(2);
+    expect(await consoleWords()).not.toContain('SPLIT-BRAIN');
   },
 );
 
@@ -72,6 +75,7 @@ test.skipIf(missing)(
   async () => {
     await ok('n1', 'start', guest.name);
     await guest.ticks();
+    await watch.seenOn(guest.name, 'n1');
     const long = hosts.virsh('n1', ...migrate('n2', '--bandwidth', '1'));
     await until('the migration', async () =>
       (await ok('n2', 'domstate', '--reason', guest.name)).startsWith('paused') ? true : undefined,
@@ -85,11 +89,13 @@ test.skipIf(missing)(
     expect(await ok('n1', 'domstate', guest.name)).toBe('running');
     await ok('n1', ...migrate('n2', '--bandwidth', '1000'));
     const there = await guest.ticks();
+    await watch.seenOn(guest.name, 'n2');
     await ok('n2', ...migrate('n1', '--bandwidth', '1000'));
     expect(await guest.ticks()).toBeGreaterThan(there);
+    await watch.seenOn(guest.name, 'n1');
     expect(watch.places(guest.name)).toEqual(['n1', 'n2', 'n1']);
-    expect(await argv()).not.toContain('SPLIT-BRAIN');
-    expect((await argv()).filter((word) => word === 'UP').length).toBe(1);
+    expect(await consoleWords()).not.toContain('SPLIT-BRAIN');
+    expect((await consoleWords()).filter((word) => word === 'UP').length).toBe(1);
     expect(watch.doubles).toEqual([]);
     await ok('n1', 'destroy', guest.name);
   },
@@ -100,7 +106,7 @@ test.skipIf(missing)('two copies are detected both through the disk and by the w
   await guest.ticks();
   expect(watch.doubles).toEqual([]);
   await ok('n2', 'start', guest.name);
-  await until('the split', async () => ((await argv()).includes('SPLIT-BRAIN') ? true : undefined));
+  await until('the split', async () => ((await consoleWords()).includes('SPLIT-BRAIN') ? true : undefined));
   await until('what the hosts say', () => (watch.doubles.length > 0 ? true : undefined));
   expect(watch.doubles[0]).toContain(`${guest.name} on n1 and on n2`);
   for (const node of lab.nodes) await ok(node, 'destroy', guest.name);

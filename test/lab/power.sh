@@ -63,11 +63,12 @@ run() { # until the node's pid 1 is gone; where its own system ended it by reboo
   esac
 }
 happened() { echo "$(date +%s%3N) $1" >>"$dir/power.log"; }
+reads() { echo "$1" 1<>"$dir/power"; } # without truncation, so that a concurrent `get` never finds the file empty
 locked() { exec 9>"$dir/lock"; flock -w 30 9 || exit 1; }
 
 case $do in
   get) cat "$dir/power" ;;
-  off) locked; dead; echo 0 >"$dir/power"; happened off ;;
+  off) locked; dead; happened off; reads 0 ;;
   off-in) setsid "$0" "$lab" "$node" off-now "$4" >/dev/null 2>&1 </dev/null & ;;
   off-now) sleep "$4"; [ -d "$dir" ] || exit 0; exec "$0" "$lab" "$node" off ;;
   crash) locked; dead; happened crash ;;
@@ -75,7 +76,7 @@ case $do in
   reset) locked; dead >/dev/null; happened off; exec 9>&-; "$0" "$lab" "$node" on ;;
   on)
     locked
-    echo 1 >"$dir/power"
+    reads 1
     delay=$(cat "$dir/boot-delay")
     case $delay in
       never) ;;

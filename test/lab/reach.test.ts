@@ -26,7 +26,10 @@ function call(
   const lines = Object.entries({ ...values, action }).map(([key, value]) => `${key}=${value}\n`);
   return lab.exec('n1', [agent], { input: lines.join('') });
 }
-const bmc = (action: string): Promise<RunResult> => call(bmcFence(lab, 'n2', { power_timeout: '2' }), action);
+const bmc = (action: string): Promise<RunResult> => call(bmcFence(lab, 'n2'), action);
+/** For calls that are expected to time out. */
+const impatient = (action: string): Promise<RunResult> =>
+  call(bmcFence(lab, 'n2', { power_timeout: '2' }), action);
 const outlet = async (index: number, action: string): Promise<number> =>
   (await call({ ...strips[index]?.fence, plug: 'n2' }, action)).code;
 const log = async (): Promise<readonly string[]> => (await lab.powerLog('n2')).map(({ what }) => what);
@@ -34,7 +37,7 @@ const log = async (): Promise<readonly string[]> => (await lab.powerLog('n2')).m
 test.skipIf(missing)('a silent or refusing BMC recovers with its previous state', async () => {
   for (const reach of ['silent', 'refusing'] as const) {
     await lab.setReach('n2', reach);
-    expect((await bmc('status')).stderr).toContain('timed out');
+    expect((await impatient('status')).stderr).toContain('timed out');
     await lab.setReach('n2', 'well');
     expect((await bmc('status')).code).toBe(0);
   }
@@ -52,7 +55,7 @@ test.skipIf(missing)('a slow BMC acknowledges late, or turns off late', async ()
   expect(gone?.what).toBe('off');
   expect((gone?.at ?? 0) - (reports?.at ?? 0)).toBeGreaterThanOrEqual(1_000);
   await lab.setSlow('n2', { order: 3 });
-  expect((await bmc('on')).stderr).toContain('timed out');
+  expect((await impatient('on')).stderr).toContain('timed out');
   await until('the boot', async () => ((await log()).at(-1) === 'boot' ? true : undefined));
   await lab.setSlow('n2', {});
   expect((await bmc('status')).code).toBe(0);

@@ -154,7 +154,7 @@ test.skipIf(missing)('a reload fails, with the reason, when the file is refused'
     'sed -i.good "s/config_version=.1./config_version=\\"x\\"/" /etc/picket/cluster.xml',
   );
   await expect(hosts.shell('n1', 'systemctl reload picket')).rejects.toThrow('exit code 1');
-  expect(await hosts.shell('n1', 'journalctl -u picket -o cat -n 20')).toContain('config_version');
+  await expect.poll(() => hosts.shell('n1', 'journalctl -u picket -o cat -n 20')).toContain('config_version');
   await hosts.shell('n1', 'mv /etc/picket/cluster.xml.good /etc/picket/cluster.xml; systemctl reload picket');
 });
 
@@ -191,7 +191,9 @@ test.skipIf(missing)('the witness starts and keeps running when installed as doc
   await hosts.shell('n2', `cd ${hosts.lab.shared}; ${await commandsOf('witness.md', 'The witness')}`);
   const unit = await hosts.unit('n2', 'picket-witness', 'ActiveState', 'NRestarts', 'MainPID');
   expect(unit).toMatchObject({ ActiveState: 'active', NRestarts: '0' });
-  expect(await hosts.shell('n2', 'journalctl -u picket-witness -o cat')).toContain('picket-witness is ready');
+  await expect
+    .poll(() => hosts.shell('n2', 'journalctl -u picket-witness -o cat'))
+    .toContain('picket-witness is ready');
 });
 
 test.skipIf(missing)('a host stays off after poweroff', async () => {
