@@ -18,7 +18,8 @@ test('each service runs once, on its preferred node, and fails over when that no
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
   expect(await cluster.processes('service:a')).toEqual([a]);
   expect(await cluster.processes('service:b')).toEqual([expect.stringMatching(/^n1 /)]);
-  expect(await cluster.powerCommands()).toEqual(['off n2']);
+  // The power-on may already have followed.
+  expect((await cluster.powerCommands()).filter((call) => call !== 'on n2')).toEqual(['off n2']);
   await until('the long log is rotated', () => stat(`${log}.1`).catch(() => undefined));
   expect((await stat(log)).size).toBe(0);
 });

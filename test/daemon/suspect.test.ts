@@ -24,7 +24,8 @@ test('with fast_death, the node is fenced without waiting for deadtime', async (
   const dead = await n1.event('peer.dead', { node: 'n2' });
   expect(dead.data?.['silentFor']).toBeLessThan(20_000);
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
-  expect(await cluster.powerCommands()).toEqual(['off n2']);
+  // The power-on may already have followed.
+  expect((await cluster.powerCommands()).filter((call) => call !== 'on n2')).toEqual(['off n2']);
 });
 
 test('picket status --timing measures the link between two real daemons', async () => {
