@@ -185,7 +185,7 @@ test('a daemon with a different key never joins, and both nodes report why', asy
   const otherConfig = `${cluster.directory}/other.xml`;
   const xml = await readFile(cluster.config, 'utf8');
   // Its initdead expires during the test, and it must still take no action.
-  await writeFile(otherConfig, xml.replace(cluster.key, otherKey).replace('initdead="8s"', 'initdead="2s"'));
+  await writeFile(otherConfig, xml.replace(cluster.key, otherKey).replace('initdead="8s"', 'initdead="4s"'));
   // It needs an empty state directory, because a stored version would take precedence over its file.
   const stranger = await cluster.start('n2', {
     config: otherConfig,
