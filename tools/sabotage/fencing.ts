@@ -209,6 +209,20 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'bmcs-that-cut-the-power-late',
   },
   {
+    name: 'fences-ordered-by-clock',
+    what: 'The latest fence of a node is determined by wall-clock time instead of by epoch.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/ledger/records.ts',
+        find: 'fenceEpoch(a.id) - fenceEpoch(b.id)',
+        replace: 'a.record.began - b.record.began',
+      },
+    ],
+    seeds: 1,
+    scenario: 'fence-dated-in-the-future',
+  },
+  {
     name: 'cut-off-goes-first',
     what: 'An isolated node fences as early as any other node.',
     rules: ['L2'],

@@ -9,6 +9,7 @@ import { isSilence } from '#src/cluster/base/event-history.ts';
 import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
+  fenceEpoch,
   fenceRecords,
   isMute,
   isServiceKey,
@@ -39,7 +40,7 @@ export function lastFailover(
   );
   const all = timed(events);
   const confirmed = lastConfirmed(ledger);
-  if (confirmed !== undefined && confirmed.at >= (last?.record.began ?? 0)) {
+  if (confirmed !== undefined && (last === undefined || fenceEpoch(confirmed.id) >= fenceEpoch(last.id))) {
     const node = nodeName(confirmed.node);
     const found = withoutFence(confirmed.id, all);
     const services =
@@ -101,7 +102,7 @@ function lastConfirmed(
       const found = lastConfirmation(node, ledger);
       return found === undefined ? [] : [{ ...found, node }];
     })
-    .toSorted((a, b) => a.at - b.at)
+    .toSorted((a, b) => fenceEpoch(a.id) - fenceEpoch(b.id))
     .at(-1);
 }
 

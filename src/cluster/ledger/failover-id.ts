@@ -5,7 +5,7 @@
 import type { Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { fenceId, lastFenceOf } from './records.ts';
+import { fenceEpoch, fenceId, lastFenceOf } from './records.ts';
 
 export function failoverOf(node: NodeId, ledger: Ledger): string | undefined {
   return confirmedFailover(node, ledger) ?? lastFenceOf(ledger, node)?.id;
@@ -13,11 +13,12 @@ export function failoverOf(node: NodeId, ledger: Ledger): string | undefined {
 
 /** The ID of a failover that has no fence. Undefined otherwise. */
 export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefined {
-  const { standing, since } = nodeRecord(ledger, node);
+  const { standing } = nodeRecord(ledger, node);
   const stamp = ledger.get(nodeKey(node))?.stamp;
   if (standing !== 'fenced' || stamp === undefined) return undefined;
-  const last = lastFenceOf(ledger, node)?.record;
-  const isProof = last !== undefined && (last.ended === null || last.ended >= since);
+  const last = lastFenceOf(ledger, node);
+  const isProof =
+    last !== undefined && (last.record.ended === null || fenceEpoch(last.id) >= stamp.epoch.number);
   return isProof ? undefined : fenceId(stamp.epoch.number, node);
 }
 
@@ -30,6 +31,7 @@ export function lastConfirmation(
   const id = confirmedFailover(node, ledger);
   if (id !== undefined) return { id, at: since };
   if (standing !== 'member' || before?.standing !== 'fenced') return undefined;
-  const isProof = (lastFenceOf(ledger, node)?.record.ended ?? 0) >= before.since;
+  const last = lastFenceOf(ledger, node);
+  const isProof = last !== undefined && fenceEpoch(last.id) >= before.epoch;
   return isProof ? undefined : { id: fenceId(before.epoch, node), at: before.since };
 }

@@ -70,6 +70,11 @@ export function fenceId(epoch: number, node: NodeId): string {
   return `${epoch}-${node}`;
 }
 
+/** The number of the epoch in a fence ID. */
+export function fenceEpoch(id: string): number {
+  return Number.parseInt(id, 10);
+}
+
 /** The record of a fence that is about to start. `now` is in wall-clock ms. */
 export function newFence(
   node: NodeId,
@@ -118,7 +123,7 @@ export function isMute({ hostSilent, attempts, unreachable, lastError }: FenceRe
   return hostSilent === true && attempts > 0 && (unreachable ?? legacy.isUnreachable(lastError));
 }
 
-/** Fences in the ledger, oldest first. */
+/** Fences in the ledger, oldest first. They are ordered by epoch, because wall clocks differ and can be set back. */
 export function fenceRecords(
   ledger: Ledger,
 ): readonly { readonly id: string; readonly record: FenceRecord }[] {
@@ -127,7 +132,7 @@ export function fenceRecords(
     const record = key.startsWith(FENCE) ? readFence(value) : undefined;
     if (record !== undefined) found.push({ id: key.slice(FENCE.length), record });
   }
-  return found.sort((a, b) => a.record.began - b.record.began);
+  return found.sort((a, b) => fenceEpoch(a.id) - fenceEpoch(b.id) || (a.id < b.id ? -1 : 1));
 }
 
 /** The node's most recently started fence. */

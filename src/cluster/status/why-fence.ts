@@ -77,7 +77,7 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
   const { standing, since, why: joined, before } = nodeRecord(input.ledger, node);
   const isBack = standing === 'member';
   const confirmed = lastConfirmation(node, input.ledger);
-  if (confirmed !== undefined && confirmed.at >= (fence?.began ?? 0)) {
+  if (confirmed !== undefined) {
     const back = isBack ? [{ at: since, text: `${name} rejoined the cluster` }] : [];
     return [{ at: confirmed.at, text: `${name} was ${isBack ? before?.why : joined}` }, ...back];
   }
