@@ -80,11 +80,15 @@ export interface DatagramSocket {
 
 /** Reliable, ordered, encrypted byte frames between two nodes that hold the same key (TCP with TLS-PSK). */
 export interface Sessions {
-  /** Calls `accept` after a peer authenticates with one of the current `psks`. Rejects with HostError. */
+  /**
+   * Calls `accept` after a peer authenticates with one of the current `psks`, for which it has at least `timeout` ms.
+   * Rejects with HostError.
+   */
   listen(
     local: Address,
     psks: () => readonly Psk[],
     accept: (connection: Connection) => void,
+    timeout?: Millis,
   ): Promise<SessionListener>;
   /**
    * Resolves after the handshake; rejects with HostError (refused, unreachable, EKEY: wrong key) or after `timeout` ms.

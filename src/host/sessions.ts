@@ -22,8 +22,8 @@ const TLS = {
   // A ticket would let a session outlive its key.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 } as const;
-const HANDSHAKE_MS = 5_000;
-/** Unauthenticated peers can hold this many sockets, each for HANDSHAKE_MS at most. */
+const MIN_HANDSHAKE_MS = 5_000;
+/** Unauthenticated peers can hold this many sockets, each until its handshake times out. */
 const MAX_CONNECTIONS = 512;
 
 export function createSessions(): Sessions {
@@ -34,10 +34,11 @@ function listen(
   local: Address,
   psks: () => readonly Psk[],
   accept: (connection: Connection) => void,
+  timeout: Millis = 0,
 ): Promise<SessionListener> {
   const server = createServer({
     ...TLS,
-    handshakeTimeout: HANDSHAKE_MS,
+    handshakeTimeout: Math.max(MIN_HANDSHAKE_MS, timeout),
     pskCallback: (_socket, identity) => {
       const psk = psks().find((known) => known.identity === identity);
       return psk === undefined ? null : Buffer.from(psk.key);

@@ -21,6 +21,8 @@ export interface AdmissionDeps {
   readonly reportedState: (peer: NodeId) => Heartbeat['state'] | undefined;
   /** Whether the cluster is waiting for the peer's daemon to restart. */
   readonly held: (peer: NodeId) => boolean;
+  /** See Detector.steadySince. */
+  readonly steadySince: (peer: NodeId) => Millis;
 }
 
 export interface Admission {
@@ -36,8 +38,11 @@ export interface Admission {
   hasLeft(member: Member): boolean;
   /** Records that a peer cannot take requests, because its session closed or its daemon has just started. */
   waits(peer: NodeId, now: Millis): void;
-  /** Records that a live peer failed its part of a proposal. It is excluded after a deadtime (gray failure). */
-  unable(peer: NodeId, now: Millis, why: Inability): void;
+  /**
+   * Records that a live peer failed a request. It is excluded a deadtime after its first failed request (gray failure).
+   * If a stall or a closed session interrupted that request, the deadtime starts at the interruption.
+   */
+  unable(peer: NodeId, askedAt: Millis, why: Inability): void;
   /** Records a refusal, which is still a response. A node barred for minutes must not treat it as a gray failure. */
   answered(peer: NodeId): void;
   /** Clears the failure after the peer has done its part, restarted its daemon, or returned from the dead state. */
@@ -97,9 +102,10 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     },
     hasLeft,
     waits: (peer, now) => void waitingSince.set(peer, now),
-    unable(peer, now, why) {
+    unable(peer, askedAt, why) {
       const known = unable.get(peer);
-      if (known === undefined || now - known.since >= FORGIVE_AFTER_MS) unable.set(peer, { since: now, why });
+      const since = Math.max(askedAt, waitingSince.get(peer) ?? askedAt, deps.steadySince(peer));
+      if (known === undefined || askedAt - known.since >= FORGIVE_AFTER_MS) unable.set(peer, { since, why });
       else if (why === 'disk') unable.set(peer, { since: known.since, why });
     },
     answered(peer) {

@@ -55,6 +55,8 @@ interface Peer {
   /** The peer reported a stall, so missing heartbeats are tolerated until this time. */
   excusedUntil: Millis;
   stoodStill: { readonly for: Millis; readonly at: Millis } | undefined;
+  /** When heartbeats last resumed after a gap on all links. */
+  resumedAt: Millis;
   /** The peer is restarting its daemon and is not declared dead before this time. */
   heldUntil: Millis;
   /** When `check` can next change the state. Infinity means not before a heartbeat; undefined means not computed. */
@@ -120,6 +122,7 @@ export class Detector {
     const state = peer.links[link] as Link;
     if (!state.window.accept(heartbeat.sequence)) return ignored('replayed');
     this.timings.heard(peer.id, link, at, state.heardAt);
+    peer.resumedAt = this.steadySince(peer.id, at);
     state.heardAt = at;
     if (heartbeat.padding !== undefined)
       state.lastPadded = Math.max(state.lastPadded ?? 0, heartbeat.sequence);
@@ -151,6 +154,16 @@ export class Detector {
     const announcementChanged =
       announced?.state !== previous?.state || announced?.toLeave !== previous?.toLeave;
     return { verdict: 'accepted', change, greet: renewed || !hearsUs, announcementChanged };
+  }
+
+  /**
+   * Since when the peer's heartbeats have arrived without a gap on all links, or `now` during a gap. A stall of either
+   * node causes such a gap, because heartbeats are timed when they are read.
+   */
+  steadySince(id: NodeId, now: Millis): Millis {
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return now;
+    return now - latest(peer.links, 'heardAt') > 2 * this.#timing.keepalive ? now : peer.resumedAt;
   }
 
   /** Checks for missing heartbeats. Call it when `nextCheck` is due. */
@@ -379,6 +392,7 @@ function newPeer(id: NodeId, linkCount: number): Peer {
     links,
     excusedUntil: -Infinity,
     stoodStill: undefined,
+    resumedAt: -Infinity,
     heldUntil: -Infinity,
     due: undefined,
   };

@@ -96,7 +96,11 @@ export class Membership {
       }),
       nodeName: config.nodeName,
       refused: (peer, link) => this.#refused(peer, link),
-      turned: () => this.#stallCheck.turned(),
+      turned: () => {
+        this.#stallCheck.turned();
+        // `consider` is not called periodically while a proposal waits for replies.
+        this.#moveSessions();
+      },
       sent: (sequence, at) => this.#detector.sent(sequence, at),
       heard: (heartbeat, link, at) => this.#heard(heartbeat, link, at) === 'accepted',
       narrowed: (peer, link) => freeSession(this.#sessions, config.links, peer, link),
@@ -104,6 +108,7 @@ export class Membership {
     this.#sessions = createSessionPool({
       self,
       cluster: config.cluster,
+      deadtime: config.deadtime,
       nodeName: config.nodeName,
       psks: () => this.#keys.sessions,
       listenOn: config.links.map((link) => link.local),
@@ -124,6 +129,7 @@ export class Membership {
       barred: (peer) => delegate.barred(peer),
       reportedState: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
       held: (peer) => this.held(peer) !== undefined,
+      steadySince: (peer) => this.#detector.steadySince(peer, this.#now()),
     });
     const { clock } = ports;
     const request = this.#sessions.request.bind(this.#sessions);
@@ -324,9 +330,15 @@ export class Membership {
   /** Reevaluates the sessions and the view to propose. Call it when a peer leaves or the barred peers change. */
   consider(): void {
     if (this.#stopped) return;
-    moveSessions(this.#sessions, this.peers(), this.#deps.config);
+    this.#moveSessions();
     this.#proposing.consider();
     this.#reminding.recheck();
+  }
+
+  #moveSessions(): void {
+    const now = this.#now();
+    const steadyFor = (peer: NodeId): Millis => now - this.#detector.steadySince(peer, now);
+    moveSessions(this.#sessions, this.peers(), this.#deps.config, steadyFor);
   }
 
   async #handle(from: Member, request: Request): Promise<Reply> {

@@ -37,6 +37,9 @@ export function routesTo(
 /**
  * Whether a session uses a link that has had no heartbeat for warntime while another link is healthy. The session could
  * hang indefinitely, and the peer would appear dead although its heartbeats arrive.
+ *
+ * After a stall of either node, all links are silent and then resume one by one. The other link therefore proves nothing
+ * until it delivers a heartbeat at least one keepalive into the `steadyFor` ms since the last gap.
  */
 export function isStranded(
   peer: NodeId,
@@ -44,11 +47,13 @@ export function isStranded(
   links: readonly HeartbeatLink[],
   seen: readonly LinkView[],
   timing: { readonly keepalive: Millis; readonly warntime: Millis },
+  steadyFor: Millis,
 ): boolean {
   const current = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
   const silentFor = seen[current]?.silentFor;
   if (silentFor === undefined || silentFor < timing.warntime) return false;
-  return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= 2 * timing.keepalive);
+  const recent = Math.min(2 * timing.keepalive, steadyFor - timing.keepalive);
+  return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= recent);
 }
 
 /** Closes sessions on failed links and reconnects over a better link. */
@@ -56,10 +61,11 @@ export function moveSessions(
   sessions: Pick<SessionPool, 'remoteOf' | 'drop' | 'connect'>,
   peers: readonly PeerView[],
   config: { readonly links: readonly HeartbeatLink[]; readonly keepalive: Millis; readonly warntime: Millis },
+  steadyFor: (peer: NodeId) => Millis,
 ): void {
   for (const { id, links } of peers) {
     const remote = sessions.remoteOf(id);
-    if (remote === undefined || !isStranded(id, remote, config.links, links, config)) continue;
+    if (remote === undefined || !isStranded(id, remote, config.links, links, config, steadyFor(id))) continue;
     sessions.drop(id, 'switching from a failed link to a working one');
     sessions.connect(id);
   }

@@ -25,6 +25,7 @@ import { VERSION } from './version.ts';
 export interface SessionPoolDeps {
   readonly self: Member;
   readonly cluster: string;
+  readonly deadtime: Millis;
   /** The current cluster keys. Outgoing connections try them in order, and incoming connections may use any. */
   readonly psks: () => readonly Psk[];
   readonly listenOn: readonly Address[];
@@ -73,12 +74,13 @@ interface Session {
   readonly pending: Map<number, (answer: Reply | Error) => void>;
 }
 
-const DIAL_TIMEOUT_MS = 2_000;
-const HELLO_TIMEOUT_MS = 2_000;
+const MIN_STEP_TIMEOUT_MS = 2_000;
 const REDIAL_MS = 250;
 
 export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   const { nodeName = (id) => `node ${id}` } = deps;
+  // This limits the dial and the hello. Slow hosts have a long deadtime, and several attempts must fit into it.
+  const stepTimeout = Math.max(MIN_STEP_TIMEOUT_MS, Math.round(deps.deadtime / 5));
   const open = new Map<NodeId, Session>();
   const dialing = new Set<NodeId>();
   const redials = new Map<NodeId, Cancel>();
@@ -96,7 +98,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       session === undefined ? undefined : deps.longest?.(session.peer, raw.remote),
     );
     let session: { readonly peer: NodeId; readonly state: Session } | undefined;
-    const cancelTimeout = deps.clock.after(HELLO_TIMEOUT_MS, () => connection.close());
+    const cancelTimeout = deps.clock.after(stepTimeout, () => connection.close());
     connection.onClose((reason) => {
       cancelTimeout();
       if (session !== undefined) ended(session.peer, session.state, reason);
@@ -185,7 +187,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
     let refused: unknown;
     for (const psk of deps.psks()) {
       try {
-        return await deps.sessions.dial(from, to, psk, DIAL_TIMEOUT_MS);
+        return await deps.sessions.dial(from, to, psk, stepTimeout);
       } catch (error) {
         if (!(error instanceof HostError) || error.code !== 'EKEY') throw error;
         refused ??= error;
@@ -240,8 +242,11 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
   const binding = createBinding({
     count: deps.listenOn.length,
     open: (link) =>
-      deps.sessions.listen(deps.listenOn[link] as Address, deps.psks, (connection) =>
-        greet(connection, undefined),
+      deps.sessions.listen(
+        deps.listenOn[link] as Address,
+        deps.psks,
+        (connection) => greet(connection, undefined),
+        stepTimeout,
       ),
     clock: deps.clock,
     log: deps.log,

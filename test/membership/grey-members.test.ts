@@ -20,6 +20,7 @@ function node1() {
     barred: () => undefined,
     reportedState: () => undefined,
     held: () => false,
+    steadySince: () => 0,
   });
   const peer: PeerView = {
     id: 2,
@@ -72,6 +73,17 @@ describe('a member that cannot store', () => {
     expect(isIn(59_999)).toBe(false);
     expect(isIn(60_000)).toBe(true);
   });
+});
+
+test('a member whose session closes during a request has a deadtime to reconnect, but only once', () => {
+  const { admission, isIn } = node1();
+  const closedAt = DEADTIME - 1;
+  admission.waits(2, closedAt);
+  admission.unable(2, 0, 'silent');
+  admission.waits(2, closedAt + 1_000);
+  admission.unable(2, closedAt + 500, 'silent');
+  expect(isIn(closedAt + DEADTIME - 1)).toBe(true);
+  expect(isIn(closedAt + DEADTIME)).toBe(false);
 });
 
 /** Node 3 in a view of 1, 2 and 3 that node 1 coordinates. */

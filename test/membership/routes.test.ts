@@ -25,5 +25,14 @@ test.each([
   ['both links are silent, so the peer may be dead', [silent, silent], false],
   ['its link is silent, and the other never carried a heartbeat', [silent, never], false],
 ])('a session is stranded or not: %s', (_, seen, stranded) => {
-  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, TIMING)).toBe(stranded);
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, TIMING, 60_000)).toBe(stranded);
+});
+
+test.each([
+  ['the heartbeat that ended the stall', 500, false],
+  ['a heartbeat one keepalive later', 1_500, true],
+])('after a stall, the other link has delivered %s', (_, steadyFor, stranded) => {
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, [silent, fine], TIMING, steadyFor)).toBe(
+    stranded,
+  );
 });

@@ -38,6 +38,7 @@ async function open(side: Side, peerPort: number): Promise<SessionPool> {
   const pool = createSessionPool({
     self: side.self,
     cluster,
+    deadtime: 10_000,
     psks: () => deriveKeys('pair', keysOf(side)).sessions,
     listenOn: [{ host: '127.0.0.1', port: side.port }],
     peers: [1, 2].filter((id) => id !== side.self.id),
@@ -183,4 +184,45 @@ describe('a connection is refused', () => {
     expect(two.openTo(1)).toEqual(member(1).incarnation);
     expect(heard).toEqual([]);
   });
+});
+
+test.each([
+  [1_000, 2_000],
+  [60_000, 12_000],
+])('with a deadtime of %i ms, each step of opening a session may take %i ms', async (deadtime, expected) => {
+  const timeouts: Record<string, number | undefined> = {};
+  const address = { host: '127.0.0.1', port: 694 };
+  const ignore = (): void => {};
+  const pool = createSessionPool({
+    self: member(1),
+    cluster: 'pair',
+    deadtime,
+    psks: () => deriveKeys('pair', [{ id: 1, secret: SECRET }]).sessions,
+    listenOn: [address],
+    peers: [2],
+    routes: () => [{ from: address.host, to: address }],
+    handle: async () => ({ type: 'done' }),
+    changed: ignore,
+    sessions: {
+      async listen(_local, _psks, _accept, timeout) {
+        timeouts['accept'] = timeout;
+        return { close: ignore };
+      },
+      async dial(_from, remote, _psk, timeout) {
+        timeouts['dial'] = timeout;
+        return { remote, send: ignore, close: ignore, onFrame: ignore, onClose: ignore };
+      },
+    },
+    clock: {
+      ...createClock(),
+      after(timeout) {
+        timeouts['hello'] = timeout;
+        return ignore;
+      },
+    },
+    log: SILENT,
+  });
+  await pool.listen();
+  pool.connect(2);
+  await expect.poll(() => timeouts).toEqual({ accept: expected, dial: expected, hello: expected });
 });
