@@ -25,7 +25,10 @@ test.each(['n1', 'n2'])(
     const past = await daemon.client.events(0);
     const logged = daemon.log().length;
     const { stdout } = await run('bin/picket', ['--socket', cluster.socket(node), 'restart-daemon']);
-    expect(stdout).toBe(`picketd on ${node} is restarting; services keep running\n`);
+    expect((await daemon.status()).view?.epoch).toBeGreaterThan(before);
+    expect(stdout).toBe(
+      `picketd on ${node} is restarting; services keep running\n${node} is a member of the cluster\n`,
+    );
     await daemon.logged('picketd is ready', logged);
     const isWhole = (status: Awaited<ReturnType<Daemon['status']>>): boolean =>
       (status.view?.epoch ?? 0) > before && status.view?.members.length === 2;
@@ -39,6 +42,17 @@ test.each(['n1', 'n2'])(
     expect(announced).toBeDefined();
   },
 );
+
+test('picket restart-daemon fails if the node does not rejoin in time', async () => {
+  const cluster = await createCluster({ heartbeat: TOLERANT });
+  await cluster.startPair();
+  await unlink(cluster.key);
+  const restart = run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
+  await expect(restart).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('n2 did not rejoin the cluster within 1s: '),
+  });
+});
 
 /** Installs a fake systemctl that records its arguments and lists a job of that type, if any, for picket.service. */
 async function systemctl(directory: string, type?: string): Promise<Readonly<Record<string, string>>> {

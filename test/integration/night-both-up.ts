@@ -154,7 +154,7 @@ esac
     const { night } = fixture;
     const { configVersion: version } = await night.status('n2');
     await night.write('n2', 'cluster.xml', night.xml({ version, services: '<service name="other"/>' }));
-    await night.shell('n2', 'picket restart-daemon');
+    await night.shell('n2', 'picket restart-daemon --no-wait');
     const [here] = await night.both(
       /^\/run\/etc\/cluster\.xml on n2 \(\w+\) differs from the active version /,
     );

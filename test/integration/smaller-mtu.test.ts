@@ -15,7 +15,6 @@ test('the cause is reported, a daemon can restart, and no node is fenced', { tim
   const named = /link lan0: packets longer than 1400 bytes are lost between n1 and n2 \(check the MTU\)/;
   await hosts.statusShows('n1', named);
   expect((await hosts.picket('n2', 'restart-daemon')).code).toBe(0);
-  // The command returns before the daemon exits, so both nodes may still be in the old view.
   await n1.wait('a new view of both', ({ message }) => /^view [2-9]: n1, n2;/.test(message));
   const moved = await hosts.picket('n1', 'relocate', 'web', 'n1');
   expect(moved.code, moved.stdout + moved.stderr).toBe(0);

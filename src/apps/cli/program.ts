@@ -168,6 +168,8 @@ function build(): Command {
     });
 
   subcommand(program, 'restart-daemon', 'restart picketd on this node while its services keep running')
+    .option('--no-wait', 'return immediately, without waiting for the node to rejoin')
+    .option('--timeout <time>', 'time limit for rejoining (default: 2min, or 6 times deadtime if longer)')
     .addHelpText('after', '\nExample, after an update:\n  picket restart-daemon')
     .action(async (_options: unknown, command: Command) => {
       const { restartDaemonCommand } = await import('./restart-daemon-command.ts');

@@ -131,7 +131,7 @@ function daemon(dice: Dice, nodes: readonly string[]): readonly Step[] {
     case 0:
       return [{ at, what: `kill ${node}` }];
     case 1:
-      return [{ at, what: `picket ${node} restart-daemon` }];
+      return [{ at, what: `picket ${node} restart-daemon --no-wait` }];
     case 2:
       return lasting(dice, `leave ${node}`, `join ${node}`);
     case 3:
