@@ -26,6 +26,17 @@ export const WARNINGS = {
       remedies: [advise`check the journal on ${node}: ${run(node, 'journalctl', '-n', '200')}`],
     }),
   },
+  'daemon.not-real-time': {
+    severity: 'warning',
+    area: 'daemon',
+    meaning: 'picketd requested real-time scheduling and did not get it.',
+    render: ({ cause }: Named<'cause'>) => ({
+      summary: `picketd runs without real-time scheduling, so CPU pressure can get its node fenced (${cause})`,
+      remedies: [
+        advise`allow real-time scheduling, or set PICKET_REALTIME_PRIORITY=0 in picket.service to accept the risk`,
+      ],
+    }),
+  },
   'daemon.stalled': {
     severity: 'warning',
     area: 'daemon',

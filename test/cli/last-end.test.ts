@@ -8,7 +8,6 @@ test.each([
   [AT, 1, 0, `It was stopped on ${AT}`],
   [AT, 1, 78, `It has not run since ${AT}, and last exited with code 78`],
   [AT, 2, 9, `It was killed by signal 9 on ${AT}`],
-  [AT, 1, 214, expect.stringMatching(/denied it real-time scheduling .*CPUSchedulingPolicy=other/)],
   ['', 0, 0, undefined],
   ['n/a', 0, 0, undefined],
 ])('exited at "%s" with code %i and status %i', async (at, code, status, output) => {

@@ -84,6 +84,26 @@ test.skipIf(missing)('all units start at boot, including Picket', async () => {
     expect(await hosts.shell('n1', `ls ${page}`)).toBe(page);
 });
 
+/** The distinct scheduling policies and priorities of the threads that match a `ps` selection and a name. */
+const scheduling = (selection: string, name = '.'): Promise<string> =>
+  hosts.shell(
+    'n1',
+    `ps -L -o cls=,rtprio=,comm= ${selection} | awk '$3 ~ /${name}/ { print $1, $2 }' | sort -u`,
+  );
+
+test.skipIf(missing)(
+  'the daemon and its file threads get real-time scheduling, but services do not',
+  async () => {
+    const { MainPID } = await hosts.unit('n1', 'picket', 'MainPID');
+    for (const command of ['true', 'picket restart-daemon']) {
+      await hosts.shell('n1', command, { timeout: 60_000 });
+      expect(await scheduling(`-p ${MainPID}`, 'MainThread')).toBe('RR 10');
+      expect(await scheduling(`-p ${MainPID}`, 'libuv-worker')).toBe('RR 10');
+      expect(await scheduling('-C app')).toBe('TS -');
+    }
+  },
+);
+
 test.skipIf(missing)('the web page runs as an unprivileged user, and accepts commands', async () => {
   const { ActiveState, MainPID } = await hosts.unit('n1', 'picket-web', 'ActiveState', 'MainPID');
   expect(ActiveState).toBe('active');

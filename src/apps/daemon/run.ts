@@ -25,6 +25,7 @@ import { openConfiguration } from './config-source.ts';
 import { createHostCheck } from './host-check.ts';
 import { readMetricsAddress } from './metrics-address.ts';
 import type { DaemonOptions } from './options.ts';
+import { requestRealTime } from './real-time.ts';
 import { rebootHost } from './reboot-program.ts';
 import { createReportGatherer } from './report-gatherer.ts';
 import { findSelf, readKeys, rereadKeys } from './settings.ts';
@@ -73,6 +74,8 @@ export async function runDaemon(
 ): Promise<Daemon> {
   const { files, log, clock, notify, commands } = host;
   await files.makeDirectory(options.state, 0o700);
+  const notRealTime = await requestRealTime(commands);
+  if (notRealTime !== undefined) log.warn({}, notRealTime.text);
   const timed = timedFiles(files, clock);
   const stateDirectory = createDurableDirectory(timed.files, options.state, log);
   const store = createLedgerStore(timed.files, stateDirectory, log);
@@ -126,6 +129,7 @@ export async function runDaemon(
     }),
     rereadKeys: () => rereadKeys(files, config),
   });
+  node.warn('scheduling', notRealTime);
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   log.info({ version: VERSION, node: self.name, cluster: config.name, incarnation }, 'picketd is starting');
 

@@ -17,8 +17,6 @@ const PROPERTIES = [
 const TIMEOUT: Millis = 3_000;
 /** ExecMainCode of a process that exited normally, as in waitid(2). */
 const EXITED = '1';
-/** EXIT_SETSCHEDULER: systemd could not set the scheduling policy, and did not run the program. */
-const NO_SCHEDULER = '214';
 
 /** Whether a cluster.xml version was ever active here. picketd falls back to it if the file is invalid or missing. */
 export async function keepsVersion(files: Files): Promise<boolean> {
@@ -56,6 +54,5 @@ function readEnd(shown: string): string | undefined {
   if (code !== EXITED) return `It was killed by signal ${status} on ${at}`;
   if (status === '0') return `It was stopped on ${at}`;
   // systemd retries a failed start every second, so the last exit time does not show how long picketd has been down.
-  if (status !== NO_SCHEDULER) return `It has not run since ${ranUntil}, and last exited with code ${status}`;
-  return `The kernel denied it real-time scheduling on ${at}. Run systemctl edit picket, and add CPUSchedulingPolicy=other and CPUSchedulingPriority=0 under [Service]`;
+  return `It has not run since ${ranUntil}, and last exited with code ${status}`;
 }
