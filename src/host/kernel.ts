@@ -8,33 +8,73 @@ import { HostError, type Kernel } from '#src/host/ports.ts';
 export interface KernelOptions {
   /** A file with a per-node boot ID, for nodes that share a kernel (containers, tests). */
   readonly bootIdFile?: string;
+  /** Replaces reading the network state on the calling thread. */
+  readonly network?: () => Network;
+}
+
+/** A snapshot of the interfaces that have an address or a direct route. */
+export interface Network {
+  /** The interface of each address, including the addresses that it had when it last had carrier. */
+  readonly interfaceOf: ReadonlyMap<string, string>;
+  readonly routes: readonly Route[];
+  readonly states: ReadonlyMap<
+    string,
+    { readonly carrier: boolean | undefined; readonly mtu: number | undefined }
+  >;
+}
+
+interface Route {
+  readonly name: string;
+  readonly network: number;
+  readonly mask: number;
 }
 
 /** `bootId` throws HostError if the ID cannot be read or is not 32 hex digits. */
 export function createKernel(options: KernelOptions = {}): Kernel {
-  const interfaceOf = new Map<string, string>();
-  const learn = (): void => {
-    for (const [name, addresses] of Object.entries(interfaces())) {
-      for (const { address } of addresses ?? []) interfaceOf.set(address, name);
-    }
-  };
-  learn();
+  const network = options.network ?? createNetworkReader(readNetwork());
   return {
     bootId: () => readBootId(options.bootIdFile ?? '/proc/sys/kernel/random/boot_id'),
     carrier: (address) => {
-      // The system lists only interfaces with carrier. Any other is found from an earlier call, or from its routes.
-      learn();
+      const { interfaceOf, routes, states } = network();
       const name = interfaceOf.get(address);
-      if (name !== undefined) return readCarrier(name);
+      if (name !== undefined) return states.get(name)?.carrier;
       // If the routed interface has carrier, it would have been listed, so no interface has the address.
-      const routed = routedOver(address);
-      return routed !== undefined && readCarrier(routed) === false ? false : undefined;
+      const routed = routedOver(routes, address);
+      return routed !== undefined && states.get(routed)?.carrier === false ? false : undefined;
     },
     mtu: (address) => {
+      const { interfaceOf, states } = network();
       const name = interfaceOf.get(address);
-      return name === undefined ? undefined : readMtu(name);
+      return name === undefined ? undefined : states.get(name)?.mtu;
     },
   };
+}
+
+/** Returns a function that takes a new snapshot on each call. */
+export function createNetworkReader(first: Network): () => Network {
+  let last = first;
+  return () => {
+    last = readNetwork(last);
+    return last;
+  };
+}
+
+/** Blocks for as long as any process holds the kernel's lock for network configuration (RTNL). */
+export function readNetwork(previous?: Network): Network {
+  // The system lists only interfaces with carrier. Any other is found from the previous snapshot, or from its routes.
+  const known = [...(previous?.interfaceOf ?? [])];
+  const interfaceOf = new Map(known.filter(([, name]) => previous?.states.get(name)?.carrier !== undefined));
+  for (const [name, addresses] of Object.entries(interfaces())) {
+    // Every guest's tap device has a link-local address, and reading all of them would be wasteful.
+    for (const { address } of addresses ?? [])
+      if (!address.startsWith('fe80:')) interfaceOf.set(address, name);
+  }
+  const routes = readRoutes();
+  const names = new Set([...interfaceOf.values(), ...routes.map(({ name }) => name)]);
+  const states = new Map(
+    [...names].map((name) => [name, { carrier: readCarrier(name), mtu: readMtu(name) }]),
+  );
+  return { interfaceOf, routes, states };
 }
 
 /** Returns no interfaces if the query fails for lack of memory, file descriptors or permission. */
@@ -47,15 +87,15 @@ function interfaces(): ReturnType<typeof networkInterfaces> {
 }
 
 /** Finds the interface whose network contains this IPv4 address. The route remains while the cable is unplugged. */
-function routedOver(address: string): string | undefined {
+function routedOver(routes: readonly Route[], address: string): string | undefined {
   if (isIP(address) !== 4) return undefined;
   const wanted = numberOf(address.split('.').map(Number));
-  const found = routes().find(({ network, mask }) => mask !== 0 && (wanted & mask) >>> 0 === network);
+  const found = routes.find(({ network, mask }) => mask !== 0 && (wanted & mask) >>> 0 === network);
   return found?.name;
 }
 
 /** Directly connected networks, excluding those behind a router. */
-function routes(): readonly { readonly name: string; readonly network: number; readonly mask: number }[] {
+function readRoutes(): readonly Route[] {
   let text: string;
   try {
     text = readFileSync('/proc/net/route', 'latin1');

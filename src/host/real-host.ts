@@ -4,7 +4,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
-import { createKernel } from '#src/host/kernel.ts';
+import { createKernel, type KernelOptions } from '#src/host/kernel.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
@@ -17,10 +17,8 @@ import { preloadSpawn } from '#src/host/spawn.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 
-export interface HostOptions {
+export interface HostOptions extends KernelOptions {
   readonly logLevel: LogLevel;
-  /** A file with a per-node boot ID, for nodes that share a kernel. */
-  readonly bootIdFile?: string;
   /** The runtime directory, which is emptied at boot. */
   readonly runDirectory?: string;
   /** Overrides the configured watchdog device. */
@@ -43,7 +41,7 @@ export function createHost(options: HostOptions): Host {
     commands,
     files: options.runDirectory === undefined ? files : memoryFiles(files, options.runDirectory),
     log,
-    kernel: createKernel(options.bootIdFile === undefined ? {} : { bootIdFile: options.bootIdFile }),
+    kernel: createKernel(options),
     webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
     watchdogs: createWatchdogs(commands, options.watchdog),

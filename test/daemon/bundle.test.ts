@@ -40,6 +40,7 @@ test('contains only the programs and their licenses', async () => {
       'drbd-unfence-peer.mjs',
       'fence-demo.mjs',
       'fence_node.mjs',
+      'network-thread.mjs',
     ],
     ...['page', 'picket-web.mjs', 'picket-witness.mjs', 'picket.mjs', 'picketd.mjs', 'status-server.mjs'],
   ]);

@@ -50,6 +50,32 @@ describe('the carrier', () => {
     expect(known.carrier('127.0.0.1')).toBe(true);
   });
 
+  it.runIf(canUnshare())('reaches the daemon without a query on its main thread', () => {
+    const script = `
+      mount -t sysfs sysfs /sys
+      ip link add a0 type veth peer name b0
+      ip addr add 10.99.0.1/24 dev a0
+      ip link set a0 up
+      ip link set b0 up
+      exec "$0" -e '(async () => {
+        const { watchNetwork } = await import("#src/apps/daemon/network-watch.ts");
+        const { createKernel } = await import("#src/host/kernel.ts");
+        const kernel = createKernel({ network: watchNetwork() });
+        require("node:os").networkInterfaces = () => process.exit(1);
+        require("node:module").syncBuiltinESMExports();
+        for (const [state, carrier] of [["up", true], ["down", false], ["up", true]]) {
+          require("node:child_process").execFileSync("ip", ["link", "set", "b0", state]);
+          while (kernel.carrier("10.99.0.1") !== carrier) await require("node:timers/promises").setTimeout(10);
+        }
+        console.log(kernel.mtu("10.99.0.1"));
+      })()'`;
+    const mtu = execFileSync('unshare', ['--net', '--mount', 'sh', '-ec', script, process.execPath], {
+      encoding: 'utf8',
+      timeout: 60_000,
+    });
+    expect(mtu.trim()).toBe('1500');
+  });
+
   it.runIf(canUnshare())('is lost when either end of the link goes down', () => {
     const script = `
       mount -t sysfs sysfs /sys

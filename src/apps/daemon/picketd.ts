@@ -5,6 +5,7 @@ import { harmless } from '#src/config/harmless.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
+import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
 import { type Daemon, runDaemon } from './run.ts';
 import { SettingsError } from './settings.ts';
@@ -45,6 +46,7 @@ const chosen = await options();
 const host = createHost({
   logLevel: chosen.logLevel,
   runDirectory: chosen.run,
+  network: watchNetwork(),
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });

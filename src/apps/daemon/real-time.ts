@@ -11,7 +11,8 @@ const TIMEOUT: Millis = 20_000;
  * this runs chrt from util-linux.
  *
  * Only existing threads are affected, and later threads and child processes get the normal scheduler. Call this after
- * the first asynchronous file access, which starts the threads that write the ledger, and before starting any worker.
+ * the first asynchronous file access, which starts the threads that write the ledger, and before starting workers
+ * that serve clients or parse files.
  */
 export async function requestRealTime(commands: Pick<Commands, 'run'>): Promise<Condition | undefined> {
   const { PICKET_REALTIME_PRIORITY: priority = '', PATH = USUAL_PATH } = process.env;
