@@ -1,6 +1,6 @@
 /**
  * Keeps the network state current from a separate thread. Reading it waits for a kernel lock that a slow driver or the
- * removal of an interface can hold for a long time, and heartbeats must continue meanwhile.
+ * removal of an interface can hold for a long time, and heartbeats must continue during that time.
  */
 import { Worker } from 'node:worker_threads';
 import { programFile } from '#src/host/installation.ts';
