@@ -4,13 +4,7 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type {
-  ClockDifference,
-  DoctorNode,
-  KeyFacts,
-  MemberDiagnostics,
-  StrayCopy,
-} from '#src/api/types/doctor.ts';
+import type { ClockDifference, DoctorNode, KeyFacts, MemberLook, StrayCopy } from '#src/api/types/doctor.ts';
 import type { Absence, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -37,21 +31,21 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
 
 export interface NodeDoctor extends HandlersOf<'doctor'> {
   /** Answers another member. Never rejects. */
-  answer(): Promise<MemberDiagnostics>;
+  answer(): Promise<MemberLook>;
 }
 
 /** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
 const REPLY_TIMEOUT: Millis = 20_000;
 /** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
 const STRAY_SCAN_MS: Millis = 5_000;
-const NO_FACTS: MemberDiagnostics['host'] = { silent: [] };
+const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
   const { clock } = node.ports;
   const began = clock.now();
 
-  async function answer(): Promise<MemberDiagnostics> {
+  async function answer(): Promise<MemberLook> {
     const came = clock.wall();
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
@@ -116,7 +110,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     // An older release treats the query as an unknown command.
     if (!('came' in (reply as object)))
       return unavailable('too-old', 'its version of Picket does not support this check');
-    const diagnostics = reply as MemberDiagnostics;
+    const diagnostics = reply as MemberLook;
     return { node: name, problem: '', look: diagnostics, clock: difference(sent, diagnostics, back) };
   }
 
@@ -133,7 +127,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 }
 
 /** As in NTP, only the round-trip time is known, so either direction may account for all of it. */
-function difference(sent: Millis, { came, left }: MemberDiagnostics, back: Millis): ClockDifference {
+function difference(sent: Millis, { came, left }: MemberLook, back: Millis): ClockDifference {
   const roundTrip = back - sent - (left - came);
   return {
     ahead: Math.round((came - sent + (left - back)) / 2),

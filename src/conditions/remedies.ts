@@ -1,6 +1,5 @@
 /** Remedies that several conditions and commands share. */
 
-import type { FenceMethod } from '#src/config/model.ts';
 import { type Advice, advise, alternatives } from './advise.ts';
 import { picket, startDaemon } from './picket.ts';
 import { run, type Step, whenRepaired } from './step.ts';
@@ -34,8 +33,13 @@ export function correctFile(
   };
 }
 
+/** The part of a node's fence methods that shows where their passwords are. */
+export type FenceDevices = readonly {
+  readonly devices: readonly { readonly attributes: Readonly<Record<string, string>> }[];
+}[];
+
 /** The remedy for a wrong password that a `password_script` provides; empty if all passwords are in cluster.xml. */
-export function correctPassword(fence: readonly FenceMethod[]): readonly Ending[] {
+export function correctPassword(fence: FenceDevices): readonly Ending[] {
   const scripts = fence.flatMap(({ devices }) =>
     devices.flatMap(({ attributes }) => attributes['password_script'] ?? attributes['passwd_script'] ?? []),
   );

@@ -1,11 +1,10 @@
 /** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
 import { took } from '#src/config/elapsed-time.ts';
-import type { FenceMethod } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { by } from './format.ts';
 import { picket } from './picket.ts';
-import { correctFile, correctPassword, freeSpaceAdvice } from './remedies.ts';
+import { correctFile, correctPassword, type FenceDevices, freeSpaceAdvice } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
 
@@ -81,7 +80,7 @@ export const WARNINGS = {
         canTest: boolean;
         hasView: boolean;
         configFile: string | undefined;
-        fence?: readonly FenceMethod[] | undefined;
+        fence?: FenceDevices | undefined;
       },
     ) {
       const { node, device, cause, from, canTest, hasView } = facts;

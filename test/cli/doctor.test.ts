@@ -1,7 +1,7 @@
 /** `picket doctor` lists problems first, each with a command, and then one line for each healthy area. */
 
 import { describe, expect, test } from 'vitest';
-import type { DoctorNode, MemberDiagnostics } from '#src/api/types/doctor.ts';
+import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -26,7 +26,7 @@ const HOST: HostFacts = {
   silent: [],
 };
 
-function diagnostics(changes: Partial<MemberDiagnostics> = {}): MemberDiagnostics {
+function diagnostics(changes: Partial<MemberLook> = {}): MemberLook {
   return {
     came: NOW,
     left: NOW,
@@ -40,7 +40,7 @@ function diagnostics(changes: Partial<MemberDiagnostics> = {}): MemberDiagnostic
 }
 
 const FIRST: DoctorNode = { node: 'node1', problem: '', look: diagnostics(), clock: null };
-const second = (changes: Partial<MemberDiagnostics> = {}, ahead = 3): DoctorNode => ({
+const second = (changes: Partial<MemberLook> = {}, ahead = 3): DoctorNode => ({
   node: 'node2',
   problem: '',
   clock: { ahead, unsure: 2 },

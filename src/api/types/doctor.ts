@@ -74,8 +74,8 @@ export const KeyFacts = object({
 });
 
 /** A member's report about itself. */
-export type MemberDiagnostics = Infer<typeof MemberDiagnostics>;
-export const MemberDiagnostics = object({
+export type MemberLook = Infer<typeof MemberLook>;
+export const MemberLook = object({
   came: time("When the request arrived, by the member's clock"),
   left: time('When the response was sent'),
   started: time('When the daemon started'),
@@ -98,7 +98,7 @@ export const DoctorNode = object({
   node: text(),
   problem: text('Why `look` is null; otherwise empty'),
   absence: optional(absence),
-  look: nullable(MemberDiagnostics),
+  look: nullable(MemberLook),
   clock: nullable(ClockDifference),
 });
 

@@ -77,8 +77,9 @@ export const absence = oneOf(['not-member', 'no-response', 'too-old'], 'Why a no
 const directive = { who: text('Name of the operator; empty if unknown'), since: time() };
 
 /** An operator's directive that is in effect. */
-export type Attribution = Infer<typeof Attribution>;
-export const Attribution = object(directive);
+/** Who gave a directive, and when. Generated clients use this name, as it is part of the OpenAPI document. */
+export type Said = Infer<typeof Said>;
+export const Said = object(directive);
 
 export type DegradedStatus = Infer<typeof DegradedStatus>;
 export const DegradedStatus = object({
@@ -151,7 +152,7 @@ export const NodeStatus = object({
   steps: optional(steps),
   health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
   watchdog: optional(WatchdogStatus),
-  standby: optional(described(Attribution, 'The node accepts no services and moves its own away')),
+  standby: optional(described(Said, 'The node accepts no services and moves its own away')),
   reboot: optional(RebootStatus),
   fencing: optional(described(NodeFencing, 'Whether the node could be fenced now')),
   links: list(
@@ -202,8 +203,8 @@ export const ServiceStatus = object({
   owner: nullable(text()),
   lastOwner: nullable(text()),
   frozen: flag(),
-  frozenBy: optional(Attribution),
-  disabledBy: optional(Attribution),
+  frozenBy: optional(Said),
+  disabledBy: optional(Said),
   only: optional(text('The node of this instance, for a service with instances="all"')),
   hasGuest: optional(flag('The service contains a libvirt guest')),
   partial: optional(list(ServicePartStatus, 'Independent resources that are down while the service runs')),
@@ -296,8 +297,8 @@ export const StatusDocument = object({
   waits: list(Wait),
   lockspaces: optional(list(LockspaceStatus)),
   witness: optional(WitnessStatus),
-  locked: optional(described(Attribution, 'The cluster is locked: no service is started')),
-  maintenance: optional(described(Attribution, 'Maintenance mode: no service is managed')),
+  locked: optional(described(Said, 'The cluster is locked: no service is started')),
+  maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),
   warnings: list(text()),
   degraded: optional(list(DegradedStatus, 'Degraded resources on this node, also listed in `warnings`')),
   advice: optional(list(AdvisedWarning, 'Details of some of the warnings')),

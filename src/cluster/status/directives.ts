@@ -1,6 +1,6 @@
 /** The directives in the status: who issued them and when, and what they are blocking. */
 
-import type { Attribution, NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
   type DirectiveRecord,
   directive,
@@ -127,7 +127,7 @@ function standbyWaits(
   ];
 }
 
-function issuedBy({ who, since }: DirectiveRecord): Attribution {
+function issuedBy({ who, since }: DirectiveRecord): Said {
   return { who, since };
 }
 

@@ -1,6 +1,6 @@
 /** Checks each node's own report: daemon, key file, clock, disk, and the prerequisites of cluster.xml. */
 
-import type { DoctorNode, DoctorResult, MemberDiagnostics } from '#src/api/types/doctor.ts';
+import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
 import { listed, times } from '#src/conditions/format.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
@@ -17,7 +17,7 @@ import { drbdFindings, healthyDrbd } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
-  readonly look: MemberDiagnostics;
+  readonly look: MemberLook;
 }
 
 /** The tolerated clock difference. Picket does not depend on synchronized clocks, but comparing logs does. */
@@ -109,11 +109,7 @@ export function hostFindings(
   return found;
 }
 
-function keyFindings(
-  node: string,
-  { key }: MemberDiagnostics,
-  all: readonly DoctorNode[],
-): readonly Finding[] {
+function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode[]): readonly Finding[] {
   const { path, problem, foreign } = key;
   const good = all.find(
     ({ node: other, look: diagnostics }) =>

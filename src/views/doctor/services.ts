@@ -1,6 +1,6 @@
 /** Checks for services that have failed, are flapping, are frozen, or have been disabled for a long time. */
 
-import type { MemberDiagnostics } from '#src/api/types/doctor.ts';
+import type { MemberLook } from '#src/api/types/doctor.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { by } from '#src/conditions/format.ts';
 import { waitsOf, withoutRemedy } from '#src/conditions/legacy.ts';
@@ -14,7 +14,7 @@ export function serviceFindings(status: StatusDocument): readonly Finding[] {
 }
 
 /** Copies that the node found during this run of doctor, before the periodic probe has reported them. */
-export function strayFindings(node: string, { strays = [], status }: MemberDiagnostics): readonly Finding[] {
+export function strayFindings(node: string, { strays = [], status }: MemberLook): readonly Finding[] {
   return strays.map(({ service, resources }) => {
     const owner = status.services.find(({ id }) => id === service)?.owner ?? null;
     const text =

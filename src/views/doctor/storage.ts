@@ -1,11 +1,11 @@
 /** Checks DRBD, using each node's report of its own disks and connections. */
 
-import type { MemberDiagnostics } from '#src/api/types/doctor.ts';
+import type { MemberLook } from '#src/api/types/doctor.ts';
 import { whenRepaired } from '#src/conditions/step.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { asStep, type Finding, type Well } from './finding.ts';
 
-export function drbdFindings(node: string, drbd: MemberDiagnostics['drbd']): readonly Finding[] {
+export function drbdFindings(node: string, drbd: MemberLook['drbd']): readonly Finding[] {
   if (drbd === undefined) return [];
   if ('problem' in drbd) {
     // A host that has the tools but no loaded module does not use DRBD.
