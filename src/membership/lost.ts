@@ -42,7 +42,7 @@ export function findLost(input: LostInput): readonly NodeId[] {
 }
 
 /** Whether a record proves that this exact incarnation is down. A record about an earlier one does not. */
-function isProvenDown(record: NodeRecord, member: Member): boolean {
+export function isProvenDown(record: NodeRecord, member: Member): boolean {
   const isDown = record.standing === 'fenced' || record.standing === 'left';
   return isDown && sameIncarnation(record.incarnation, member.incarnation);
 }

@@ -58,7 +58,7 @@ function withoutView(input: ProposalInput): ProposalDecision {
   const rank = eligible.findIndex((member) => sameMember(member, self));
   const at = eligibleSince + rank * deadtime;
   if (now < at) return { kind: 'later', at };
-  return { kind: 'propose', members: eligible, startUp: true, why: decision.why };
+  return { kind: 'propose', members: eligible, startUp: decision.keepsProofs !== true, why: decision.why };
 }
 
 function withView(input: ProposalInput, installed: View): ProposalDecision {

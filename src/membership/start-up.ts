@@ -4,10 +4,12 @@
  * No service starts until each missing node has joined, been fenced during this startup, or been confirmed down. Stored
  * state only decides whether this node may fence on its own. If an old record were enough to continue, two disconnected
  * nodes would both continue after a power outage. The state of a daemon that restarted quickly within one boot is not
- * stale, so it may fence just as its predecessor could.
+ * stale, so it may fence just as its predecessor could, and it keeps the proofs that its predecessor relied on.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from './ledger.ts';
+import { isProvenDown } from './lost.ts';
+import { MISSED_KEEPALIVES } from './peer-machine.ts';
 import type { Ledger, Member, NodeId } from './types.ts';
 
 export interface StartUpInput {
@@ -40,6 +42,7 @@ export interface StartUpInput {
 }
 
 export interface Resumed {
+  readonly keepalive: Millis;
   readonly deadtime: Millis;
   readonly restartHold: Millis;
   /** Nodes whose kernel reports a closed port. Their daemons may be restarting too. */
@@ -47,7 +50,8 @@ export interface Resumed {
 }
 
 export type StartUpDecision =
-  | { readonly kind: 'form'; readonly why: string }
+  /** With `keepsProofs`, the view continues the previous daemon's view, and the missing nodes are not fenced. */
+  | { readonly kind: 'form'; readonly why: string; readonly keepsProofs?: true }
   /** The wait ends `timeout` ms after the daemon started listening. If `alone` is set, this node then continues. */
   | {
       readonly kind: 'wait-initdead';
@@ -65,6 +69,7 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
   const resumed = arriving || input.quorate === false ? undefined : input.resumes;
+  if (resumed && missing.every((id) => wasGone(input, id))) return resumeAlone(input, missing, resumed);
   // Nodes that were down a moment ago are not expected, and the watchdog is not fed until the witness is queried.
   const wasAlone = !arriving && input.wasWitnessed === true && missing.every((id) => wasGone(input, id));
   const initdead = wasAlone ? 0 : (arriving ? 2 : 1) * input.initdead;
@@ -73,6 +78,27 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   return input.waited < timeout
     ? { kind: 'wait-initdead', missing, timeout, alone: then.kind === 'form' }
     : then;
+}
+
+/**
+ * Continues the view of a previous daemon that ran alone, with proof that its peer had left or was fenced.
+ *
+ * The peer cannot have started anything since. A view with this node requires a promise, which would be in `known`. A
+ * view without this node, in any version and even with an empty ledger, requires that this host is fenced or confirmed
+ * down, but the host is still in the same boot. The peer cannot resume alone either, because its last view included
+ * this node. The previous daemon would have relied on the same facts during a partition.
+ *
+ * The short wait detects a peer that is alive despite the proof. It must stay well below a deadtime, because a strict
+ * watchdog is not fed without a view.
+ */
+function resumeAlone(
+  { waited }: StartUpInput,
+  missing: readonly NodeId[],
+  { keepalive }: Resumed,
+): StartUpDecision {
+  const timeout = MISSED_KEEPALIVES * keepalive;
+  if (waited < timeout) return { kind: 'wait-initdead', missing, timeout, alone: true };
+  return { kind: 'form', why: 'the previous daemon ran alone', keepsProofs: true };
 }
 
 function withoutMissing(
@@ -97,9 +123,11 @@ function resumeTimeout({ deadtime, restartHold, refusing }: Resumed, missing: re
   return missing.some((id) => refusing.includes(id)) ? Math.max(deadtime, restartHold) : deadtime;
 }
 
+/** Whether the node left or was fenced, and no other incarnation of it has been in a proposal since. */
 function wasGone({ ledger, known }: StartUpInput, missing: NodeId): boolean {
-  const { standing } = nodeRecord(ledger, missing);
-  return (standing === 'left' || standing === 'fenced') && !known.some(({ id }) => id === missing);
+  const record = nodeRecord(ledger, missing);
+  const isDown = record.standing === 'left' || record.standing === 'fenced';
+  return isDown && known.every((member) => member.id !== missing || isProvenDown(record, member));
 }
 
 /** Whether the missing node is recorded as fenced, is in no proposal promised since, and has not returned. */

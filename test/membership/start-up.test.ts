@@ -1,7 +1,7 @@
 /** When a node that has just booted may form a view, and when it must wait. */
 import { expect, test } from 'vitest';
 import { decideStartUp, type StartUpInput } from '#src/membership/start-up.ts';
-import { ledgerOf, member, nodeEntry, record } from './support/samples.ts';
+import { incarnation, ledgerOf, member, nodeEntry, record } from './support/samples.ts';
 
 const ALONE: StartUpInput = {
   self: 1,
@@ -19,7 +19,7 @@ const ALONE: StartUpInput = {
 const fenced = (...ids: readonly number[]) =>
   ledgerOf(...ids.map((id) => record(`node:${id}`, nodeEntry('fenced'))));
 
-const RESUMES = { deadtime: 10_000, restartHold: 30_000, refusing: [] };
+const RESUMES = { keepalive: 1_000, deadtime: 10_000, restartHold: 30_000, refusing: [] };
 
 const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
   ['all nodes present: form immediately', { joining: [2], waited: 0 }, { kind: 'form' }],
@@ -128,6 +128,26 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
     'the same, but no node could have continued without quorum',
     { resumes: { ...RESUMES }, quorate: false },
     { kind: 'wait-for-all', missing: [2] },
+  ],
+  [
+    'the previous daemon ran alone: listen for two keepalives',
+    { resumes: RESUMES, ledger: fenced(2), waited: 1_999 },
+    { kind: 'wait-initdead', missing: [2], timeout: 2_000 },
+  ],
+  [
+    'the previous daemon ran alone: its proof is kept',
+    { resumes: RESUMES, ledger: fenced(2), waited: 2_000 },
+    { kind: 'form', keepsProofs: true },
+  ],
+  [
+    'the previous daemon ran alone, but promised a view with a new incarnation of the peer',
+    { resumes: RESUMES, ledger: fenced(2), known: [member(2, incarnation(9))], waited: 2_000 },
+    { kind: 'wait-initdead', missing: [2], timeout: 10_000 },
+  ],
+  [
+    'the previous daemon ran alone, but the peer now sends heartbeats',
+    { resumes: RESUMES, ledger: fenced(2), arriving: [2], waited: 2_000 },
+    { kind: 'wait-initdead', missing: [2], timeout: 40_000 },
   ],
   [
     'two of three after initdead: form',

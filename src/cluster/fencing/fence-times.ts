@@ -7,9 +7,12 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 export interface FenceTimes {
   /** Must be called after each ledger change. */
   follow(): void;
-  /** Undefined unless the node is fenced. Fences that predate this daemon are dated to its start. */
+  /**
+   * Undefined unless the node is fenced. Fences that arrive with the first view are dated to this daemon's start. A fence
+   * that an earlier daemon stored is dated to -Infinity, because the node may have booted and connected its disks since.
+   */
   of(node: NodeId): Millis | undefined;
-  /** The time elapsed since `of(node)`. */
+  /** The time since this daemon learned of the fence. */
   offFor(node: NodeId): Millis | undefined;
 }
 
@@ -21,6 +24,7 @@ export function createFenceTimes(
   clock: Clock,
 ): FenceTimes {
   const began = clock.now();
+  const inherited = ledger();
   /** Whether the ledger has been seen in a view. Later additions to it cannot predate this daemon. */
   let isCurrent = false;
   let knewPast = false;
@@ -41,7 +45,11 @@ export function createFenceTimes(
 
   return {
     follow,
-    of: (node) => known.get(node)?.at,
+    of(node) {
+      const fence = known.get(node);
+      const { standing, since } = nodeRecord(inherited, node);
+      return standing === 'fenced' && since === fence?.since ? -Infinity : fence?.at;
+    },
     offFor(node) {
       const at = known.get(node)?.at;
       return at === undefined ? undefined : clock.now() - at;

@@ -58,3 +58,14 @@ test('old fences stay old when a daemon that lost its ledger learns of them from
   times.follow();
   expect([times.of(2), times.of(3)]).toEqual([5_000, 100]);
 });
+
+test('a fence that an earlier daemon stored predates every DRBD connection', () => {
+  const ledger = ledgerOf(record('node:2', nodeEntry('fenced', incarnation(2))));
+  const times = timesOf(
+    () => ledger,
+    () => ({ activeView: view(1, 1, 1), knowsPast: true }),
+    () => 100,
+  );
+  times.follow();
+  expect([times.of(2), times.offFor(2)]).toEqual([-Infinity, 0]);
+});
