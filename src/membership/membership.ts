@@ -163,6 +163,7 @@ export class Membership {
       admission: this.#admission,
       viewless: this.#viewless,
       joining: () => this.#state === 'joining',
+      leaving: () => this.#state === 'leaving',
       unable: () => this.#unable(),
       barred: (...about) => delegate.barred(...about),
       session: (peer) => this.#sessions.openTo(peer),

@@ -5,7 +5,7 @@ import type { Cancel, Clock, Log, Millis, Random } from '#src/host/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';
-import { nodeRecord } from './ledger.ts';
+import { committedLedger, nodeRecord } from './ledger.ts';
 import type { MembershipConfig, MembershipDelegate } from './membership-types.ts';
 import { isHeard } from './peer-machine.ts';
 import { createProposalDelay } from './proposal-delay.ts';
@@ -24,6 +24,8 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly viewless: Viewless;
   /** No view has been active since this daemon started. */
   readonly joining: () => boolean;
+  /** Whether this node has announced its departure and not withdrawn it. */
+  readonly leaving: () => boolean;
   readonly unable: () => string | undefined;
   readonly barred: MembershipDelegate['barred'];
   readonly confirmedDown: () => readonly NodeId[];
@@ -205,6 +207,15 @@ export function createProposer(deps: ProposerDeps): Proposer {
     deps.recheck();
   }
 
+  /**
+   * A node whose departure is recorded runs nothing and is about to exit. A view of its own would make it a member again,
+   * and would fence a coordinator that has left in the meantime.
+   */
+  function hasLeft(): boolean {
+    if (!deps.leaving() || deps.agreement().view === undefined) return false;
+    return nodeRecord(committedLedger(deps.agreement()), self.id).standing === 'left';
+  }
+
   function consider(): void {
     if (stopped) return;
     timer();
@@ -217,7 +228,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       // A single node cannot collide with another proposal, and any delay matters in a fence race.
       if (next.length === 1) notBefore = now;
     }
-    if (proposing || deps.unable() !== undefined) return;
+    if (proposing || deps.unable() !== undefined || hasLeft()) return;
     decision = decide(now);
     noteArriving(now);
     const until = decision.kind === 'propose' ? postponed(decision) : undefined;
