@@ -1,6 +1,6 @@
 /** The replicated ledger as a map of stamped records, and the rules for merging ledgers. */
-import { compareStamps } from './epoch.ts';
-import type { Ledger, LedgerRecord, NodeId, NodeRecord } from './types.ts';
+import { compareStamps, sameIncarnation } from './epoch.ts';
+import type { Incarnation, Ledger, LedgerRecord, NodeId, NodeRecord } from './types.ts';
 
 export function toLedger(records: readonly LedgerRecord[]): Ledger {
   return new Map(records.map((record) => [record.key, record]));
@@ -32,6 +32,32 @@ export function lostAmong<T extends { readonly id: NodeId }>(
   ledger: Ledger,
 ): readonly T[] {
   return nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'lost');
+}
+
+/** Limits the size of a node record. A node that returns after missing more starts than this causes a needless fence. */
+const MAX_PREDECESSORS = 10;
+
+/**
+ * Returns the `predecessors` field for the record that admits an incarnation, given the node's previous record.
+ *
+ * Start counts cannot order incarnations, because a reinstall resets the counter. This list can: a host runs one daemon
+ * at a time, so the incarnations that were recorded before this one joined have exited. Anything that they left running
+ * is covered by a later proof, because a fence stops the whole host, and a daemon probes all services before it joins and
+ * stops them before it leaves. An older version that copies or drops the list can only make it incomplete.
+ */
+export function predecessorsOf(before: NodeRecord, joining: Incarnation): Pick<NodeRecord, 'predecessors'> {
+  const last = before.incarnation;
+  const all = [
+    ...(before.predecessors ?? []),
+    ...(last === undefined || succeeds(before, last) ? [] : [last]),
+  ];
+  const predecessors = all.filter((one) => !sameIncarnation(one, joining)).slice(-MAX_PREDECESSORS);
+  return predecessors.length === 0 ? {} : { predecessors };
+}
+
+/** Whether the record was written after a successor of that incarnation had joined. */
+export function succeeds({ predecessors = [] }: NodeRecord, incarnation: Incarnation | undefined): boolean {
+  return predecessors.some((one) => sameIncarnation(one, incarnation));
 }
 
 function isNodeRecord(value: unknown): value is NodeRecord {
@@ -66,11 +92,16 @@ function beats(record: LedgerRecord, other: LedgerRecord): boolean {
 /**
  * Whether a record proves that an earlier incarnation was down while `other` describes a later one. The old record can
  * still have the higher stamp, because an isolated node may have advanced its epoch further than the nodes that
- * admitted the later incarnation.
+ * admitted the later incarnation. Start counts decide only if neither record lists the other's incarnation as a
+ * predecessor.
  */
 function isOldProof({ key, value }: LedgerRecord, other: LedgerRecord): boolean {
   if (!key.startsWith('node:') || !isNodeRecord(value) || !isNodeRecord(other.value)) return false;
   if (value.standing !== 'fenced' && value.standing !== 'left') return false;
+  if (!sameIncarnation(value.incarnation, other.value.incarnation)) {
+    if (succeeds(other.value, value.incarnation)) return true;
+    if (succeeds(value, other.value.incarnation)) return false;
+  }
   return (value.incarnation?.count ?? 0) < (other.value.incarnation?.count ?? 0);
 }
 

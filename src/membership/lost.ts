@@ -1,6 +1,6 @@
 /** Finds the nodes to fence: known members that are missing from the new view and may still be running services. */
 import { includesMember, sameIncarnation } from './epoch.ts';
-import { nodeRecord } from './ledger.ts';
+import { nodeRecord, succeeds } from './ledger.ts';
 import type { Ledger, Member, NodeId, NodeRecord } from './types.ts';
 
 export interface LostInput {
@@ -41,8 +41,9 @@ export function findLost(input: LostInput): readonly NodeId[] {
   return [...lost].sort((a, b) => a - b);
 }
 
-/** Whether a record proves that this exact incarnation is down. A record about an earlier one does not. */
+/** Whether a record proves that this incarnation or a successor is down. A record about an earlier one does not. */
 export function isProvenDown(record: NodeRecord, member: Member): boolean {
   const isDown = record.standing === 'fenced' || record.standing === 'left';
-  return isDown && sameIncarnation(record.incarnation, member.incarnation);
+  const { incarnation } = member;
+  return isDown && (sameIncarnation(record.incarnation, incarnation) || succeeds(record, incarnation));
 }

@@ -123,7 +123,7 @@ function resumeTimeout({ deadtime, restartHold, refusing }: Resumed, missing: re
   return missing.some((id) => refusing.includes(id)) ? Math.max(deadtime, restartHold) : deadtime;
 }
 
-/** Whether the node left or was fenced, and no other incarnation of it has been in a proposal since. */
+/** Whether the node left or was fenced, and no later incarnation of it has been in a proposal since. */
 function wasGone({ ledger, known }: StartUpInput, missing: NodeId): boolean {
   const record = nodeRecord(ledger, missing);
   const isDown = record.standing === 'left' || record.standing === 'fenced';

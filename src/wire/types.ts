@@ -52,6 +52,8 @@ export interface NodeRecord {
   readonly standing: NodeStanding;
   /** The incarnation that this record describes, or undefined if the node has never been seen. */
   readonly incarnation: Incarnation | undefined;
+  /** The node's most recent earlier incarnations, oldest first. See `predecessorsOf` in membership/ledger.ts. */
+  readonly predecessors?: readonly Incarnation[];
   /** When this standing began, in wall-clock ms. */
   readonly since: number;
   /** A readable reason for this standing, such as "confirmed down by root". */

@@ -1,9 +1,15 @@
 /** Applying changes to a ledger, and merging two ledgers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { applyChanges, changedKeys, mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
+import {
+  applyChanges,
+  changedKeys,
+  mergeLedgers,
+  nodeRecord,
+  predecessorsOf,
+} from '#src/membership/ledger.ts';
 import { ledgerRecord } from '../wire/support.ts';
-import { epoch, ledgerOf, nodeEntry, record } from './support/samples.ts';
+import { epoch, incarnation, ledgerOf, nodeEntry, record } from './support/samples.ts';
 
 test('a change replaces records, null removes them, and other records are kept', () => {
   const before = ledgerOf(record('a', 1), record('b', 2), record('c', 3));
@@ -23,6 +29,18 @@ test('a merge keeps the later version of each record', () => {
   );
   const merged = mergeLedgers([left, right, ledgerOf(record('c', 'only here'))]);
   expect([...merged.values()].map(({ value }) => value)).toEqual(['new', 'new', 'only here']);
+});
+
+test('a proof from before a reinstall does not override a later start with a lower count', () => {
+  const old = { ...incarnation(1), count: 7 };
+  const proof = nodeEntry('left', old);
+  const fresh = { ...incarnation(2), count: 1 };
+  const joined = { ...nodeEntry('member', fresh), ...predecessorsOf(proof, fresh) };
+  const merged = mergeLedgers([
+    ledgerOf(record('node:2', proof, { epoch: epoch(9) })),
+    ledgerOf(record('node:2', joined, { epoch: epoch(3) })),
+  ]);
+  expect(nodeRecord(merged, 2)).toEqual(joined);
 });
 
 test('the order in which ledgers are merged does not matter', () => {

@@ -1,6 +1,7 @@
 /** Which nodes must be fenced before services start elsewhere. */
 import { expect, test } from 'vitest';
 import { findLost, type LostInput } from '#src/membership/lost.ts';
+import type { Incarnation } from '#src/membership/types.ts';
 import { incarnation, ledgerOf, member, nodeEntry, record } from './support/samples.ts';
 
 const nodes = (entries: Readonly<Record<number, Parameters<typeof nodeEntry>[0]>>) =>
@@ -9,6 +10,9 @@ const nodes = (entries: Readonly<Record<number, Parameters<typeof nodeEntry>[0]>
       record(`node:${id}`, nodeEntry(standing, incarnation(Number(id)))),
     ),
   );
+
+const leftAfter = (predecessor: Incarnation) =>
+  record('node:2', { ...nodeEntry('left', incarnation(2)), predecessors: [predecessor] });
 
 const cases: readonly (readonly [string, Partial<LostInput>, readonly number[]])[] = [
   [
@@ -24,6 +28,16 @@ const cases: readonly (readonly [string, Partial<LostInput>, readonly number[]])
   [
     'one of which only an earlier incarnation was confirmed off',
     { known: [member(2, incarnation(9))], ledger: nodes({ 2: 'fenced' }) },
+    [2],
+  ],
+  [
+    'not one whose successor left',
+    { known: [member(2, incarnation(9))], ledger: ledgerOf(leftAfter(incarnation(9))) },
+    [],
+  ],
+  [
+    'one that is not among the predecessors, even with a lower start count',
+    { known: [member(2, { ...incarnation(8), count: 0 })], ledger: ledgerOf(leftAfter(incarnation(9))) },
     [2],
   ],
   ['not one that never was a member', { ledger: nodes({ 2: 'never' }) }, []],

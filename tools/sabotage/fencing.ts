@@ -87,7 +87,7 @@ export const FENCING: readonly Sabotage[] = [
     patches: [
       {
         file: 'membership/lost.ts',
-        find: 'return isDown && sameIncarnation(record.incarnation, member.incarnation);',
+        find: 'return isDown && (sameIncarnation(record.incarnation, incarnation) || succeeds(record, incarnation));',
         replace: 'return isDown;',
       },
       {

@@ -391,10 +391,11 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     recordLeft(node) {
       if (stopped) return Promise.resolve(false);
       gone.add(node);
-      const { incarnation } = nodeRecord(ledger, node);
+      const { incarnation, predecessors } = nodeRecord(ledger, node);
       const record: NodeRecord = {
         standing: 'left',
         incarnation,
+        ...(predecessors && { predecessors }),
         since: clock.wall(),
         why: 'left the cluster cleanly',
       };

@@ -38,6 +38,7 @@ const SERVICE: Fields<ServiceEntry> = {
 const NODE: Fields<NodeRecord> = {
   standing: true,
   incarnation: true,
+  predecessors: true,
   since: true,
   why: true,
   byTime: true,

@@ -11,7 +11,7 @@ import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
-import { changedKeys, nodeKey, nodeRecord } from '#src/membership/ledger.ts';
+import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
@@ -156,7 +156,8 @@ function nodeChanges(
   for (const { id, incarnation } of input.members) {
     const before = nodeRecord(base, id);
     if (before.standing === 'member' && sameIncarnation(before.incarnation, incarnation)) continue;
-    changes.set(id, { standing: 'member', incarnation, since, why: 'joined', ...goneBefore(id, base) });
+    const past = { ...predecessorsOf(before, incarnation), ...goneBefore(id, base) };
+    changes.set(id, { standing: 'member', incarnation, since, why: 'joined', ...past });
   }
   if (!context.mayFence) {
     // A view that may not fence records no node as lost. However, the next view must not trust an old proof that this
@@ -184,7 +185,8 @@ function nodeChanges(
       standing === 'held'
         ? 'its daemon is restarting; its services keep running'
         : whyLost(id, input, context, base);
-    changes.set(id, { standing, incarnation, since, why });
+    const { predecessors } = before;
+    changes.set(id, { standing, incarnation, since, why, ...(predecessors && { predecessors }) });
   }
   return changes;
 }
