@@ -13,6 +13,7 @@ import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
 import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
+import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -39,6 +40,7 @@ import {
   serviceEntry,
 } from './records.ts';
 import { withRetired } from './retired.ts';
+import { votesOf } from './votes.ts';
 import { watchdogKey } from './watchdog-terms.ts';
 
 /** The reason for fencing a node that is still responding. */
@@ -69,10 +71,7 @@ export interface MergeContext {
 }
 
 export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
-  // A member without a ledger may have been in a view that no other member remembers, with nodes that are now missing.
-  // As after a start, old proofs about the missing nodes are therefore void.
-  const isBlank = proposal.acceptances.some(({ view }) => view === undefined);
-  const input = { ...proposal, startUp: proposal.startUp || isBlank };
+  const input = { ...proposal, startUp: proposal.startUp || mayHaveForgotten(proposal, given.config) };
   const nodes = given.config.nodes.map(({ id }) => id);
   const base = withHighestConfig(mergeWithDirectives(input, nodes), input.acceptances);
   const config = withRetired(given.config, base);
@@ -109,6 +108,19 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
     if (!changes.has(fenceKey(id))) merged.delete(fenceKey(id));
   }
   return merged;
+}
+
+/**
+ * A member without a ledger may have been in a view that no other member remembers, with nodes that are now missing. As
+ * after a start, old proofs about the missing nodes are then void.
+ *
+ * This cannot happen if the members with a ledger hold a majority of the votes. Every view that could start services had
+ * a majority too, so it included one of them. They could also form this view alone and rely on the same proofs.
+ */
+function mayHaveForgotten({ acceptances }: MergeInput, config: ClusterConfig): boolean {
+  const withLedger = acceptances.filter(({ view }) => view !== undefined).map(({ member }) => member.id);
+  if (withLedger.length === acceptances.length) return false;
+  return !judgeQuorum({ ...votesOf(config), twoNode: false }, withLedger).quorate;
 }
 
 /** A member may be running a service that the merged ledger does not assign to it. This blocks starts elsewhere. */
