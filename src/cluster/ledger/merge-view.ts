@@ -98,7 +98,9 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const kept = withForeignFields(base, changes);
   for (const key of changedKeys(base, kept)) merged.set(key, { key, stamp, value: kept.get(key) });
   // Members get this view's stamp, so that it overrides a withdrawn leave announcement that some nodes still store.
-  for (const { id } of input.members) {
+  // A view without quorum starts nothing, so any proof about its members remains true. Its epoch may be higher than the
+  // majority's, and its stamp would then override a fence.
+  for (const { id } of context.mayFence ? input.members : []) {
     const record = merged.get(nodeKey(id));
     if (record !== undefined) merged.set(nodeKey(id), { ...record, stamp });
   }
