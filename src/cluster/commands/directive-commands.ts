@@ -91,6 +91,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     { who = '', wait, stop }: RestrictCommand,
   ): Promise<CommandResult> {
     const directiveRecord = { on: true, who, since: clock.wall(), ...(stop === true && { stop }) };
+    drain.retry(id);
     if (!(await directives.issue(standbyKey(id), directiveRecord).committed)) return viewChanged();
     const left = wait === true ? await drain.done(id) : drain.left(id);
     if (left === undefined) return viewChanged();

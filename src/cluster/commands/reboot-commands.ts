@@ -95,6 +95,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (noReset !== undefined) return noReset;
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
+    if (reset === undefined) drain.retry(id);
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
     const record = reset === undefined ? plain : { ...plain, reboot: { ...plain.reboot, reset } };
     if (!(await directives.issue(rebootKey(id), { ...record, ...(stop && { stop }) }).committed))

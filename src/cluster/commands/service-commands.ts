@@ -107,6 +107,9 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       return result('INVAL', `a target node is required: picket migrate ${id} NODE`, services.entry(id));
     const copies = await copiesObjection(id, command);
     if (copies !== undefined) return copies;
+    // The operator may have fixed the cause of an earlier failure, and only another attempt can show that.
+    if ('target' in event && directiveObjection(deps.coordinator, command) === undefined)
+      services.retry(id, target);
     const taken = await submit(id, command, event, overruled);
     if ('code' in taken) return taken;
     if (event.type === 'convalesce') {

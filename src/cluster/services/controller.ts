@@ -22,7 +22,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type Migratable, onlyResource } from '#src/resources/migratable.ts';
-import { stopsFirst } from '#src/resources/rules/dependents.ts';
+import { colocated, stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { isSettledWithout, mayRunOn, newEntry, pausedOn } from '#src/resources/rules/service-record.ts';
@@ -83,6 +83,8 @@ export interface ServiceController
   /** Whether anything may be running on the node, based on the entries, open doubts, and services in `error`. */
   mayRunOn(node: NodeId): boolean;
   apply(service: string, event: ServiceEvent): StepResult;
+  /** Ends the retry delays of the service and of those that move with it, on `target` or on all nodes if it is 0. */
+  retry(service: string, target: NodeId): void;
   /** Releases the services of a node that is proven to be running nothing. */
   ownerGone(node: NodeId, why: string): void;
   /** Forgets a service that was removed from cluster.xml and the ledger, so that its name can be reused. */
@@ -303,6 +305,14 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       });
     },
     apply,
+    retry(id, target) {
+      const service = index().find(id);
+      for (const one of service === undefined ? [] : colocated(index(), service)) {
+        const { failedOn = [], notTo = [] } = index().entry(one.id) ?? {};
+        if ([...failedOn, ...notTo].some(({ worthATry }) => worthATry !== true))
+          apply(one.id, { type: 'retry', target });
+      }
+    },
     ownerGone(node, why) {
       for (const { id } of index().on(node)) apply(id, { type: 'owner-fenced', node, why });
     },

@@ -25,7 +25,7 @@ import type { ServiceController } from './controller.ts';
 export interface DrainDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly services: Pick<
     ServiceController,
-    'entry' | 'move' | 'moveRanks' | 'unplaced' | 'companions' | 'evaluate' | 'index'
+    'entry' | 'move' | 'moveRanks' | 'unplaced' | 'companions' | 'evaluate' | 'index' | 'retry'
   >;
   readonly directives: Directives;
   /** Why no service may start now; undefined when starts are allowed. */
@@ -54,6 +54,8 @@ export interface Drain {
   /** Moves the services that can move now. Must be called after any change. */
   check(): void;
   left(node: NodeId): Left;
+  /** Lets the node's services move immediately despite earlier failures, because an operator has asked for it. */
+  retry(node: NodeId): void;
   /**
    * Resolves when no more services are moving off the node, or after `within` (at most, and by default,
    * LONGEST_WAIT_MS). Resolves with undefined if the view ends first.
@@ -197,6 +199,9 @@ export function createDrain(deps: DrainDeps): Drain {
   return {
     check,
     left,
+    retry(node) {
+      for (const { id } of services.index.on(node)) services.retry(id, 0);
+    },
     done(node, within = LONGEST_WAIT_MS) {
       check();
       const now = left(node);

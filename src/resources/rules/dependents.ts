@@ -122,3 +122,17 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
     .sort(([a], [b]) => b - a)
     .map(([, wave]) => wave.toSorted((a, b) => a.priority - b.priority));
 }
+
+/**
+ * Returns the service and all services that must share its node, through hard dependencies in either direction or
+ * through `keep_together`. Per-node instances are excluded, because they never move.
+ */
+export function colocated(index: ServiceIndex, service: ServiceConfig): readonly ServiceConfig[] {
+  const found = new Set([service]);
+  for (const one of found) {
+    const needed = one.dependMode === 'hard' ? one.depend.flatMap((id) => index.find(id) ?? []) : [];
+    for (const other of [...needed, ...index.dependents(one.id), ...index.together(one)])
+      if (other.only === undefined) found.add(other);
+  }
+  return [...found];
+}

@@ -71,6 +71,8 @@ export type PlacementEvent =
       /** The deciding rule, for the record. */
       readonly choice?: Pick<Choice, 'rule' | 'others'>;
     }
+  /** An operator's command ends the retry delay after failures on `target`, or on all nodes if it is 0. */
+  | { readonly type: 'retry'; readonly target: number }
   /** A dependency is stopping or down. The service stops first, and later starts on the dependency's node. */
   | { readonly type: 'withdraw'; readonly why: string };
 

@@ -77,6 +77,7 @@ export const serviceMachine = serviceSetup.createMachine({
   context: { ...UNTOUCHED, since: 0, why: '' },
   on: {
     conflict: { target: '.error', actions: [set(update.conflicting)] },
+    retry: { actions: [set(update.retried)] },
     freeze: { actions: [set(update.frozen)] },
     thaw: { actions: [set(update.thawed)] },
     reported: [

@@ -228,6 +228,12 @@ function worthATry(failures: readonly Failure[], but: number): readonly Failure[
   return failures.map((failure) => (failure.node === but ? failure : { ...failure, worthATry: true }));
 }
 
+export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry'>): Patch {
+  const retry = (failure: Failure): Failure =>
+    target === 0 || failure.node === target ? { ...failure, worthATry: true } : failure;
+  return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry) };
+}
+
 export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {
   const node = name(event, event.node);
   return {
