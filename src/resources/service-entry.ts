@@ -43,6 +43,8 @@ export interface ServiceEntry {
   readonly failedOn: readonly Failure[];
   /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;
+  /** Set from the moment that a standby moves the service until it runs on another node. */
+  readonly evacuation?: Evacuation | undefined;
   /** Failures of the running service since an operator last enabled it, if any. */
   readonly unsteady?: Flapping | undefined;
   /** Independent resources that the owner reports as down while the service runs, if any. */
@@ -89,6 +91,13 @@ export interface Choice {
   readonly rule: string;
   /** The other nodes. `able` means that the node was also eligible. */
   readonly others: readonly { readonly node: number; readonly able: boolean; readonly why: string }[];
+}
+
+/** The move of a service off a node in standby. */
+export interface Evacuation {
+  readonly from: number;
+  /** Why the move failed. The service may then run on `from` despite the standby. */
+  readonly failed?: string;
 }
 
 /** `at`: wall-clock ms. */

@@ -21,8 +21,8 @@ export function declareRestrict(program: Command, end: End): void {
     'move all services off a node and keep them off',
     'standby node2 --wait',
   )
-    .option('-w, --wait', 'wait until all services that can move have moved')
-    .option('--stop', 'stop services that no other node can run')
+    .option('-w, --wait', 'wait for the services to start elsewhere, and fail if one does not')
+    .option('--stop', 'stop services that no other node can run or start')
     .option('-q, --quiet', 'do not show progress')
     .action((node: string, options: StandbyOptions, command: Command) =>
       end(command, (client) => standby(client, node, options)),
@@ -35,7 +35,7 @@ export function declareRestrict(program: Command, end: End): void {
     'reboot node2',
   )
     .option('--no-wait', 'return immediately while the reboot continues')
-    .option('--stop', 'stop services that no other node can run (otherwise they prevent the reboot)')
+    .option('--stop', 'stop services that no other node can run or start (otherwise they prevent the reboot)')
     .option('--timeout <time>', 'time limit for the whole operation, such as 45min (default: 30min)')
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string, options: RebootOptions, command: Command) => {

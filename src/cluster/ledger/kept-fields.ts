@@ -23,6 +23,7 @@ const SERVICE: Fields<ServiceEntry> = {
   restarts: true,
   failedOn: true,
   notTo: true,
+  evacuation: true,
   unsteady: true,
   partial: true,
   paused: true,

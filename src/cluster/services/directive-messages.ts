@@ -24,7 +24,9 @@ export function emptied(name: string, { moving, stays }: Left): CommandResult {
 }
 
 export function remains({ moving, stays }: Left): string {
-  const lines = stays.map(({ service, why }) => `${service} stays (${why})`);
+  const lines = stays.map(
+    ({ service, why, isDown }) => `${service} ${isDown ? 'is down' : 'stays'} (${why})`,
+  );
   return [
     ...(lines.length === 0 ? [] : [firstOf(lines, SHOWN)]),
     ...(moving.length === 0 ? [] : [toMove(moving)]),

@@ -6,7 +6,6 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
-import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { toRun } from '#src/conditions/remedies.ts';
@@ -21,16 +20,10 @@ import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { disableWhenClean, needsCleanup } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
+import { createEvacuations, type EvacuationDeps, type Evacuations } from './evacuations.ts';
 
-export interface DrainDeps extends Pick<NodeContext, 'clock' | 'config'> {
-  readonly services: Pick<
-    ServiceController,
-    'entry' | 'move' | 'moveRanks' | 'unplaced' | 'companions' | 'evaluate' | 'index' | 'retry'
-  >;
-  readonly directives: Directives;
-  /** Why no service may start now; undefined when starts are allowed. */
-  readonly startsBlocked: () => string | undefined;
-  readonly members: ReadonlySet<NodeId>;
+export interface DrainDeps extends EvacuationDeps, Pick<NodeContext, 'clock'> {
+  readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks'>;
 }
 
 /** Services that are left on a node in standby. */
@@ -48,14 +41,14 @@ export interface Stays {
   readonly ends: Ending;
   /** The service has failed on the node, so fencing the node releases it. Absent if the service is frozen. */
   readonly isFailed?: true;
+  /** The service has left the node, but could not be started again. */
+  readonly isDown?: true;
 }
 
-export interface Drain {
+export interface Drain extends Pick<Evacuations, 'retry'> {
   /** Moves the services that can move now. Must be called after any change. */
   check(): void;
   left(node: NodeId): Left;
-  /** Lets the node's services move immediately despite earlier failures, because an operator has asked for it. */
-  retry(node: NodeId): void;
   /**
    * Resolves when no more services are moving off the node, or after `within` (at most, and by default,
    * LONGEST_WAIT_MS). Resolves with undefined if the view ends first.
@@ -78,6 +71,7 @@ export function createDrain(deps: DrainDeps): Drain {
   /** Services that are moving away, and from which node. */
   const moves = new Map<string, NodeId>();
   const waiters = new Set<{ readonly node: NodeId; readonly resolve: (left: Left | undefined) => void }>();
+  const evacuations = createEvacuations(deps, isQueued);
   let timer: Cancel = () => {};
   let checking = false;
   let stopped = false;
@@ -98,6 +92,17 @@ export function createDrain(deps: DrainDeps): Drain {
 
   function planFor(service: ServiceConfig, node: NodeId, standby: DirectiveRecord): Plan {
     const entry = services.entry(service.id);
+    const progress = evacuations.progress(service, node);
+    if (progress?.kind === 'moving') return { kind: 'busy' };
+    if (progress?.kind === 'down')
+      return {
+        ...stays(progress.why, advise`it runs again; see ${picket('why', service.id)}`),
+        isDown: true,
+      };
+    if (progress?.kind === 'returned') {
+      const again = picket(standby.reboot === undefined ? 'standby' : 'reboot', nameOf(node));
+      return stays(progress.why, { ...advise`after fixing the cause, run: ${again}`, manual: true });
+    }
     // A service in `error` may be running on any node. An operator must choose the surviving copy, not a reset.
     const mayBeCopy = entry?.state === 'error' && standby.reboot?.reset !== undefined;
     if (entry === undefined || !(mayBeCopy || mayRunOn(entry).includes(node))) return { kind: 'away' };
@@ -116,8 +121,29 @@ export function createDrain(deps: DrainDeps): Drain {
     if (others.some(({ eligible }) => eligible)) return { kind: 'move' };
     if (others.some(({ passing }) => passing)) return { kind: 'busy' };
     if (standby.stop === true) return { kind: 'move' };
+    if (followsDependency(service, node, standby, others)) return { kind: 'busy' };
     const why = `no other node can take it: ${others.map(describeRank).join('; ')}`;
     return stays(why, advise`another node can take it; to stop it instead, run: ${picket('disable', id)}`);
+  }
+
+  /** Whether the service only waits for a dependency that is about to move, and will then move with it. */
+  function followsDependency(
+    { depend }: ServiceConfig,
+    node: NodeId,
+    standby: DirectiveRecord,
+    others: readonly NodeRank[],
+  ): boolean {
+    if (directives.startsBlocked() !== undefined) return false;
+    if (!others.some(({ objections }) => objections.every(({ kind }) => kind === 'depend'))) return false;
+    return depend.some((id) => {
+      const needed = services.index.find(id);
+      return needed !== undefined && ['move', 'busy'].includes(planFor(needed, node, standby).kind);
+    });
+  }
+
+  function isQueued(service: ServiceConfig, node: NodeId): boolean {
+    const standby = directives.standby(node);
+    return standby !== undefined && planFor(service, node, standby).kind === 'move';
   }
 
   function isMoving(id: string): boolean {
@@ -140,6 +166,7 @@ export function createDrain(deps: DrainDeps): Drain {
       if (plan.kind !== 'move') continue;
       // Services in the same keep_together group move with it.
       const group = [service.id, ...services.companions(service.id)];
+      evacuations.begin(service, node);
       services.move(service.id, { why: `${name} is in standby`, must: standby.stop === true });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);
     }
@@ -158,6 +185,7 @@ export function createDrain(deps: DrainDeps): Drain {
         if (standby !== undefined) move(node, standby);
       }
     }
+    evacuations.check();
     checking = false;
     if (moves.size > before) services.evaluate();
     for (const waiter of [...waiters]) {
@@ -199,9 +227,7 @@ export function createDrain(deps: DrainDeps): Drain {
   return {
     check,
     left,
-    retry(node) {
-      for (const { id } of services.index.on(node)) services.retry(id, 0);
-    },
+    retry: evacuations.retry,
     done(node, within = LONGEST_WAIT_MS) {
       check();
       const now = left(node);

@@ -32,6 +32,7 @@ import {
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
+import type { Evacuation } from '#src/resources/service-entry.ts';
 
 /** The facts about nodes that affect placement, other than the services on them. */
 export interface NodeFacts {
@@ -111,9 +112,11 @@ export function createPlacement(deps: PlacingDeps): Placement {
     waits: string | undefined,
     leaving: ReadonlyMap<NodeId, string>,
     unready: string | undefined,
+    evacuation: Evacuation | undefined,
   ): PlacementNode {
     const { services, weight } = index().load(id);
-    const stays = leaving.get(id) ?? deps.standby(id);
+    const takesBack = evacuation?.from === id && evacuation.failed !== undefined;
+    const stays = leaving.get(id) ?? (takesBack ? undefined : deps.standby(id));
     const behind = stays ?? deps.behind(id) ?? unready;
     const passing =
       stays === undefined && (deps.almostReady(id) || (waits !== undefined && behind === undefined));
@@ -232,7 +235,10 @@ export function createPlacement(deps: PlacingDeps): Placement {
     if (service === undefined) return [];
     const waits = options.live === true ? whyNotLive(id) : undefined;
     const unready = whyUnready(service);
-    const nodes = deps.nodes().map((node) => placementNode(node, waits, leaving, unready(node.id)));
+    const evacuation = index().entry(id)?.evacuation;
+    const nodes = deps
+      .nodes()
+      .map((node) => placementNode(node, waits, leaving, unready(node.id), evacuation));
     if (!hasSurroundings(service)) {
       return rankOn(service, nodes, () => ALONE, options);
     }

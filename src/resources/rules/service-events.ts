@@ -2,7 +2,13 @@
 import type { Step } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Choice, LocalState, ServiceEntry, ServicePart } from '#src/resources/service-entry.ts';
+import type {
+  Choice,
+  Evacuation,
+  LocalState,
+  ServiceEntry,
+  ServicePart,
+} from '#src/resources/service-entry.ts';
 
 export type ServiceEvent = OutcomeEvent | FactEvent | PlacementEvent | OperatorEvent;
 
@@ -73,6 +79,8 @@ export type PlacementEvent =
     }
   /** An operator's command ends the retry delay after failures on `target`, or on all nodes if it is 0. */
   | { readonly type: 'retry'; readonly target: number }
+  /** The move off a node in standby begins, fails or ends. */
+  | { readonly type: 'evacuation'; readonly evacuation: Evacuation | undefined }
   /** A dependency is stopping or down. The service stops first, and later starts on the dependency's node. */
   | { readonly type: 'withdraw'; readonly why: string };
 

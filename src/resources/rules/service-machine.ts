@@ -77,6 +77,7 @@ export const serviceMachine = serviceSetup.createMachine({
   context: { ...UNTOUCHED, since: 0, why: '' },
   on: {
     conflict: { target: '.error', actions: [set(update.conflicting)] },
+    evacuation: { actions: [set(update.evacuating)] },
     retry: { actions: [set(update.retried)] },
     freeze: { actions: [set(update.frozen)] },
     thaw: { actions: [set(update.thawed)] },
@@ -348,7 +349,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
   const parts = runs && partial !== undefined ? { partial } : {};
   const series = unsteady === undefined ? {} : { unsteady };
-  const { paused, choice, stoppedFor, cause, frozenBy, told } = context;
+  const { paused, choice, stoppedFor, cause, frozenBy, told, evacuation } = context;
   const origin = {
     ...(paused !== undefined && state === 'error' && { paused }),
     ...(choice !== undefined && choice.node === owner && { choice }),
@@ -356,6 +357,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(cause !== undefined && (owner === 0 || after !== undefined) && { cause }),
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
+    ...(evacuation !== undefined && { evacuation }),
   };
   const where = { state, owner, ...way, lastOwner, after, ...placement };
   return { ...where, held, frozen, restarts, ...failures, ...series, ...parts, ...origin, since, why };

@@ -234,6 +234,10 @@ export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry
   return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry) };
 }
 
+export function evacuating(_: Context, { evacuation }: EventOf<'evacuation'>): Patch {
+  return { evacuation };
+}
+
 export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {
   const node = name(event, event.node);
   return {
@@ -376,7 +380,12 @@ export function thawed(entry: Context): Patch {
 }
 
 function worksOn(entry: Context, node: number): Patch {
-  return { after: undefined, target: 0, failedOn: entry.failedOn.filter((failure) => failure.node !== node) };
+  return {
+    after: undefined,
+    target: 0,
+    failedOn: entry.failedOn.filter((failure) => failure.node !== node),
+    evacuation: entry.evacuation?.from === node ? entry.evacuation : undefined,
+  };
 }
 
 function withFailure(

@@ -1,0 +1,149 @@
+/**
+ * Tracks each service that a drain has stopped until it runs again, on the coordinator. If no other node can start the
+ * service, it returns to its node despite the standby, with all services that must share its node. The state is part of
+ * the service's entry, so it depends neither on a waiting client nor on this coordinator.
+ */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Directives } from '#src/cluster/ledger/directives.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { colocated } from '#src/resources/rules/dependents.ts';
+import { isOnItsWay } from '#src/resources/rules/relations.ts';
+import { needsEnable, wantsStart } from '#src/resources/rules/service-record.ts';
+import type { Evacuation, ServiceEntry } from '#src/resources/service-entry.ts';
+import type { ServiceController } from './controller.ts';
+
+export interface EvacuationDeps extends Pick<NodeContext, 'config'> {
+  readonly services: Pick<
+    ServiceController,
+    'entry' | 'apply' | 'move' | 'ranks' | 'unplaced' | 'companions' | 'evaluate' | 'index' | 'retry'
+  >;
+  readonly directives: Directives;
+  /** Why no service may start now; undefined when starts are allowed. */
+  readonly startsBlocked: () => string | undefined;
+  readonly members: ReadonlySet<NodeId>;
+}
+
+type Progress = { readonly kind: 'moving' } | { readonly kind: 'returned' | 'down'; readonly why: string };
+
+export interface Evacuations {
+  /** Must be called before the drain moves the service. */
+  begin(service: ServiceConfig, from: NodeId): void;
+  /** Undefined if the service has not left the node, runs elsewhere, or was stopped on an operator's request. */
+  progress(service: ServiceConfig, from: NodeId): Progress | undefined;
+  /** Lets the node's services move immediately despite earlier failures, because an operator has asked for it. */
+  retry(from: NodeId): void;
+  /** Moves services back, and ends the evacuations that are over. Must be called after any change. */
+  check(): void;
+}
+
+/** `isQueued` returns whether the drain is going to move a service that still runs on the node. */
+export function createEvacuations(
+  deps: EvacuationDeps,
+  isQueued: (service: ServiceConfig, node: NodeId) => boolean,
+): Evacuations {
+  const { services, directives } = deps;
+
+  function record(id: string, evacuation: Evacuation | undefined): void {
+    services.apply(id, { type: 'evacuation', evacuation });
+  }
+
+  /** `--stop` permits services to stay down, and a node that needs a reset cannot run them. */
+  function takesBack(node: NodeId): boolean {
+    const standby = directives.standby(node);
+    return standby?.stop !== true && standby?.reboot?.reset === undefined;
+  }
+
+  function applies(entry: ServiceEntry, from: NodeId): boolean {
+    const hasArrived = entry.state === 'started' && entry.owner !== from;
+    return entry.evacuation?.from === from && !hasArrived && !needsEnable(entry) && takesBack(from);
+  }
+
+  /** Whether the service is in transition, or will be started without an operator. */
+  function isPending({ id }: ServiceConfig): boolean {
+    const entry = services.entry(id);
+    if (entry === undefined) return false;
+    if (!wantsStart(entry)) return isOnItsWay(entry);
+    if (deps.startsBlocked() !== undefined) return directives.startsBlocked() === undefined;
+    if (services.ranks(id).some(({ eligible, passing }) => eligible || passing)) return true;
+    // A keep_together group moves on as a whole if another node can run all of it.
+    const [next] = services.companions(id).length === 0 ? [] : services.ranks(id, { withGroup: true });
+    return next?.eligible === true && !next.lastResort;
+  }
+
+  function mustReturn(entry: ServiceEntry, from: NodeId): boolean {
+    const isPossible = deps.members.has(from) && deps.startsBlocked() === undefined;
+    return isPossible && wantsStart(entry) && entry.evacuation?.failed === undefined;
+  }
+
+  function progress(service: ServiceConfig, from: NodeId): Progress | undefined {
+    const entry = services.entry(service.id);
+    if (entry === undefined || !applies(entry, from)) return undefined;
+    const failed = entry.evacuation?.failed;
+    if (entry.owner === from && (failed === undefined || entry.state !== 'started')) return undefined;
+    if (mustReturn(entry, from) || colocated(services.index, service).some(isPending))
+      return { kind: 'moving' };
+    return entry.owner === from
+      ? { kind: 'returned', why: `moved back because ${failed}` }
+      : { kind: 'down', why: services.unplaced(service.id) ?? entry.why };
+  }
+
+  function failureIn(group: readonly ServiceConfig[], from: NodeId): string | undefined {
+    for (const { id } of group) {
+      const failure = services
+        .entry(id)
+        ?.failedOn.findLast(({ node, atStart, worthATry }) => node !== from && atStart && !worthATry);
+      if (failure !== undefined)
+        return `${id} failed to start on ${nameOfNode(deps.config().nodes, failure.node)}: ${failure.why}`;
+    }
+    return undefined;
+  }
+
+  function moveBack(service: ServiceConfig, from: NodeId): void {
+    const group = colocated(services.index, service);
+    if (group.some((one) => isPending(one) || isQueued(one, from))) return;
+    const failed =
+      failureIn(group, from) ?? `no other node can start ${service.id}: ${services.unplaced(service.id)}`;
+    for (const { id } of group) {
+      const entry = services.entry(id);
+      if (entry?.state === 'started' || entry?.evacuation !== undefined) record(id, { from, failed });
+    }
+    for (const { id } of group) {
+      const entry = services.entry(id);
+      if (entry?.state === 'started' && entry.owner !== from)
+        services.move(id, { target: from, why: `moving back because ${failed}` });
+    }
+    services.evaluate();
+  }
+
+  return {
+    begin(service, from) {
+      if (!takesBack(from)) return;
+      for (const { id } of colocated(services.index, service))
+        if (services.entry(id)?.owner === from) record(id, { from });
+    },
+    progress,
+    retry(from) {
+      for (const { id } of services.index.services) {
+        const entry = services.entry(id);
+        const hasReturned = entry?.owner === from && entry.evacuation?.failed !== undefined;
+        if (hasReturned) record(id, { from });
+        if (entry?.owner === from || entry?.evacuation?.from === from) services.retry(id, 0);
+      }
+    },
+    check() {
+      for (const service of services.index.services) {
+        const entry = services.entry(service.id);
+        if (entry?.evacuation === undefined) continue;
+        const { from } = entry.evacuation;
+        // A move that is in progress when the standby ends may still need to be undone.
+        const isMoving = (): boolean => isOnItsWay(entry) || progress(service, from)?.kind === 'moving';
+        if (!applies(entry, from) || (directives.standby(from) === undefined && !isMoving()))
+          record(service.id, undefined);
+        else if (mustReturn(entry, from)) moveBack(service, from);
+      }
+    },
+  };
+}
