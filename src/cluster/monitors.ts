@@ -23,6 +23,7 @@ import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import { createHostWatch, type HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import { createLivenessChecks, type LivenessChecks } from '#src/cluster/fencing/liveness.ts';
 import { createLoopGuard, type LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
+import { minimumOffTime } from '#src/cluster/fencing/off-times.ts';
 import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
@@ -130,7 +131,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     clock,
     fact() {
       const faults = devices.faults();
-      return faults && devicesRecord(faults, devices.slowMs());
+      return faults && devicesRecord(faults, Math.max(devices.slowMs(), minimumOffTime(config(), ledger())));
     },
     isStored: ({ faults, slowMs = 0 }) =>
       slowDevice(ledger(), self) === slowMs && sameJson(faults, deviceFaults(ledger(), self)),

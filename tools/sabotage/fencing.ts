@@ -223,6 +223,20 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'fence-dated-in-the-future',
   },
   {
+    name: 'dead-nodes-measure-devices',
+    what: 'The fence of a node that was already off is accepted as a measurement of its device.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/fencing/controller.ts',
+        find: 'wasOn(run) ?',
+        replace: 'wasOn(run) || run.orderedAt !== undefined ?',
+      },
+    ],
+    seeds: 1,
+    scenario: 'race-after-fences-of-dead-nodes',
+  },
+  {
     name: 'cut-off-goes-first',
     what: 'An isolated node fences as early as any other node.',
     rules: ['L2'],

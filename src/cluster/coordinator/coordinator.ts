@@ -179,6 +179,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
     returned: deps.membership.couldJoin,
     asked: deps.fenceAsked,
+    silentFor,
     answersPing: deps.answersPing,
     ...(deps.isHostSilent && { isHostSilent: deps.isHostSilent }),
     clock,

@@ -24,9 +24,11 @@ import type {
 import { landingTime } from '#src/fencing/power-times.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
+import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Epoch, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
 import { fenceEvent, fromWhom, lettingIn } from './messages.ts';
+import { supersededFences } from './off-times.ts';
 import { type RestoringDeps, restoreAll } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
@@ -51,6 +53,8 @@ export interface FenceControllerDeps
   readonly helpers: readonly NodeId[];
   readonly askToFence: AskToFence;
   readonly asked: (node: NodeId) => RequestedFenceAction | undefined;
+  /** The time since the node's last heartbeat. */
+  readonly silentFor: (node: NodeId) => Millis;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -92,6 +96,8 @@ interface Run {
   job: FenceJob | undefined;
   /** Time of the first command in the attempt in progress, monotonic ms. */
   orderedAt?: Millis | undefined;
+  /** Whether the node was sending heartbeats at that time. */
+  wasHeard?: boolean;
 }
 
 /** Whether an operator may confirm the node down. If it left or was fenced by timeout, only DRBD needs that. */
@@ -256,6 +262,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
         // Powering the node on after a recorded fence is not a new attempt.
         if (action === 'on') break;
         run.record = { ...run.record, method, device };
+        if (run.orderedAt === undefined) run.wasHeard = isRecent(deps.silentFor(node));
         run.orderedAt ??= deps.clock.now();
         break;
       }
@@ -298,13 +305,33 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const due = progress.powerOn ? { restore: wishFor(node, run) } : {};
     const found = progress.alreadyOff ? ({ alreadyOff: true } as const) : {};
     const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - checkMs - run.orderedAt) };
-    const stored = prove(node, run, { method, evidence, agentMs, ...took, ...found, ...due }, why);
+    const measured = wasOn(run) ? ({ wasOn: true } as const) : undefined;
+    const stored = prove(
+      node,
+      run,
+      { method, evidence, agentMs, ...took, ...measured, ...found, ...due },
+      why,
+    );
+    const superseded = measured && supersededFences(deps.ledger, node, method);
+    if (superseded?.size) void deps.submit(superseded);
     // The node is powered on only now, so that it cannot return before all members have stored that it was off.
     if (!(await stored)) return;
     const later = deps.powerOnAfter?.() ?? 0;
     if (later > 0) await pause(deps.clock, later);
     await run.job?.powerOn();
     restored(run);
+  }
+
+  /** Whether the node showed a sign of life at the time of the command that powered it off. */
+  function wasOn({ record, orderedAt, wasHeard }: Run): boolean {
+    // A command from an earlier view may have cut the power sooner than this one could.
+    if (orderedAt === undefined || record.resumed === true) return false;
+    // The host is pinged when the view begins, and may have shut down during a delay.
+    return wasHeard === true || (record.answered !== undefined && isRecent(orderedAt - begun));
+  }
+
+  function isRecent(age: Millis): boolean {
+    return age <= MISSED_KEEPALIVES * deps.config().heartbeat.keepalive;
   }
 
   function restored(run: Run): void {

@@ -3,14 +3,14 @@
  * so that the two sides of a split get the same results.
  */
 
-import { slowDevice } from '#src/cluster/ledger/device-records.ts';
-import { type FenceRecord, fenceRecords, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
-import { ASSUMED_OFF_MS, type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
+import { type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { offTime } from './off-times.ts';
 import { pingTargets } from './ping-watch.ts';
 
 export interface RaceInput {
@@ -58,31 +58,16 @@ export function raceTurn(input: RaceInput): Turn {
 
 export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
   const { heartbeat, fencing, nodes } = config;
-  const devices = nodes.map(({ id }) => Math.max(offTime(ledger, id), slowDevice(ledger, id)));
   return {
     configured: fencing.fenceDelay,
     skew: skewOf(heartbeat),
     deadtime: heartbeat.deadtime,
     offMs: Math.min(
       landingTime(nodes.flatMap(({ fence }) => fence)),
-      Math.max(longestPowerWait(nodes), ...devices),
+      Math.max(longestPowerWait(nodes), offTime(config, ledger)),
     ),
     asksPings: pingTargets(config).length > 0,
   };
-}
-
-/** The longest time that the node took to power off in any recorded fence. */
-function offTime(ledger: Ledger, node: NodeId): Millis {
-  const seen = fenceRecords(ledger).flatMap(({ record }) => (record.node === node ? seenOff(record) : []));
-  return seen.length === 0 ? ASSUMED_OFF_MS : Math.max(...seen);
-}
-
-function seenOff({ state, alreadyOff, offMs, began, ended, agentMs }: FenceRecord): readonly Millis[] {
-  if (state !== 'fenced' || alreadyOff === true || agentMs === undefined) return [];
-  if (offMs !== undefined) return [offMs];
-  // Older versions recorded only the duration of the whole fence, including its delay.
-  const whole = (ended ?? began) - began;
-  return whole > 0 && whole < ASSUMED_OFF_MS ? [whole] : [];
 }
 
 function skewOf({ keepalive }: HeartbeatConfig): Millis {

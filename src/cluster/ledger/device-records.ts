@@ -18,7 +18,7 @@ export interface DeviceFault {
 /** The value of the record. A node without a record has no faults. */
 export interface DevicesRecord {
   readonly faults: readonly DeviceFault[];
-  /** How long a fence with the slowest device may take, rounded to whole seconds. Set only if unusually long. */
+  /** How long a fence with the slowest device may take, in whole seconds. Set only if unusually long or unmeasured. */
   readonly slowMs?: Millis;
 }
 

@@ -60,6 +60,7 @@ const FENCE: Fields<FenceRecord> = {
   silence: true,
   agentMs: true,
   offMs: true,
+  wasOn: true,
   began: true,
   ended: true,
   attempts: true,

@@ -31,8 +31,10 @@ export interface FenceRecord {
   readonly hostSilent?: true;
   /** Time spent in fence agents, in the attempt that succeeded. */
   readonly agentMs?: number;
-  /** The time from the first command until the power read off, in the attempt that succeeded. */
+  /** The time from the first command until the power read off, in the attempt that succeeded. See off-times.ts. */
   readonly offMs?: number;
+  /** The node was known to be on when that command was sent, so `offMs` shows how fast its device is. */
+  readonly wasOn?: true;
   /** Wall-clock ms. */
   readonly began: number;
   readonly ended: number | null;

@@ -1,5 +1,6 @@
 /** The fencing priorities and delays of two nodes, computed from the ledger that both have. */
 import { describe, expect, test } from 'vitest';
+import { minimumOffTime, supersededFences } from '#src/cluster/fencing/off-times.ts';
 import {
   type LossTimes,
   paceOf,
@@ -71,11 +72,9 @@ describe('the assumed power-off time', () => {
     ...more,
   });
   type Fences = readonly (readonly [number, Partial<FenceRecord>])[];
-  const seen = (fences: Fences) =>
-    paceOf(
-      config,
-      ledgerOf(...fences.map(([node, more], at) => record(`fence:${at}-${node}`, fence(node, more)))),
-    );
+  const history = (fences: Fences) =>
+    ledgerOf(...fences.map(([node, more], at) => record(`fence:${at}-${node}`, fence(node, more))));
+  const seen = (fences: Fences) => paceOf(config, history(fences));
 
   test.each<[string, Fences, number]>([
     ['is a conservative estimate before any measurement', [], 5_000],
@@ -123,6 +122,41 @@ describe('the assumed power-off time', () => {
       5_000,
     ],
   ])('%s', (_, fences, offMs) => expect(seen(fences).offMs).toBe(offMs));
+
+  test('has a published minimum until every method of both nodes has fenced a node that was on', () => {
+    const devices = config.nodes[0]?.fence[0]?.devices ?? [];
+    const minimum = (methods: readonly string[], second: Partial<FenceRecord>) => {
+      const nodes = config.nodes.map((node) => ({
+        ...node,
+        fence: methods.map((name) => ({ name, devices })),
+      }));
+      const first = { offMs: 300, wasOn: true } as const;
+      return minimumOffTime(
+        { ...config, nodes },
+        history([
+          [1, first],
+          [2, { offMs: 300, ...second }],
+        ]),
+      );
+    };
+    expect(minimum(['ipmi'], { wasOn: true })).toBe(0);
+    expect(minimum(['ipmi'], {})).toBe(5_000);
+    expect(minimum(['ipmi'], { wasOn: true, method: 'pdu' })).toBe(5_000);
+    expect(minimum(['ipmi', 'pdu'], { wasOn: true })).toBe(5_000);
+  });
+
+  test('of a slow fence is superseded only by the second later measurement of its method', () => {
+    const lowered = (next: Partial<FenceRecord>) => {
+      const ledger = history([
+        [1, { offMs: 19_000 }],
+        [1, { offMs: 300, ...next }],
+      ]);
+      return supersededFences(ledger, 1, 'ipmi').get('fence:0-1')?.offMs;
+    };
+    expect(lowered({ wasOn: true })).toBe(5_000);
+    expect(lowered({})).toBeUndefined();
+    expect(lowered({ wasOn: true, method: 'pdu' })).toBeUndefined();
+  });
 
   test('is at least the power_wait of the built-in agent', () => {
     const bmc = {
