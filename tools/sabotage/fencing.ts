@@ -237,6 +237,20 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'race-after-fences-of-dead-nodes',
   },
   {
+    name: 'claim-skips-the-race',
+    what: 'A fence that DRBD requested starts immediately, although the peer may be about to fence this node.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/fencing/controller.ts',
+        find: 'return isInContact ? undefined',
+        replace: 'return isInContact || node > 0 ? undefined',
+      },
+    ],
+    seeds: 1,
+    scenario: 'drbd-claim-obeys-the-race',
+  },
+  {
     name: 'cut-off-goes-first',
     what: 'An isolated node fences as early as any other node.',
     rules: ['L2'],

@@ -180,6 +180,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     returned: deps.membership.couldJoin,
     asked: deps.fenceAsked,
     silentFor,
+    unheardFor: (node) => deps.membership.peer(node)?.unheardFor ?? Infinity,
     answersPing: deps.answersPing,
     ...(deps.isHostSilent && { isHostSilent: deps.isHostSilent }),
     clock,

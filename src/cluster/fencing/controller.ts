@@ -55,6 +55,8 @@ export interface FenceControllerDeps
   readonly asked: (node: NodeId) => RequestedFenceAction | undefined;
   /** The time since the node's last heartbeat. */
   readonly silentFor: (node: NodeId) => Millis;
+  /** The time since the node last received a heartbeat from this node, as far as known. */
+  readonly unheardFor: (node: NodeId) => Millis;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -113,6 +115,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   /** When each node was confirmed off, monotonic ms. */
   const offAt = new Map<NodeId, Millis>();
   let stopped = false;
+  const ended = new AbortController();
   /** Whether the agents of earlier views have exited. */
   let quiet = false;
   const begun = deps.clock.now();
@@ -180,6 +183,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const { why, ...wait } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
     const waits = wait.delay > 0 ? 'meanwhile' : 'none';
     const precheck = run.record.lookFirst && asked === undefined ? 'first' : waits;
+    // DRBD requests its fences like an operator, but the record does not attribute them to one.
+    const claimPermit = asked !== undefined && !run.record.asked ? permitForClaim(node) : undefined;
     const request: FenceRequest = {
       id: run.id,
       target: { id: node, name: nameOf(node) },
@@ -190,14 +195,30 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       precheck,
       async announce() {
         if (run.record.attempts > 0 && asked === undefined) await deps.againPermitted();
-        return announce(run);
+        if (run.record.attempts > 0) await claimPermit?.(ended.signal);
+        return !stopped && announce(run);
       },
       resumed: run.record.resumed === true,
-      ...(asked === undefined ? { ...withPermit(deps.permit(node)), comeback: comebackOf(node) } : {}),
+      ...(asked === undefined
+        ? { ...withPermit(deps.permit(node)), comeback: comebackOf(node) }
+        : withPermit(claimPermit)),
       ...withHelp(helpFor(node, run, wishFor(node, run))),
     };
     run.job = deps.startFence(request, (progress) => void observe(node, run, progress));
     deps.changed();
+  }
+
+  /**
+   * A target that is in contact with this node is not fencing it, so the command can be sent immediately. Any other
+   * target may be about to detect the loss, so the rules for a lost node apply, including the turns of the race.
+   */
+  function permitForClaim(node: NodeId): NonNullable<FenceRequest['permit']> {
+    return async (cancel) => {
+      // An echo is as old as the heartbeat that it answers.
+      const echoAge = deps.unheardFor(node) - deps.config().heartbeat.keepalive;
+      const isInContact = isRecent(deps.silentFor(node)) && isRecent(echoAge);
+      return isInContact ? undefined : deps.permit(node)?.(cancel);
+    };
   }
 
   function wishFor(node: NodeId, { record }: Run): RequestedFenceAction {
@@ -417,6 +438,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async stop() {
       stopped = true;
+      ended.abort();
       // A confirmed fence is already recorded, and its job only has to power the target on again.
       const open = [...runs.values()].filter(({ record }) => record.state !== 'fenced');
       await Promise.all(open.map(async ({ job }) => job?.cancel()));

@@ -37,6 +37,7 @@ test('a node that was confirmed down while agents of the previous view were runn
     askToFence: () => Promise.resolve(new Error('no helper is available')),
     asked: () => undefined,
     silentFor: () => Infinity,
+    unheardFor: () => Infinity,
     answersPing: () => Promise.resolve(undefined),
     clock: createClock(createTimeline(), NOW, { over: false }),
     emit: () => {},
