@@ -1,6 +1,6 @@
 /**
  * Checks L2 on every fence. With three or more nodes, only a quorate view that all of its members have stored may
- * fence. With two nodes and working devices, one node survives a split.
+ * fence. In a cluster of any size with working devices, two nodes never power each other off.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -38,9 +38,13 @@ const HELD_MS = 4_000;
 
 export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInvariants {
   const { config, host, mode, now, report, weakness } = deps;
+  /** How often each target had lost power when its fence was requested. The next power loss ends the exemption. */
   const requested = new Map<number, number>();
-  const fired = new Map<string, { readonly losses: number; readonly ok: boolean }>();
-  const lastHit = new Map<number, { readonly by: number; readonly losses: number }>();
+  const fired = new Map<string, { readonly losses: number; readonly isJudged: boolean }>();
+  const lastHit = new Map<
+    number,
+    { readonly by: number; readonly losses: number; readonly asked: boolean }
+  >();
   const failedAt = new Map<number, Millis>();
   /** Whether a device is late within the race's limits. A custom `fence_delay` must account for the devices itself. */
   const isCommon = (node: number): boolean =>
@@ -51,13 +55,14 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   };
   /** Whether both devices work. Both are always checked, so that either failure is recorded. */
   const working = (one: number, other: number): boolean => [works(one), works(other)].every(Boolean);
+  const isRequested = (id: number): boolean => requested.get(id) === host(id).losses;
   const steady = (id: number): boolean => now() - Math.max(host(id).lastStill, host(id).lastSlow) > RACE_MS;
 
   return {
     asked: (target) => void requested.set(target, host(target).losses),
     fired(by, target) {
-      fired.set(`${by}>${target}`, { losses: host(by).losses, ok: working(by, target) });
-      const asked = requested.get(target) === host(target).losses;
+      const asked = isRequested(target);
+      fired.set(`${by}>${target}`, { losses: host(by).losses, isJudged: working(by, target) && !asked });
       if (asked || config().nodes.length < 3 || !host(by).hasDaemon) return;
       const reason = weakness(by, target);
       if (reason !== undefined) report('L2', `node ${by} is fencing node ${target} although ${reason}`);
@@ -65,10 +70,10 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     landed(by, target) {
       const attempt = fired.get(`${by}>${target}`);
       const hit = lastHit.get(by);
-      lastHit.set(target, { by, losses: host(target).losses + 1 });
+      lastHit.set(target, { by, losses: host(target).losses + 1, asked: isRequested(target) });
       const { nodes, fencing } = config();
-      const raced = nodes.length === 2 && (fencing.fenceDelay === 'auto' || fencing.fenceDelay > 0);
-      if (!raced || requested.size > 0 || attempt?.ok !== true || !working(by, target)) return;
+      const takesTurns = nodes.length > 2 || fencing.fenceDelay === 'auto' || fencing.fenceDelay > 0;
+      if (!takesTurns || hit?.asked === true || attempt?.isJudged !== true || !working(by, target)) return;
       // The node was fenced by its target after sending its own power-off command, so both are off.
       const both = host(by).losses > attempt.losses && hit?.by === target && hit.losses === host(by).losses;
       if (both && !host(by).powered && steady(by) && steady(target))

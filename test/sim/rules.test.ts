@@ -280,7 +280,21 @@ describe('L2', () => {
     expect(bothSwitchedOff('late', 9_000)).not.toThrow();
   });
 
-  function bothSwitchedOff(mode: DeviceMode, lateness: number): () => void {
+  test('is violated if two of three nodes power each other off', () => {
+    expect(bothSwitchedOff('ok', 0, { nodes: 3 })).toThrow('L2 violated');
+  });
+
+  test.each([1, 2])("exempts an operator's fence of node %i, but no later fence", (node) => {
+    expect(bothSwitchedOff('ok', 0, { requested: node })).not.toThrow();
+    expect(bothSwitchedOff('ok', 0, { requested: node, earlier: true })).toThrow('L2 violated');
+  });
+
+  /** `requested` is the target of an operator's fence. With `earlier`, that fence has already been completed. */
+  function bothSwitchedOff(
+    mode: DeviceMode,
+    lateness: number,
+    { nodes = 2, requested = 0, earlier = false } = {},
+  ): () => void {
     const invariants = createInvariants(() => 100_000);
     const made = [1, 2].map((id) => ({
       id,
@@ -291,7 +305,7 @@ describe('L2', () => {
       lastSlow: -Infinity,
     }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
-    const config = clusterConfig({ nodes: 2, services: [] });
+    const config = clusterConfig({ nodes, services: [] });
     const fencing = createFencingInvariants({
       config: () => config,
       host,
@@ -301,6 +315,8 @@ describe('L2', () => {
       report: invariants.report,
       weakness: () => undefined,
     });
+    if (requested > 0) fencing.asked(requested);
+    if (earlier) Object.assign(host(requested), { losses: 1 });
     fencing.fired(1, 2);
     fencing.fired(2, 1);
     for (const [by, target] of [
@@ -308,7 +324,7 @@ describe('L2', () => {
       [2, 1],
     ] as const) {
       fencing.landed(by, target);
-      Object.assign(made[target - 1] as object, { powered: false, losses: 1 });
+      Object.assign(host(target), { powered: false, losses: host(target).losses + 1 });
     }
     return invariants.check;
   }
