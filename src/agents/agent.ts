@@ -211,6 +211,8 @@ export interface Operation {
   readonly unnoted?: boolean;
   /** True for the one-time monitor that detects what is running on this host before anything is started. */
   readonly probe?: boolean;
+  /** True for the recurring monitor of a resource that should be running on this host. */
+  readonly periodic?: boolean;
   /** With `probe`: an earlier daemon started the resource here, and it has not been monitored since. */
   readonly unseen?: boolean;
   /** With `probe`: the resource is not expected here. The monitor must not change anything or wait for a transition. */
@@ -247,7 +249,10 @@ export type OperationResult =
 export type Unable = 2 | 4 | 5 | 6;
 
 export interface MonitorResult {
-  /** `unknown`: the probe failed or timed out, so it may run. */
+  /**
+   * `unknown`: the check timed out or was inconclusive, so the resource may be running. A periodic monitor is then
+   * repeated. `failed` and `not-running` cause a recovery, so they require evidence.
+   */
   readonly status: 'running' | 'not-running' | 'failed' | 'degraded' | 'unknown';
   /** May be empty for `running` and `not-running`. */
   readonly reason: string;

@@ -79,7 +79,7 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
     stop: (operation) => perform(root, operation, 'stop'),
     monitor: async (operation, depth) => {
       const call = await callAgent(root, operation, 'monitor', depth);
-      const result = monitorResult(call.agent, call.outcome, operation.timeout);
+      const result = monitorResult(call.agent, call.outcome, operation);
       const missing = call.outcome.kind === 'not-started' ? await findMissing(root, operation) : undefined;
       return missing === undefined ? result : { ...result, reason: missing, notInstalled: true };
     },
@@ -236,8 +236,12 @@ function operationResult(agent: string, outcome: CommandOutcome, timeout: Millis
   return result.ok || unable === undefined ? result : { ...result, unable };
 }
 
-/** A monitor that gave no verdict (killed, timed out, not started, no such action) leaves the state unknown. */
-function monitorResult(agent: string, outcome: CommandOutcome, timeout: Millis): MonitorResult {
+/** A monitor that gave no verdict (killed, timed out, not started, unable to check) leaves the state unknown. */
+function monitorResult(
+  agent: string,
+  outcome: CommandOutcome,
+  { timeout, periodic }: Operation,
+): MonitorResult {
   const reason = explain(agent, outcome, timeout);
   if (outcome.kind !== 'exited') return { status: 'unknown', reason };
   switch (outcome.code) {
@@ -254,8 +258,11 @@ function monitorResult(agent: string, outcome: CommandOutcome, timeout: Millis):
       return { status: 'degraded', reason: exitReason(outcome.stderr) || 'degraded' };
     case NOT_INSTALLED:
       return { status: 'unknown', reason, notInstalled: true };
-    default:
-      return { status: 'unknown', reason };
+    default: {
+      // Many agents report a failure with the exit code of another program, such as 3 from an init script.
+      const isFailure = periodic === true && !UNABLE.some((code) => code === outcome.code);
+      return { status: isFailure ? 'failed' : 'unknown', reason };
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 /** Converts the outcome of a program into a one-line message or an operation result. */
 import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts';
-import type { OperationResult } from './agent.ts';
+import type { MonitorResult, OperationResult } from './agent.ts';
 import { durationText, lastLine } from './attributes.ts';
 
 export type Exited = Extract<CommandOutcome, { readonly kind: 'exited' }>;
@@ -35,6 +35,12 @@ export function lastOutput({ stdout, stderr }: Exited): string {
 export function resultOf(outcome: CommandOutcome, why: () => string): OperationResult {
   if (outcome.kind === 'exited' && outcome.code === 0) return { ok: true };
   return { ok: false, reason: why(), timedOut: outcome.kind === 'timed-out' };
+}
+
+/** Result of a health check. A check that did not finish is not evidence of a failure. */
+export function healthOf(outcome: CommandOutcome, why: () => string): MonitorResult {
+  if (outcome.kind !== 'exited') return { status: 'unknown', reason: why() };
+  return outcome.code === 0 ? { status: 'running', reason: '' } : { status: 'failed', reason: why() };
 }
 
 /** Converts a HostError, such as an unreadable file, into a failed result. */

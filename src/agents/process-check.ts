@@ -1,11 +1,10 @@
 /** Runs the `check` command of a `process` resource, which verifies that the running program is healthy. */
 import { type Millis, pause } from '#src/host/ports.ts';
-import type { Operation, OperationResult } from './agent.ts';
+import type { MonitorResult, Operation, OperationResult } from './agent.ts';
 import { durationText, variablesOf } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
-import { explainOutcome, lastOutput } from './outcome-messages.ts';
+import { explainOutcome, healthOf, lastOutput } from './outcome-messages.ts';
 
-/** A check that takes longer is treated as failed. */
 export const CHECK_TIMEOUT_MS = 10_000;
 const CHECK_PAUSE_MS = 100;
 
@@ -32,8 +31,12 @@ export async function untilHealthy(
   };
   for (let wait = CHECK_PAUSE_MS; ; wait = Math.min(2 * wait, 1_000)) {
     const left = end - clock.now();
-    const why = await runCheck(operation, check, Math.min(CHECK_TIMEOUT_MS, Math.max(left, 1)));
-    if (why === undefined) return { ok: true };
+    const { status, reason: why } = await runCheck(
+      operation,
+      check,
+      Math.min(CHECK_TIMEOUT_MS, Math.max(left, 1)),
+    );
+    if (status === 'running') return { ok: true };
     if (operation.cancel.aborted) return { ok: false, timedOut: false, reason: 'canceled' };
     if (!isAlive())
       return { ok: false, timedOut: false, reason: `the program exited during startup; ${why}` };
@@ -44,12 +47,7 @@ export async function untilHealthy(
   }
 }
 
-/** Runs the check once. Returns the reason for a failure, or undefined. */
-export async function runCheck(
-  operation: Operation,
-  check: string,
-  timeout: Millis,
-): Promise<string | undefined> {
+export async function runCheck(operation: Operation, check: string, timeout: Millis): Promise<MonitorResult> {
   const { cwd } = operation.resource.attributes;
   const outcome = await operation.ports.commands.run(
     {
@@ -61,10 +59,11 @@ export async function runCheck(
     },
     operation.cancel,
   );
-  if (outcome.kind === 'exited' && outcome.code === 0) return undefined;
-  if (outcome.kind === 'not-started') return `check: ${outcome.reason}`;
-  return explainOutcome('check', outcome, timeout, (ended) => {
-    const output = lastOutput(ended);
-    return `check exited with code ${ended.code}${output && `: ${output}`}`;
+  return healthOf(outcome, () => {
+    if (outcome.kind === 'not-started') return `check: ${outcome.reason}`;
+    return explainOutcome('check', outcome, timeout, (ended) => {
+      const output = lastOutput(ended);
+      return `check exited with code ${ended.code}${output && `: ${output}`}`;
+    });
   });
 }

@@ -169,8 +169,9 @@ async function monitor(operation: Operation, children: Map<string, Child>): Prom
   if (process === undefined) return { status: 'not-running', reason: '' };
   if (!commands.alive(process)) return explainExit(operation, process, children.get(recordPath(operation)));
   const { check } = operation.resource.attributes;
-  const why = check === undefined ? undefined : await runCheck(operation, check, operation.timeout);
-  return why === undefined ? { status: 'running', reason: '' } : { status: 'failed', reason: why };
+  return check === undefined
+    ? { status: 'running', reason: '' }
+    : runCheck(operation, check, operation.timeout);
 }
 
 async function explainExit(

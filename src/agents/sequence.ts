@@ -9,7 +9,7 @@ export function createSequence(parts: readonly [Agent, ...Agent[]]): Agent {
     start: (operation) => inOrder(parts, 'start', operation),
     stop: (operation) => stopAll(parts.toReversed(), operation),
     monitor: async (operation, depth) =>
-      combine(await Promise.all(parts.map((part) => part.monitor(operation, depth)))),
+      combine(await Promise.all(parts.map((part) => part.monitor(operation, depth))), operation),
     timingOf: async (operation) =>
       sum(await Promise.all(parts.map(async (part) => (await part.timingOf?.(operation)) ?? part.timing))),
   };
@@ -42,8 +42,11 @@ function within(operation: Operation, end: number): Operation {
   return { ...operation, timeout: Math.max(end - operation.ports.clock.now(), 1) };
 }
 
-/** Combines the states of the parts. If they differ, `unknown` takes precedence, then `failed`, then `degraded`. */
-function combine(results: readonly MonitorResult[]): MonitorResult {
+/**
+ * Combines the states of the parts. If they differ, `unknown` takes precedence, then `failed`, then `degraded`. In a
+ * periodic monitor, `failed` comes first, because one failed part requires a recovery.
+ */
+function combine(results: readonly MonitorResult[], { periodic }: Operation): MonitorResult {
   const [first] = results;
   if (first !== undefined && results.every(({ status }) => status === first.status)) {
     // A start can be ruled out only if no part is installed.
@@ -51,8 +54,8 @@ function combine(results: readonly MonitorResult[]): MonitorResult {
     return { status: first.status, reason: first.reason, ...(missing ? { notInstalled: true } : {}) };
   }
   const unknown = results.find(({ status }) => status === 'unknown');
-  if (unknown !== undefined) return { status: 'unknown', reason: unknown.reason };
   const bad = results.find(({ status }) => status === 'failed' || status === 'not-running');
+  if (unknown !== undefined && !(periodic && bad)) return { status: 'unknown', reason: unknown.reason };
   if (bad !== undefined)
     return { status: 'failed', reason: bad.reason || 'part of the resource is not running' };
   return { status: 'degraded', reason: results.find(({ status }) => status === 'degraded')?.reason ?? '' };

@@ -68,6 +68,8 @@ export const READ_ONLY = 'Could not open the disk: Read-only file system';
 export const SERVICE_PROGRAM = 'sim-service';
 /** Exit code of a monitor that found nothing (OCF's number). */
 const NOT_RUNNING = 7;
+/** The exit code of a monitor that fails. A probe then cannot rule out that the resource is running. */
+const FAILED = 9;
 /** The exit code of a monitor that finds a migrating guest. */
 const BUSY = 3;
 /** The exit code of a monitor or stop for a resource that only a reset can recover. */
@@ -213,7 +215,7 @@ export function createServiceWorld(
   function probePassively(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') return;
-    if (manner === 'fail') run.exit(1, '', 'simulated monitor failure');
+    if (manner === 'fail') run.exit(FAILED, '', 'simulated monitor failure');
     else if (guests.isBusy(service, node)) run.exit(BUSY, '', 'the guest is migrating');
     else run.exit(invariants.isActive(service, node, resource) ? 0 : NOT_RUNNING);
   }
@@ -222,7 +224,7 @@ export function createServiceWorld(
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') return;
     if (manner === 'fail') {
-      run.exit(1, '', 'simulated monitor failure');
+      run.exit(FAILED, '', 'simulated monitor failure');
       return;
     }
     run.after(dice.between(5, 30) + (manner === 'slow' ? SLOW_MONITOR_MS : 0), () => {
@@ -340,6 +342,7 @@ export const simAgent: Agent = {
       };
     if (outcome.code === BUSY) return { status: 'unknown', reason: outcome.stderr, migrating: true };
     if (outcome.code === WITHDRAWN) return { status: 'failed', reason: outcome.stderr, needsReset: true };
+    if (outcome.code === FAILED && operation.periodic) return { status: 'failed', reason: outcome.stderr };
     return outcome.code === 0
       ? { status: 'running', reason: '' }
       : { status: 'unknown', reason: outcome.stderr };

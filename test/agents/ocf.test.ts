@@ -109,6 +109,15 @@ describe('agent results', () => {
     expect(await write('It', `exit ${code}`).monitor(mine(), 0)).toMatchObject({ status });
   });
 
+  it.each([
+    [3, 'failed'],
+    [6, 'unknown'],
+    [42, 'failed'],
+  ])('a periodic monitor with exit code %i means %s', async (code, status) => {
+    const operation = { ...mine(), periodic: true };
+    expect(await write('It', `exit ${code}`).monitor(operation, 0)).toMatchObject({ status });
+  });
+
   it('only exit code 0 is a successful start or stop', async () => {
     for (const code of [1, 2, 5, 7, 8, 190]) {
       const agent = write('It', `exit ${code}`);

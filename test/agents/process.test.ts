@@ -310,11 +310,11 @@ describe('monitor and watch', () => {
     });
   });
 
-  it('treats a check that hangs as a failure', async () => {
+  it('leaves the state unknown if the check hangs', async () => {
     const operation = running({ check: 'sleep 1000' });
     await agent.start(running({}));
     expect(await agent.monitor({ ...operation, timeout: 100 }, 0)).toEqual({
-      status: 'failed',
+      status: 'unknown',
       reason: 'check timed out after 100 ms',
     });
   });

@@ -5,7 +5,7 @@
 import type { Agent } from '../agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
-/** Wraps the agent to read the mount state from the kernel. An inconclusive deeper monitor is not a failure. */
+/** Wraps the agent to read the mount state from the kernel. An inconclusive monitor counts toward no limit. */
 export function toleratingBlockedIo(agent: Agent): Agent {
   return {
     ...agent,

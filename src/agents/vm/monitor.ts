@@ -218,8 +218,8 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
 async function checkProgram(operation: Operation): Promise<MonitorResult | undefined> {
   const { statusProgram } = guestSettings(operation.resource.attributes);
   if (statusProgram === undefined) return undefined;
-  const why = await runStatusProgram(operation, statusProgram, operation.timeout);
-  return why === undefined ? undefined : { status: 'failed', reason: why };
+  const result = await runStatusProgram(operation, statusProgram, operation.timeout);
+  return result.status === 'running' ? undefined : result;
 }
 
 /** Checks the guest agent if it is connected. A stopped agent does not imply that the guest is unhealthy. */

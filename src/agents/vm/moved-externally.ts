@@ -18,7 +18,7 @@ export interface Residents {
   note(operation: Operation): Promise<void>;
   /** Clears the record before Picket itself migrates or starts the guest. Never rejects. */
   forget(operation: Operation): Promise<void>;
-  /** Records a monitor result, and changes it to `unknown` if the guest was migrated away manually. */
+  /** Records a monitor result, and changes it to `failed` if the guest was migrated away manually. */
   judge(operation: Operation, result: MonitorResult): Promise<MonitorResult>;
 }
 
@@ -62,7 +62,7 @@ export function createResidents(): Residents {
       if (isMoved && operation.unseen === true) return { status: 'running', reason: '' };
       // Other probes only report what is on this host.
       if (operation.probe === true) return result;
-      if (isMoved) return { status: 'unknown', reason: MOVED_EXTERNALLY };
+      if (isMoved) return { status: 'failed', reason: MOVED_EXTERNALLY };
       await forget(operation);
       return result;
     },

@@ -132,8 +132,8 @@ async function untilHealthy(guest: Guest): Promise<OperationResult> {
   const { statusProgram } = guestSettings(guest.operation.resource.attributes);
   if (statusProgram === undefined) return { ok: true };
   for (;;) {
-    const why = await runStatusProgram(guest.operation, statusProgram, guest.left());
-    if (why === undefined) return { ok: true };
+    const { status, reason: why } = await runStatusProgram(guest.operation, statusProgram, guest.left());
+    if (status === 'running') return { ok: true };
     if (guest.cancelled()) return failed('canceled');
     if (guest.left() <= PROGRAM_PAUSE_MS)
       return timedOutResult(`the guest is running but not healthy: ${why}`);

@@ -1,16 +1,15 @@
 /** rgmanager's `status_program`: a custom health check for the workload inside a guest. */
 
-import { explainOutcome } from '#src/agents/outcome-messages.ts';
+import { explainOutcome, healthOf } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Operation } from '../agent.ts';
+import type { MonitorResult, Operation } from '../agent.ts';
 import { agentEnvironment } from '../environment.ts';
 
-/** Returns the reason for a failure, or undefined. */
 export async function runStatusProgram(
   operation: Operation,
   program: string,
   timeout: Millis,
-): Promise<string | undefined> {
+): Promise<MonitorResult> {
   const outcome = await operation.ports.commands.run(
     {
       file: 'bash',
@@ -21,6 +20,5 @@ export async function runStatusProgram(
     },
     operation.cancel,
   );
-  if (outcome.kind === 'exited' && outcome.code === 0) return undefined;
-  return explainOutcome('status_program', outcome, timeout);
+  return healthOf(outcome, () => explainOutcome('status_program', outcome, timeout));
 }

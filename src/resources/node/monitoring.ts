@@ -48,6 +48,7 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       degraded: (reason, progress) => reportDegraded({ service, resource: name, reason, progress }),
       failed: (reason) => {
         if (session.get(name) === own) session.delete(name);
+        degraded.delete(`${service} ${name}`);
         deps.failed(service, name, reason);
       },
     });

@@ -36,6 +36,7 @@ export interface Work {
 /** The purpose of a check. See Operation. */
 export interface ProbeKind {
   readonly probe: boolean;
+  readonly periodic?: boolean;
   readonly unseen?: boolean;
   readonly passive?: boolean;
   readonly leftFor?: MigrationTarget | undefined;
@@ -268,9 +269,16 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     monitor: async (resource, check, cancel) => {
       const agent = deps.registry.find(resource.type);
       if (agent === undefined) return { status: 'unknown', reason: noAgent(resource), notInstalled: true };
-      const { service, timeout, probe, unseen = false, passive = false, leftFor } = check;
+      const { service, timeout, probe, periodic = false, unseen = false, passive = false, leftFor } = check;
       const plain = operation(service, resource, timeout, cancel);
-      const request = { ...plain, probe, unseen, passive, ...(leftFor !== undefined && { leftFor }) };
+      const request = {
+        ...plain,
+        probe,
+        periodic,
+        unseen,
+        passive,
+        ...(leftFor !== undefined && { leftFor }),
+      };
       const overdue = (): MonitorResult => unknown(`the agent timed out after ${seconds(check.timeout)}`);
       try {
         const job = agent.monitor(request, check.depth);

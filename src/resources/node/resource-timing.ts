@@ -18,6 +18,11 @@ export function effectiveTiming(timing: AgentTiming, actions: readonly ActionOve
   };
 }
 
+/** Whether cluster.xml sets the timeout of the monitor at this depth. */
+export function hasConfiguredTimeout(actions: readonly ActionOverride[], depth: number): boolean {
+  return actions.some((one) => isMonitor(one) && Boolean(one.timeout) && ['*', depth].includes(one.depth));
+}
+
 /** rgmanager calls a monitor `status`. */
 function isMonitor(action: ActionOverride): boolean {
   return action.name === 'monitor' || action.name === 'status';

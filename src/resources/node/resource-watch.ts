@@ -4,6 +4,7 @@ import type { ResourceConfig } from '#src/config/model.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { tolerate } from '#src/resources/independent.ts';
 import type { ResourceRunner } from './resource-runner.ts';
+import { hasConfiguredTimeout } from './resource-timing.ts';
 import type { Slots } from './slots.ts';
 
 type Monitor = AgentTiming['monitors'][number];
@@ -33,6 +34,10 @@ export interface ResourceWatch {
 
 /** A timer may fire this much too early. */
 const EARLY_MS = 1;
+/** The delay before the first repetition of a monitor that could not determine the state. */
+const REPEAT_MS = 1_000;
+/** The interval of further repetitions, for a monitor without an interval of its own. */
+const REPEAT_INTERVAL_MS = 10_000;
 const CHEAPEST: Monitor = { depth: 0, interval: 0, timeout: 20_000 };
 
 /**
@@ -44,6 +49,8 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
   const { service, resource } = watched;
   const over = new AbortController();
   const due = new Map<number, Millis>();
+  /** The depths whose last monitor could not determine the state, with their messages. */
+  const unknown = new Map<number, string>();
   let all: readonly Monitor[] = [];
   let failures: readonly Millis[] = [];
   let urgent = watched.first === 'now';
@@ -54,7 +61,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
   async function begin(): Promise<void> {
     const { monitors } = await runner.timing(service, resource);
     if (over.signal.aborted) return;
-    all = monitors;
+    all = monitors.some(({ depth }) => depth === 0) ? monitors : [CHEAPEST, ...monitors];
     schedule(Infinity);
     const stop = runner.watch(service, resource, () => {
       urgent = true;
@@ -65,11 +72,14 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     arm();
   }
 
-  /** Schedules the next monitor for this depth and all shallower ones. */
+  /** Schedules the next regular monitor for this depth and all shallower ones. */
   function schedule(depth: number): void {
     const now = clock.now();
     for (const monitor of all) {
-      if (monitor.interval > 0 && monitor.depth <= depth) due.set(monitor.depth, now + monitor.interval);
+      if (monitor.depth > depth) continue;
+      unknown.delete(monitor.depth);
+      if (monitor.interval > 0) due.set(monitor.depth, now + monitor.interval);
+      else due.delete(monitor.depth);
     }
   }
 
@@ -95,36 +105,47 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     const ready = all.filter(({ depth }) => (due.get(depth) ?? Infinity) <= now);
     if (ready.length > 0)
       return ready.reduce((deepest, monitor) => (monitor.depth > deepest.depth ? monitor : deepest));
-    return urgent ? (all.find(({ depth }) => depth === 0) ?? CHEAPEST) : undefined;
+    return urgent ? all.find(({ depth }) => depth === 0) : undefined;
   }
 
   /** Never rejects. */
-  async function execute({ depth, timeout }: Monitor): Promise<void> {
+  async function execute(monitor: Monitor): Promise<void> {
+    const { depth, timeout } = monitor;
     const { signal } = over;
-    const release = await deps.slots.acquire();
+    // Monitors that keep timing out wait behind all others, so that they do not hide a real failure.
+    const release = await deps.slots.acquire(!unknown.has(depth));
     if (!signal.aborted) {
-      const result = await runner.monitor(resource, { service, depth, timeout, probe: false }, signal);
-      schedule(depth);
-      if (!signal.aborted) judge(result);
+      const check = { service, depth, timeout, probe: false, periodic: true };
+      const result = await runner.monitor(resource, check, signal);
+      if (!signal.aborted) judge(monitor, result);
     }
     release();
   }
 
-  function judge({ status, reason, progress }: MonitorResult): void {
-    switch (status) {
-      case 'running':
-        watched.degraded('');
-        return;
-      case 'degraded':
-        watched.degraded(reason || 'degraded', progress);
-        return;
-      case 'unknown':
-      case 'failed':
-      case 'not-running': {
-        const verdict = status === 'unknown' ? 'state unknown' : status.replace('-', ' ');
-        fail(reason === '' ? verdict : `${verdict}: ${reason}`);
-      }
+  function judge(monitor: Monitor, { status, reason, progress }: MonitorResult): void {
+    const explained = (verdict: string): string => (reason === '' ? verdict : `${verdict}: ${reason}`);
+    if (status === 'unknown') {
+      repeat(monitor, explained('state unknown'));
+      return;
     }
+    schedule(monitor.depth);
+    if (status === 'running') watched.degraded([...unknown.values()][0] ?? '');
+    else if (status === 'degraded') watched.degraded(reason || 'degraded', progress);
+    else fail(explained(status.replace('-', ' ')));
+  }
+
+  /**
+   * An unknown state is not evidence of a failure, and a slow host can least afford a restart. It is treated as a failure
+   * only if it repeats and cluster.xml sets a limit. Shallower monitors stay due, because they may have a result.
+   */
+  function repeat({ depth, interval }: Monitor, message: string): void {
+    const isRepeated = unknown.has(depth);
+    const regular = interval || REPEAT_INTERVAL_MS;
+    unknown.set(depth, message);
+    due.set(depth, clock.now() + (isRepeated ? regular : Math.min(regular, REPEAT_MS)));
+    const countsFailures = resource.maxFailures > 0 && resource.failureExpireTime > 0;
+    if (isRepeated && (countsFailures || hasConfiguredTimeout(resource.actions, depth))) fail(message);
+    else watched.degraded(message);
   }
 
   function fail(reason: string): void {

@@ -72,7 +72,7 @@ it('a guest that was migrated away manually is neither running here nor stopped'
   expect(await during(agent.monitor(operation, 0))).toMatchObject({ status: 'running' });
   state = 'shut off (migrated)';
   const message = expect.stringMatching(/^the guest was migrated to another host, and not by Picket/);
-  expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'unknown', reason: message });
+  expect(await during(agent.monitor(operation, 0))).toEqual({ status: 'failed', reason: message });
   expect(await during(agent.stop(operation))).toMatchObject({ ok: false, reason: message });
   expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({
     status: 'not-running',
@@ -87,7 +87,7 @@ it('a later daemon also detects that a guest was migrated away manually', async 
   await during(agent.monitor(operation, 0));
   state = 'shut off (migrated)';
   const later = createVmAgent();
-  expect(await during(later.monitor(operation, 0))).toMatchObject({ status: 'unknown' });
+  expect(await during(later.monitor(operation, 0))).toMatchObject({ status: 'failed' });
   expect(await during(later.stop(operation))).toMatchObject({ ok: false });
   // A start is preceded by probes on the other nodes, so the record is no longer needed.
   await during(later.start(operation));

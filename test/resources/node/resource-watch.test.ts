@@ -1,5 +1,5 @@
 /** The schedule of monitor depths for one resource, in virtual time. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { AgentTiming, MonitorResult } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { ResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -100,4 +100,70 @@ it('a failure ends monitoring, and a request or an event triggers an immediate m
   await run(120);
   expect(seen).toEqual(['0:0/5', '1:0/5', '11:0/5']);
   expect(reports).toEqual(['failed not running: gone']);
+});
+
+describe('a monitor that cannot determine the state', () => {
+  const UNKNOWN: MonitorResult = { status: 'unknown', reason: 'timed out' };
+  const SHOWN = 'degraded state unknown: timed out';
+  const withTimeout = (depth: number | '*'): Partial<Watched> => ({
+    resource: {
+      ...resource('ip:a'),
+      actions: [{ name: 'status', depth, interval: undefined, timeout: 5_000 }],
+    },
+  });
+
+  it('is shown and repeated, and never fails the resource by default', async () => {
+    const { seen, reports } = await probes(600, {}, { result: () => UNKNOWN });
+    expect(seen.slice(0, 3)).toEqual(['10:0/5', '11:0/5', '21:0/5']);
+    expect(new Set(reports)).toEqual(new Set([SHOWN]));
+  });
+
+  it('does not delay the recovery from a failure that a shallower monitor detects', async () => {
+    const results = [RUNS, RUNS, UNKNOWN, { status: 'not-running', reason: '' } as const];
+    const { seen, reports } = await probes(60, {}, { result: (check) => results[check - 1] ?? RUNS });
+    expect(seen.slice(2)).toEqual(['30:10/6', '30:0/5']);
+    expect(reports).toEqual([SHOWN, 'failed not running']);
+  });
+
+  it('is shown until a monitor of at least the same depth has a result', async () => {
+    const shown: string[] = [];
+    const { seen } = await probes(
+      35,
+      { degraded: (reason) => shown.push(reason) },
+      { result: (check) => (check === 3 ? UNKNOWN : RUNS) },
+    );
+    expect(seen.slice(2)).toEqual(['30:10/6', '30:0/5', '31:10/6']);
+    expect(shown.slice(2)).toEqual(['state unknown: timed out', 'state unknown: timed out', '']);
+  });
+
+  it('is repeated even if periodic monitors are disabled', async () => {
+    const { seen } = await probes(
+      60,
+      { first: 'now' },
+      { timing: { ...TIMING, monitors: [] }, result: (check) => (check < 3 ? UNKNOWN : RUNS) },
+    );
+    expect(seen).toEqual(['0:0/20', '1:0/20', '11:0/20']);
+  });
+
+  it('fails the resource after one more check if cluster.xml sets its timeout', async () => {
+    const { reports } = await probes(12, withTimeout('*'), { result: () => UNKNOWN });
+    expect(reports).toEqual([SHOWN, 'failed state unknown: timed out']);
+  });
+
+  it('is no failure if that check succeeds, or if the timeout is set for another depth', async () => {
+    const once = await probes(60, withTimeout('*'), { result: (check) => (check === 1 ? UNKNOWN : RUNS) });
+    expect(once.reports).toEqual([SHOWN]);
+    const other = await probes(25, withTimeout(20), { result: () => UNKNOWN });
+    expect(other.reports).toEqual([SHOWN, SHOWN, SHOWN]);
+  });
+
+  it('counts toward __max_failures after one more check', async () => {
+    const limited = { ...resource('ip:a'), maxFailures: 1, failureExpireTime: 60_000 };
+    const { reports } = await probes(25, { resource: limited }, { result: () => UNKNOWN });
+    expect(reports).toEqual([
+      SHOWN,
+      `${SHOWN} (tolerated monitor failure 1 of 1)`,
+      'failed state unknown: timed out',
+    ]);
+  });
 });
