@@ -10,6 +10,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'replace-host',
   'guest-definitions',
   'guest-agent',
+  'guest-stalls',
   'guests-drbd-discarded',
   'membership-5',
   'guest-migration',

@@ -258,7 +258,7 @@ describe('changes outside Picket', () => {
   });
 
   it.skipIf(missing)(
-    'a hung QEMU fails the monitor at depth 10, and a stop does not wait for it',
+    'a hung QEMU leaves the state unknown at depth 10, and a stop does not wait for it',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
       await start();
@@ -266,8 +266,8 @@ describe('changes outside Picket', () => {
       await fixture.hosts.signalGuest(NODE, guest.name, 'STOP');
       expect(await monitor(0)).toMatchObject({ status: 'running' });
       expect(await monitor(10, { timeout: 4_000 })).toMatchObject({
-        status: 'failed',
-        reason: expect.stringMatching(/^QEMU is hung: /),
+        status: 'unknown',
+        reason: expect.stringMatching(/QEMU does not respond$/),
       });
       expect(await stop({ timeout: 165_000, attributes: { shutdown_timeout: '120s' } })).toEqual({
         ok: true,

@@ -11,6 +11,8 @@ let hosts: GuestHosts;
 const NEVER_MONITORED = '<action name="status" depth="*" interval="1h"/>';
 const MONITORED =
   '<action name="status" depth="0" interval="500ms"/><action name="status" depth="10" interval="1s" timeout="20s"/>';
+/** The timeout is the limit after which an unresponsive QEMU is restarted. */
+const IMPATIENT = '<action name="status" depth="10" interval="1s" timeout="10s"/>';
 
 beforeAll(async () => {
   if (missing !== undefined) return;
@@ -18,7 +20,7 @@ beforeAll(async () => {
     g1: { home: 'n1', elements: NEVER_MONITORED },
     g2: { home: 'n1', elements: NEVER_MONITORED },
     g3: { home: 'n1', elements: NEVER_MONITORED },
-    g4: { home: 'n2', elements: MONITORED, attributes: { shutdown_timeout: '1s' } },
+    g4: { home: 'n2', elements: IMPATIENT, attributes: { shutdown_timeout: '1s' } },
     g5: { home: 'n1', elements: MONITORED },
   });
 });
@@ -32,7 +34,7 @@ async function bootedAgain(name: string, home: string): Promise<void> {
   await until(
     `second boot of ${name}`,
     async () => ((await hosts.boots(name)) === 2 ? true : undefined),
-    60_000,
+    120_000,
   );
   await hosts.guest(name).ticks();
   await hosts.started(name, home);
@@ -62,7 +64,7 @@ test.skipIf(missing)('a killed QEMU is detected through its event, and the guest
 });
 
 test.skipIf(missing)(
-  'a guest whose QEMU hangs while libvirt reports it as running is destroyed and restarted',
+  'a guest whose QEMU hangs beyond the configured timeout is destroyed and restarted',
   async () => {
     await hosts.guest('g4').ticks();
     await hosts.libvirt.signalGuest('n2', 'g4', 'STOP');

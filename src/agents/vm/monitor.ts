@@ -18,8 +18,9 @@ import { isHalted, isLocalQemu, strayGuest } from './stray-guest.ts';
 
 /** Deep checks begin here. */
 const DEEP_CHECK_DEPTH = 10;
-/** QEMU is considered hung after this long. It normally responds in milliseconds, or in seconds on a slow disk. */
+/** The timeout of a query to QEMU. QEMU normally responds in milliseconds, or in seconds on a slow disk. */
 const QEMU_MS: Millis = 20_000;
+const QEMU_AGAIN_MS: Millis = 5_000;
 
 const PROBE_PAUSE_MS: Millis = 500;
 
@@ -196,7 +197,8 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   if (!guest.driver.hasMonitor) return undefined;
   // Half of the time is reserved for querying libvirt afterward.
   const limit = Math.min(QEMU_MS, guest.left() / 2);
-  const answer = await guest.call(['domstats', '--iothread', guest.name], limit);
+  const query = ['domstats', '--iothread', guest.name];
+  const answer = await guest.call(query, limit);
   if (answer.kind === 'done') return undefined;
   const after = await judge(guest, await guest.observe());
   // The guest or libvirt may have exited during the query.
@@ -209,10 +211,9 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
       status: 'degraded',
       reason: `cannot query QEMU while libvirt is busy with the guest (${busy})`,
     };
-  return {
-    status: 'failed',
-    reason: `QEMU is hung: libvirt reports the guest as running, but the QEMU monitor does not respond (${answer.message})`,
-  };
+  // A stall of the host's storage or memory may have ended in the meantime.
+  if ((await guest.call(query, QEMU_AGAIN_MS)).kind === 'done') return undefined;
+  return { status: 'unknown', reason: 'libvirt reports the guest as running, but QEMU does not respond' };
 }
 
 async function checkProgram(operation: Operation): Promise<MonitorResult | undefined> {

@@ -344,8 +344,18 @@ describe('an orphaned migration', () => {
 });
 
 describe('an unresponsive QEMU', () => {
+  it('is healthy once it responds again', async () => {
+    const { agent, operation, during } = scriptLibvirt({
+      domstate: [RUNS],
+      domstats: [LATE, ''],
+      domjobinfo: [NO_JOB],
+    });
+    expect(await during(agent.monitor(operation, 10))).toEqual({ status: 'running', reason: '' });
+  });
+
   it.each([
-    [NO_JOB, 'failed'],
+    [NO_JOB, 'unknown'],
+    [LATE, 'unknown'],
     ['Job type:         Unbounded   \nOperation:        Snapshot\n', 'degraded'],
   ])('while libvirt reports %j: %s', async (job, status) => {
     const { agent, operation, during } = scriptLibvirt({
