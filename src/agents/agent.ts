@@ -24,7 +24,8 @@ export interface Agent {
   stop(operation: Operation): Promise<OperationResult>;
   /**
    * Checks the resource without changing it. Only a probe may abort an unsupervised migration, which would invalidate
-   * its result, or complete one that has finished on this host (`leftFor`). `depth` 0 is the cheapest check.
+   * its result, or complete one that has finished on this host (`leftFor`). Only a `periodic` monitor may resume a
+   * guest that is waiting for disk space. `depth` 0 is the cheapest check.
    */
   monitor(operation: Operation, depth: number): Promise<MonitorResult>;
   /** Calls `changed` as soon as the resource may have died. Returns a function that cancels the watch. */

@@ -7,6 +7,7 @@ import type { MonitorResult, Operation } from '../agent.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
+import { type FullDisks, hasIoError } from './full-disk.ts';
 import { type Guest, isHere, type Observation, openGuest } from './guest.ts';
 import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { discardOnTarget, resumeOnTarget } from './migrate.ts';
@@ -24,11 +25,23 @@ const QEMU_AGAIN_MS: Millis = 5_000;
 
 const PROBE_PAUSE_MS: Millis = 500;
 
-/** Has no side effects, except that a probe aborts an unsupervised migration, which would invalidate its result. */
-export async function monitorGuest(operation: Operation, depth: number): Promise<MonitorResult> {
+/**
+ * Has no side effects, except that a probe aborts an unsupervised migration, which would invalidate its result, and a
+ * periodic monitor resumes a guest that is waiting for disk space.
+ */
+export async function monitorGuest(
+  operation: Operation,
+  depth: number,
+  fullDisks: FullDisks,
+): Promise<MonitorResult> {
   const guest = await openGuest(operation);
   let observation = await guest.observe();
   if (operation.passive === true) return judgePassively(guest, observation);
+  if (hasIoError(observation)) {
+    const waiting = await fullDisks.judge(guest);
+    if (waiting !== undefined) return waiting;
+    observation = await guest.observe();
+  }
   let result = await judge(guest, observation);
   // A probe decides where the guest may start, so it waits for transient states to settle.
   while (operation.probe === true && result.status === 'unknown' && isTransient(guest, observation)) {
@@ -200,7 +213,10 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   const query = ['domstats', '--iothread', guest.name];
   const answer = await guest.call(query, limit);
   if (answer.kind === 'done') return undefined;
-  const after = await judge(guest, await guest.observe());
+  const observation = await guest.observe();
+  if (hasIoError(observation))
+    return { status: 'unknown', reason: 'the guest has just been paused after an I/O error' };
+  const after = await judge(guest, observation);
   // The guest or libvirt may have exited during the query.
   if (after.status !== 'running') return after;
   if (answer.kind === 'silent' && !answer.late) return { status: 'degraded', reason: answer.message };

@@ -8,6 +8,7 @@ import { createEventListener, type EventListener, type Listener } from '#src/lib
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { kindOf } from './domain-state.ts';
+import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
@@ -32,9 +33,10 @@ const TIMING: AgentTiming = {
 
 type WatchGuest = (operation: Operation, changed: Listener) => Cancel;
 
-/** The agent's only state is its libvirt event listeners and the set of guests that run on this host. */
+/** The agent's only state is its libvirt event listeners, and the guests that run or are paused on this host. */
 export function createVmAgent(): Agent {
   const residents = createResidents();
+  const fullDisks = createFullDisks();
   return {
     type: 'vm',
     aliases: [],
@@ -45,12 +47,15 @@ export function createVmAgent(): Agent {
     timing: TIMING,
     async start(operation) {
       await residents.forget(operation);
+      // A start never resumes a paused instance, but replaces it.
+      await fullDisks.release(operation);
       const result = await catchHostError(() => startGuest(operation));
       if (result.ok) await residents.note(operation);
       return result;
     },
     stop: (operation) => catchHostError(async () => stopGuest(operation, await residents.has(operation))),
-    monitor: async (operation, depth) => residents.judge(operation, await monitorGuest(operation, depth)),
+    monitor: async (operation, depth) =>
+      residents.judge(operation, await monitorGuest(operation, depth, fullDisks)),
     watch: createGuestWatch(),
     migration: {
       prepare: (operation) => catchHostError(() => prepareGuest(operation)),
@@ -58,7 +63,10 @@ export function createVmAgent(): Agent {
         await residents.forget(operation);
         return catchHostError(() => migrateGuest(operation, target, progress));
       },
-      control: (operation, action) => catchHostError(() => controlGuest(operation, action)),
+      async control(operation, action) {
+        await (action === 'pause' ? fullDisks.hold(operation) : fullDisks.release(operation));
+        return catchHostError(() => controlGuest(operation, action));
+      },
       timeout: migrationTimeout,
     },
     timingOf: async (operation) => timingOf(operation),
@@ -90,7 +98,7 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
 /** libvirt ends the other kinds of pause automatically. */
 function isPaused(observation: Observation): boolean {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return false;
-  return ['suspended', 'held'].includes(kindOf(observation.domain));
+  return hasIoError(observation) || ['suspended', 'held'].includes(kindOf(observation.domain));
 }
 
 /** Watches guests with one shared event listener per libvirt connection. */
