@@ -1,6 +1,7 @@
 /** Guests that stop executing for a while, with a real libvirt and QEMU. They continue without a reboot. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { type GuestFixture, makeGuestFixture } from './guest-agent-fixture.ts';
@@ -21,16 +22,16 @@ it.skipIf(missing)('a QEMU that stalls during a monitor and then continues is he
   expect(await agent.start(operation)).toEqual({ ok: true });
   await guest.ticks();
   await fixture.hosts.signalGuest(NODE, guest.name, 'STOP');
-  // QEMU continues when the first query has timed out.
+  // QEMU continues when the query to it has timed out. No other timer is longer than an ordinary query's.
   const { clock } = operation.ports;
   const after: typeof clock.after = (delay, expired) =>
     clock.after(delay, () => {
       expired();
-      continued ??= fixture.hosts.signalGuest(NODE, guest.name, 'CONT');
+      if (delay > QUERY_MS) continued ??= fixture.hosts.signalGuest(NODE, guest.name, 'CONT');
     });
   let continued: Promise<void> | undefined;
   const ports = { ...operation.ports, clock: { ...clock, after } };
-  const result = await agent.monitor({ ...operation, ports, periodic: true, timeout: 20_000 }, 10);
+  const result = await agent.monitor({ ...operation, ports, periodic: true, timeout: 30_000 }, 10);
   expect(continued).toBeDefined();
   await continued;
   expect(result).toEqual({ status: 'running', reason: '' });
