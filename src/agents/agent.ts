@@ -54,7 +54,10 @@ export interface Agent {
   timingOf?(operation: Operation): Promise<AgentTiming>;
 }
 
-/** Who may start a unit on this node: only Picket, also systemd on the `owner`, or an `operator` during a freeze. */
+/**
+ * Who may start a unit on this node. With `none`, only Picket may. With `owner`, this node owns the service, so systemd
+ * may restart the unit too. With `operator`, the service is frozen, and an operator may start it manually.
+ */
 export type UnitAccess = 'none' | 'owner' | 'operator';
 export type ManagedUnits = ReadonlyMap<string, UnitAccess>;
 
@@ -101,8 +104,9 @@ export interface ReplicaState {
 
 /**
  * Live migration of a resource. The cluster calls `prepare` on the target and `migrate` on the source. Regardless of
- * their results, it then calls `monitor` on both to locate the resource. The resource arrives paused. Until the source
- * reports a `handover` and the cluster calls `control` on the target, that copy is `unknown`, and a stop destroys it.
+ * their results, it then calls `monitor` on both to locate the resource. The resource arrives paused. Its state on the
+ * target is `unknown`, and a stop destroys it, until the source has reported a `handover` and the cluster has called
+ * `control` on the target.
  */
 export interface Migration {
   /** Verifies that the target can receive the resource. Does not affect anything that is running. */
@@ -119,7 +123,7 @@ export interface Migration {
   readonly timeout: (attributes: Readonly<Record<string, string>>) => Millis;
 }
 
-/** `resume` and `keep-paused` accept a copy that has arrived. `pause` halts a second copy. */
+/** `resume` and `keep-paused` accept a guest that has arrived by migration. `pause` halts a duplicate of a guest. */
 export type GuestAction = 'resume' | 'keep-paused' | 'pause';
 
 /** The state that a guest had before its migration, and must have on the target. */
@@ -223,7 +227,8 @@ export interface Operation {
   /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
   /**
-   * False while a member runs a release without `Migration.control`. The source then resumes a migrated guest itself.
+   * False while any member runs an older release without `Migration.control`. The source of a migration must then
+   * resume the guest on the target itself.
    */
   readonly coordinatorResumes?: boolean;
 }

@@ -17,7 +17,10 @@ export async function isDlmControldInUse(operation: Operation): Promise<boolean 
   return outcome.kind === 'exited' ? outcome.code === 0 : undefined;
 }
 
-/** Uses `led` if Picket controls DLM, and `plain` otherwise. The kernel refuses a start until DLM has an address. */
+/**
+ * Uses the agent `led` if Picket controls DLM, and `plain` otherwise. A start with `led` first waits until DLM has an
+ * address for this node, because the kernel would refuse it before then.
+ */
 export function withLockManager(plain: Agent, led: Agent): Agent {
   const isPlain = async (operation: Operation): Promise<boolean | undefined> =>
     plain.hasLockspace?.(operation.resource.attributes) !== true || (await isDlmControldInUse(operation));
@@ -25,8 +28,8 @@ export function withLockManager(plain: Agent, led: Agent): Agent {
     ...plain,
     async start(operation) {
       const isUnled = await isPlain(operation);
-      // A guess could mount with `localflocks` on a host whose programs rely on the cluster-wide file locks of
-      // dlm_controld.
+      // Do not guess. A wrong guess could mount with `localflocks` on a host whose programs rely on the cluster-wide
+      // file locks of dlm_controld.
       if (isUnled === undefined) return { ok: false, reason: UNDETERMINED, timedOut: false };
       if (isUnled) return plain.start(operation);
       if (await isReady(operation)) return led.start(operation);

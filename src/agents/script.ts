@@ -59,7 +59,7 @@ async function start(operation: Operation): Promise<OperationResult> {
   const { files } = operation.ports;
   const begun = (await files.stat(markOf(operation))) !== undefined;
   await files.makeDirectory(`${operation.runDirectory}/script`, 0o755);
-  // The marker shows a later stop that something may be running, even if the script has been deleted.
+  // The marker file shows a later stop that the resource may be running, even if the script has been deleted by then.
   await files.writeDurably(markOf(operation), new TextEncoder().encode(`${fileOf(operation)}\n`));
   const unit = unitOf(operation.resource);
   if (unit !== undefined) await permitStart(operation, unit);
@@ -70,7 +70,10 @@ async function start(operation: Operation): Promise<OperationResult> {
   return withRefusal(result, outcome);
 }
 
-/** A script that could not be executed has done nothing. An exit code cannot prove that, as any line may produce it. */
+/**
+ * Marks the result as a refusal if the script could not be executed, because it then has done nothing. An exit code
+ * cannot prove that, because any line of the script may produce it.
+ */
 function withRefusal(result: OperationResult, outcome: CommandOutcome): OperationResult {
   return result.ok || outcome.kind !== 'not-started' ? result : { ...result, unable: NOT_INSTALLED };
 }

@@ -19,7 +19,7 @@ async function inOrder(parts: readonly Agent[], op: 'start', operation: Operatio
   const end = operation.ports.clock.now() + operation.timeout;
   for (const part of parts) {
     const result = await part[op](within(operation, end));
-    // Only the first part can refuse before anything was done.
+    // `unable` means that nothing was started, which can only be true if the first part refused.
     if (!result.ok) return part === parts[0] ? result : { ...result, unable: undefined };
   }
   return { ok: true };

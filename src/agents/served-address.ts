@@ -20,7 +20,7 @@ interface Place extends InterfaceAddress {
   readonly on: Interface;
 }
 
-/** `host`: the address existed before the start, which did not touch it. */
+/** Who owns an address. `host` means that the address existed before the start, so the start did not change it. */
 type Owner = 'service' | 'host';
 
 export function provingAddresses(ocf: Agent): Agent {

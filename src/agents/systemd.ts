@@ -72,7 +72,7 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   );
 }
 
-/** A service that a socket, timer or path unit has started would keep running after the move to another node. */
+/** Also stops any service that a socket, timer or path unit has triggered, because it would otherwise keep running. */
 async function stop(operation: Operation, unit: string): Promise<OperationResult> {
   const result = await stopUnit(operation, unit);
   if (!result.ok) return result;

@@ -45,8 +45,8 @@ export async function permitStart(operation: Operation, unit: string): Promise<v
 }
 
 /**
- * A unit that an earlier version of Picket started has no permit yet. A unit that a probe finds stopped must lose its
- * permit, because the service may be started on another node next.
+ * Updates the permit after a monitor. A running unit gets one, in case an earlier version of Picket started it without
+ * one. A unit that a probe finds stopped loses its permit, because the service may be started on another node next.
  */
 export async function updatePermit(
   operation: Operation,

@@ -35,12 +35,12 @@ export const DEFAULT_SOCKET = '/run/picket/control.sock';
 
 /** Queries are served from memory, so a daemon that takes longer than this is hung. */
 const QUERY_TIMEOUT: Millis = 10_000;
-/** A last resort. An operation may take as long as its agents' timeouts, and the daemon ends it before this limit. */
+/** A last resort. An operation may take as long as its agents' timeouts, but the daemon aborts it before this limit. */
 const OPERATION_TIMEOUT: Millis = 3_600_000;
 /** The event stream times out after three missed keepalive comments. */
 const STREAM_TIMEOUT: Millis = 45_000;
 
-/** Operations for everyone fall back to `status.sock` next to `socketPath` if the user may not open the latter. */
+/** If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory. */
 export function createControlClient(socketPath: string): ControlClient {
   const readOnlyPath = socketPath.replace(/[^/]*$/, 'status.sock');
 

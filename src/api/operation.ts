@@ -1,10 +1,10 @@
-/** What an entry of the table in operations.ts declares, and the types that derive from the table. */
+/** The type of an entry in the operations table (operations.ts), and the types that are derived from that table. */
 import type * as v from 'valibot';
 import type { Millis } from '#src/host/ports.ts';
 import type { Reply } from './replies.ts';
 import type { Fields } from './types/schema.ts';
 
-/** `everyone` is also served on status.sock; `operators` only on control.sock. */
+/** `everyone` operations are served on both sockets, and `operators` operations only on control.sock. */
 type Access = 'everyone' | 'operators';
 
 interface Declaration<Request, Args extends readonly unknown[], Result, Seen, A extends Access> {

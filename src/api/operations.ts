@@ -258,7 +258,7 @@ const TABLE = {
     }),
   },
   guests: {
-    // This query and `doctor.look` start programs on every node, so they are POST requests for operators.
+    // This query and `doctor.look` start programs on every node, so they use POST and are restricted to operators.
     look: operation({
       route: 'POST /v1/guests/look',
       access: 'operators',
@@ -310,7 +310,7 @@ const TABLE = {
         return refuse(400, 'specify either from and to (in ms since 1970), or part and piece');
       },
       toRequest: (node, request) => ({ node, ...request }),
-      // Slightly longer than one daemon waits for another.
+      // This is slightly longer than the timeout for the same request between two daemons.
       timeout: (_, request) => ('from' in request ? 160_000 : 60_000),
     }),
   },
@@ -426,7 +426,7 @@ export interface ClusterControl extends Omit<Handlers<Operations>, 'status' | 'e
 /** The handlers of one part of the node. */
 export type HandlersOf<Name extends keyof ClusterControl> = ClusterControl[Name];
 
-/** The operations for everyone. Their results may come from another thread; see remote-control.ts. */
+/** The unprivileged operations. Their results may come from another thread; see remote-control.ts. */
 export interface ReadControl
   extends Omit<Handlers<Operations, 'everyone'>, 'status' | 'events'>,
     EventSource {

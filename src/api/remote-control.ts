@@ -1,7 +1,8 @@
 /**
  * Passes unprivileged queries between two threads. `answerRemote` runs in the node's thread, and `remoteControl` in the
- * HTTP server's. Clients that send a query while an identical one is in progress share the next response. A response is
- * therefore never older than its request, and many clients cost the node no more than one.
+ * HTTP server's. If a query arrives while an identical one is in progress, it waits, and all waiting clients share the
+ * next response. A response is therefore never older than its request, and the node's load does not grow with the
+ * number of clients.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
@@ -45,7 +46,7 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     if (events.length > 0) channel.send({ events: events.splice(0) } satisfies Notification);
   }
 
-  /** Flushes the events first, so that no response overtakes an event. */
+  /** Sends the pending events first, so that no response overtakes an event. */
   function notify(notification: Notification): void {
     flushEvents();
     channel.send(notification);
@@ -54,7 +55,7 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
   channel.receive((message) =>
     inTurn(() => {
       const { id, question: query } = message as Asked;
-      // The synchronous part of the query runs within the turn.
+      // The synchronous part of the query runs here, so that the throttle measures its duration.
       const answer = new Promise((resolve) => resolve(answerTo(control, query)));
       // The catch also handles a response that cannot be sent to the other thread.
       answer
@@ -71,7 +72,7 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
   };
 }
 
-/** `control` is the whole node, and the other thread serves every user of the host, so the access is checked again. */
+/** Checks the access again, because `control` exposes all operations and the other thread serves every local user. */
 function answerTo(control: ReadControl, [name, args]: Query): unknown {
   if (!FOR_EVERYONE.some((operation) => operation.name === name))
     throw new Error(`${name} is only for operators`);

@@ -105,7 +105,7 @@ export function parseRequest(route: Operation, path: Values, query: URLSearchPar
   }
   if (route.method === 'POST') onlyFields(body, Object.keys(route.fields.body));
   for (const [name, schema] of Object.entries(route.fields.body)) {
-    // An optional flag reaches handlers, and coordinators of other versions, either as true or not at all.
+    // An optional flag is passed on only if it is true, which is what handlers and other daemon versions expect.
     const isUnset = body[name] === false && optionalType(schema) === 'boolean';
     const value = parseField(name, schema, isUnset ? undefined : body[name]);
     if (value !== undefined) request[name] = value;
@@ -118,7 +118,7 @@ export function parseRequest(route: Operation, path: Values, query: URLSearchPar
   return request;
 }
 
-/** Null is treated as absent. The description of a required field completes the message that it is missing. */
+/** Null is treated as absent. If a required field is missing, the error message includes the field's description. */
 function parseField(name: string, schema: v.GenericSchema, value: unknown): unknown {
   if (value === undefined || value === null) {
     if (optionalType(schema) !== undefined) return v.getDefault(schema);

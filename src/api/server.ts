@@ -21,7 +21,7 @@ export type ControlOptions = Served & ServerOptions;
 type Served =
   /** All routes, for root and group picket. */
   | { readonly access: 'write'; readonly control: ClusterControl }
-  /** Only the routes for everyone. */
+  /** Only the unprivileged routes. */
   | { readonly access: 'read'; readonly control: ReadControl };
 
 interface ServerOptions {

@@ -22,7 +22,8 @@ export function whyBarred(
 ): string | undefined {
   if (operators.bars(peer)) return 'fencing it was requested';
   if (asCoordinator?.fences.shooting(peer.id)) return 'it is being fenced right now';
-  // A peer that booted while the power-off command was in flight still appears alive, and would be lost again.
+  // If the peer booted while the power-off command was in flight, it is off now but its heartbeats are still recent.
+  // Admitting it would only make it lost again.
   const offFor = asCoordinator?.fences.offFor(peer.id);
   if (offFor !== undefined && (membership.peer(peer.id)?.silentFor ?? Infinity) >= offFor)
     return 'no heartbeat has been received from it since it was powered off';
@@ -32,7 +33,8 @@ export function whyBarred(
   if (loop !== undefined) return loop;
   if (activeView === undefined) return undefined;
   const isOut = isAwaitingTimeout(ledger, peer.id) || isFencedByTimeout(ledger, peer);
-  // The coordinator admits such a peer with its own proposal, because the other nodes would reject the peer's.
+  // The coordinator admits such a peer by proposing a view itself, because the other nodes would reject a proposal from
+  // the peer.
   if (isCoordinator) return isOut && as === 'led' ? 'this node is admitting it' : undefined;
   if (!isOut && !isBeingFenced(ledger, peer.id)) return undefined;
   const coordinator = membership.peer(activeView.epoch.proposer)?.state;

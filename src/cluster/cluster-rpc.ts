@@ -107,7 +107,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   async function execute(command: string, argument: string): Promise<object> {
     if (isMemberQuestion(command)) return deps.answer(command, JSON.parse(argument));
     if (deps.coordinator() === undefined) return result('AGAIN', 'the coordinator changed; try again');
-    // Only members hold the key, and they forward only commands that their own control API has validated.
+    // The argument needs no validation: only members have the cluster key, and they forward only commands that their
+    // own control API has validated.
     return deps.command(command, JSON.parse(argument));
   }
 
@@ -126,7 +127,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };
       const destination = target === undefined ? {} : { target };
-      // A member running a released version rejects a command that names a version it is still storing.
+      // The ledger version is sent as 0, because a member that runs an earlier release rejects a command whose ledger
+      // version it has not finished storing.
       const order = {
         type: 'perform',
         epoch: view.epoch,
@@ -213,7 +215,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         case 'report':
           return handleReport(from, request);
         case 'forward':
-          // The directive would be stored in this view, and the sender, which is in another view, would not have it.
+          // A forwarded directive would be stored only in this view, so a sender in another view would never receive
+          // it.
           if (!isMember(from)) return refuse("the sender is not a member of this node's view");
           return {
             type: 'forwarded',

@@ -1,4 +1,7 @@
-/** Leaving the cluster: the services move away, all members record the departure, and only then the node leaves. */
+/**
+ * Makes this node leave the cluster. It leaves only after its services have moved away and all members have recorded
+ * the departure.
+ */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -21,7 +24,7 @@ export interface DepartureDeps
   readonly local: LocalServices;
   /** A node must not keep a lockspace that the other nodes believe it has left, or it would write without locks. */
   readonly lockspaces: () => Pick<NodeLockspaces, 'here' | 'has'>;
-  /** Why this node's departure is canceled, if it has not left yet. */
+  /** The reason if this node's departure has been canceled. This has an effect only until the node has left. */
   readonly recalled?: () => string | undefined;
   readonly quorum: Pick<QuorumController, 'letGo' | 'watchdog'>;
 }
@@ -46,7 +49,9 @@ export interface Departure {
 
 /** Time for an unmount to be reported to all other nodes. */
 const UNMOUNT_MS: Millis = 15_000;
-/** After this many deadtimes without an active view, there is no node to hand over to. */
+/**
+ * After this many deadtimes without an active view, this node assumes that no other node can take over its services.
+ */
 const VIEWLESS_DEADTIMES = 3;
 
 export function createDeparture(deps: DepartureDeps): Departure {
@@ -64,7 +69,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     return stuckOn(deps.self, deps.membership().agreement.ledger, deps.config());
   }
 
-  /** Stops all local services, because there is no node to hand over to or to notify. */
+  /** Stops all local services. Used when there is no other node that could take them over or record the departure. */
   async function stopAll(): Promise<string | undefined> {
     for (const { id } of stopWaves(deps.config().services).flat()) {
       if (deps.local.localState(id) === 'stopped') continue;
@@ -90,7 +95,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
       if (agreement.activeView !== undefined) lastView = deps.clock.now();
       if (hasLeft()) {
         left ??= deps.clock.now();
-        // The record is committed once the coordinator continues without this node, as its heartbeats show.
+        // This node knows that the record is committed when the coordinator's heartbeats show a view without this node.
         const alone = deps.coordinator() !== undefined || agreement.activeView === undefined;
         if (alone || deps.clock.now() - left > deps.config().heartbeat.deadtime) return undefined;
       }

@@ -14,7 +14,7 @@ export function runForwarded(
   name: string,
   argument: unknown,
 ): Promise<CommandResult> {
-  // These commands are internal, or only the coordinator's share of an API operation.
+  // These commands are not API operations. They are internal, or only the coordinator's part of an operation.
   switch (name) {
     case 'drbd-claim':
       return Promise.resolve(control.drbd.claimed(argument as DrbdClaim));

@@ -28,8 +28,8 @@ export interface LifeSign {
 }
 
 /**
- * Timestamps per `silence`. The age of the last one reduces the time that the next daemon has to start. Writing one
- * takes 0.1 ms of CPU time, which is at most 0.1% of a CPU.
+ * The number of timestamps written per `silence` period. The older the last timestamp, the less time the next daemon
+ * has to start. Writing one takes 0.1 ms of CPU time, which is at most 0.1% of a CPU.
  */
 const PER_SILENCE = 10;
 const MIN_INTERVAL: Millis = 100;

@@ -268,7 +268,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     isHeard,
     readPower: (node, cancel, doubted) => readPower(agents, node, cancel, doubted, liveness.of(node.id)),
     powerOn({ id, name, fence: methods }, method) {
-      // A device that leaves nodes off after a fence would power nothing on with the configured action.
+      // The action is always `reboot`, because a device that is configured to leave nodes off would not power one on.
       const request = { id: 'start-up', target: { id, name }, methods, action: 'reboot' } as const;
       return powerOnOnce(request, method, agents, new AbortController().signal);
     },

@@ -36,7 +36,10 @@ export interface NodeDoctor extends HandlersOf<'doctor'> {
 
 /** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
 const REPLY_TIMEOUT: Millis = 20_000;
-/** Shorter than HOST_CHECK_MS. The periodic probes cover the services that are not reached in this time. */
+/**
+ * The time limit for finding stray services. It is shorter than HOST_CHECK_MS. The periodic probes cover the services
+ * that are not reached in this time.
+ */
 const STRAY_SCAN_MS: Millis = 5_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
 

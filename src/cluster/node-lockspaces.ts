@@ -32,7 +32,7 @@ export interface NodeLockspacesParts extends Pick<NodeContext, 'config' | 'membe
   readonly node: Pick<NodeDeps, 'self' | 'incarnation' | 'agents' | 'ports' | 'runDirectory' | 'log'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly changed: () => void;
-  /** A node that is leaving may have unmounted its last file system. */
+  /** Called after each lockspace check, because a leaving node may have unmounted its last file system. */
   readonly recordLeavers: () => void;
 }
 
@@ -61,9 +61,11 @@ export interface NodeLockspaces {
   stop(): void;
 }
 
-/** A stop waits until the kernel has finished its current recovery. */
+/**
+ * The timeout of a lockspace command. It is long because a stop waits for the kernel to finish its current recovery.
+ */
 const ORDER_MS: Millis = 30_000;
-/** Maximum time that a round delays a start, because the service may not need that storage. */
+/** How long a lockspace change may delay a service start. It is short because the service may not need that storage. */
 const START_WAITS_MS: Millis = 3_000;
 const RETRY_MS: Millis = 1_000;
 

@@ -1,5 +1,6 @@
 /**
- * Keeps services from running on this node without Picket: systemd refuses manual starts, and a watch finds the rest.
+ * Keeps services from running on this node outside Picket's control. systemd is configured to refuse manual starts of
+ * managed units, and periodic probes (services/stray-watch.ts) detect any other stray service.
  */
 import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -54,7 +55,7 @@ export function createNodeStrays(
   return {
     ...watch,
     follow,
-    // This runs after the initial probes, which give a permit to the units that an earlier version has started.
+    // This runs after the initial probes, which allow the units started by an earlier release to keep running.
     start() {
       started = true;
       watch.start();

@@ -261,7 +261,7 @@ export class Node implements ClusterControl {
     this.#leaversChanged();
   }
 
-  /** A node that is leaving or has returned changes where services may run. */
+  /** Reevaluates placement, because a node that is leaving or has returned changes where services may run. */
   #leaversChanged(): void {
     this.#coordinator?.services.evaluate();
     this.#parts.departure.recordLeavers();

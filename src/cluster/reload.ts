@@ -16,7 +16,10 @@ export interface MaintenanceDeps extends Pick<NodeContext, 'nodeName' | 'members
 }
 
 export interface Maintenance {
-  /** Applies both the file (like `picket config push`) and the keys, or neither. `wait` waits for service updates. */
+  /**
+   * Applies both the file (like `picket config push`) and the keys, or neither. With `wait`, resolves only when the
+   * services have been updated.
+   */
   reload(wait?: boolean): Promise<ReloadResult>;
   restart(): RestartResult;
 }
@@ -35,7 +38,10 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
     problems,
   });
 
-  /** Resolves with the push result, or as soon as this node uses the version, as an older coordinator always waits. */
+  /**
+   * Resolves with the push result, or as soon as this node uses the new version. An older coordinator returns its
+   * result only after the services have been updated.
+   */
   async function decided(
     next: Configuration,
     problems: readonly string[],

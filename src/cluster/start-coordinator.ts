@@ -48,7 +48,8 @@ export function coordinate(
   const commands = confirmedCommands(ports.commands, confirmed);
   const fencerPorts = { ...ports, commands, confirmed, log, catalog };
   /**
-   * Adds checks for a report that the target is off. They use the current ledger, as a fence can discredit a device.
+   * Adds the checks that verify a device's report that the target is off. They read the current ledger, because a
+   * device can become distrusted during the fence.
    */
   const withEvidence = (request: FenceRequest): FenceRequest => ({
     ...request,

@@ -256,7 +256,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
     if (question === REPORT_QUESTION) return report.answer(argument);
-    // Only the coordinator asks, and only members hold the key.
+    // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
     if (question === DOCTOR_QUESTION) return doctor.answer();
     return guests.answer(question, argument);

@@ -17,7 +17,7 @@ export function advise(texts: readonly string[], ...parts: readonly Part[]): Adv
   };
 }
 
-/** Joins the advice whose text is not empty. */
+/** Joins several pieces of advice, skipping the empty ones. */
 export function joined(all: readonly Advice[], separator: string): Advice {
   const nonEmpty = all.filter(({ text }) => text !== '');
   return {

@@ -90,7 +90,7 @@ export function textFields(conditions: readonly Condition[]): TextFields {
     .map((one) => {
       const { text: warning, steps, since, node, cause } = one;
       const isDevice = hasCode(one, 'fence.device-failed');
-      // Released clients omit their own advice for a node that is named here.
+      // Older clients omit their own advice for a node that is named here.
       const isNamed = isDevice || hasCode(one, 'node.unreadable', 'node.other-key', 'daemon.restarting');
       return {
         warning,

@@ -16,7 +16,7 @@ export function times(count: number): string {
   return count === 1 ? 'once' : count === 2 ? 'twice' : `${count} times`;
 }
 
-/** Whether a message contains the name of a node or service, so that a prefix would repeat it. The wording is irrelevant. */
+/** Whether a message already names the node or service, in which case a prefix with the name would be redundant. */
 export function mentions(message: string, name: string): boolean {
   return message.split(/[\s,;()]+/).some((word) => word.replace(/[.:]$/, '') === name);
 }

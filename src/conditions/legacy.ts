@@ -1,6 +1,7 @@
 /**
- * Releases up to eb1dfd59 report warnings and waits only as text. This module classifies that text, for a daemon that has not been
- * restarted yet, a peer during an upgrade, and stored records. The patterns describe those releases, so they never change.
+ * Releases up to eb1dfd59 report warnings and waits only as text. This module classifies that text, which may come from
+ * a daemon that has not been restarted since an update, from a peer during an upgrade, or from stored records. The
+ * patterns describe those releases, so they must never change.
  */
 import { ALTERNATIVE } from './advise.ts';
 import { type Code, classify, concerns } from './catalog.ts';
@@ -45,7 +46,7 @@ export function conditionsOf({
   ];
 }
 
-/** Only the codes that a view distinguishes. Named groups become facts, and the first match wins. */
+/** Covers only the codes that the views treat specially. Named groups become facts, and the first match wins. */
 type Patterns = readonly (readonly [RegExp, Code])[];
 
 const WARNINGS: Patterns = [
@@ -142,7 +143,7 @@ export function legacyWait({ what, ends, steps = [], ...facts }: Wait, names: re
   const endings = texts.map(
     (text, index): Ending => ({
       text,
-      // A step that no alternative names belongs to the last one.
+      // A step that is not mentioned in any alternative is assigned to the last alternative.
       steps: steps.filter(
         (step) => indexOf(step) === index || (indexOf(step) < 0 && index === texts.length - 1),
       ),
@@ -173,12 +174,15 @@ function recognize(
   };
 }
 
-/** Identifies a condition across members when one of them reports only text, in which times and counts differ. */
+/** A key for matching a condition across members when one reports only text. It ignores times and counts. */
 export function legacyIdentity({ summary, text }: Condition): string {
   return (summary ?? text).replaceAll(/\b[\d.]+ (?=ms|s|min|h|d|times)\b/g, '');
 }
 
-/** Frozen: a released peer drops its own warning about the restarts of a node if the ledger has one with this subject. */
+/**
+ * This value must not change. An older peer suppresses its own warning about a node's restarts only if the ledger has
+ * a warning with this subject.
+ */
 export function legacySubject(code: string | undefined, node: string | undefined): string | undefined {
   return code === ('daemon.restarting' satisfies Code) ? `restarts of ${node}` : undefined;
 }
@@ -186,7 +190,7 @@ export function legacySubject(code: string | undefined, node: string | undefined
 const COMMAND =
   /^(?:systemctl (?:disable|enable|unmask|start|restart|status) [\w@.:-]+|(?:chmod|chown) \w+ [\w./@-]+|install -D [\w ./-]+|picket [a-z-]+(?: [\w:./@-]+)*)(?=$|[;,)\s])/;
 
-/** The commands that the remedies of a host check start with; none unless each remedy starts with one. */
+/** Extracts the command at the start of each remedy of a host check. Empty unless every remedy starts with one. */
 function legacySteps(...remedies: readonly string[]): readonly Step[] {
   const found = remedies.flatMap((text) => COMMAND.exec(text)?.[0].trim() ?? []);
   return found.length < remedies.length ? [] : found.map((line) => ({ command: line.split(' ') }));

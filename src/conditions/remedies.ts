@@ -5,7 +5,7 @@ import { picket, startDaemon } from './picket.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Ending } from './types.ts';
 
-/** How an offline node rejoins. `boots`: the node was fenced or is rebooting, so it should rejoin automatically. */
+/** Advice on bringing an offline node back. `boots` means that it was fenced or is rebooting, and should rejoin. */
 export function rejoinAdvice(node: string, boots: boolean): Advice {
   const start = startDaemon(node);
   // A host without power, a failed picketd and a broken network cannot be distinguished from this node.
@@ -15,7 +15,7 @@ export function rejoinAdvice(node: string, boots: boolean): Advice {
     : advise`to bring it back, run on ${node}: ${start} (if that fails, ${status} on ${node} shows why)`;
 }
 
-/** An ending that requires an operator. */
+/** A way to end a wait that requires an operator to run commands. */
 export function toRun(commands: Step | Advice): Ending {
   return { ...advise`run: ${commands}`, manual: true };
 }
@@ -62,7 +62,7 @@ export function largeFiles({ mount, large }: { readonly mount: string; readonly 
   return { command: ['du', '-xah', `--threshold=${large}M`, mount] };
 }
 
-/** The ways in which a wait ends, as one text. `lead` introduces an event; an instruction needs no introduction. */
+/** Joins the ways in which a wait can end into one text. `lead` precedes an event, but not an instruction. */
 export function endingText(ends: readonly Ending[], lead = 'this ends when'): string {
   return `${ends[0]?.manual ? '' : `${lead} `}${alternatives(ends).text}`;
 }

@@ -70,7 +70,7 @@ export interface Ending extends Advice {
   readonly manual?: true;
 }
 
-/** The reason why a service needs a node, in the form that `picket why` uses. Empty if the text is shown unchanged. */
+/** Why a service is waiting to be placed on a node, for `picket why`. Empty if the reason text is shown unchanged. */
 export interface Cause {
   /** The service has never been started. */
   readonly initial?: true;

@@ -22,7 +22,7 @@ export interface LostNode {
   readonly hasServices: boolean;
   /** What this node observes about the lost node. */
   readonly signs: readonly string[];
-  /** The remedy if no link of this node works; otherwise empty. */
+  /** The remedy if all of this node's own links are down; otherwise empty. */
   readonly ownLinks: Advice;
   readonly remedies: readonly Advice[];
 }
@@ -566,7 +566,7 @@ function failoverOnHold({ node }: Facts): string {
   return `no services are started or recovered until ${node} is confirmed off`;
 }
 function lost({ signs, ownLinks, remedies }: LostNode, state: string, end: string): Wording {
-  // If this node is cut off, that is the likely cause and comes first.
+  // If this node's own links are down, that is the likely cause, so it is listed first.
   const parts = ownLinks.text === '' ? [state, ...signs] : [...signs, state];
   return { cause: parts.filter((part) => part !== '').join('; '), ends: [ownLinks, end, ...remedies] };
 }

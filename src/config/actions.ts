@@ -31,7 +31,7 @@ export function mergeActions(
 function readAction(element: XmlElement, label: string, problems: Problems): readonly ActionOverride[] {
   const attributes = readAttributes(element, label, problems, ACTION);
   const name = readName(attributes);
-  // rgmanager: a missing depth means every depth.
+  // As in rgmanager, a missing depth means every depth.
   const everyDepth = (attributes.text('depth') ?? '*') === '*';
   const depth = everyDepth ? '*' : attributes.integer('depth', 0);
   const interval = attributes.duration('interval', undefined);

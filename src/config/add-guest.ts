@@ -22,7 +22,7 @@ export function addGuest(text: string, guest: NewGuest): EditedText | { readonly
 export function addToRm(text: string, lines: readonly string[]): EditedText | { readonly problem: string } {
   return editCluster(text, (body, places) => {
     const insert = insertion(body, places, 'rm', ['service', 'vm'], lines);
-    return insert === undefined ? { problem: 'it has no <rm> and no </cluster>' } : [insert];
+    return insert === undefined ? { problem: 'the file has no <rm> and no </cluster>' } : [insert];
   });
 }
 

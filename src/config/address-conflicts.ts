@@ -1,6 +1,7 @@
 /**
- * Checks that each address has only one use. A service that takes the address of a node, fence device, witness or ping
- * target makes it unreachable from the node where the service starts. Addresses on one link must also reach each other.
+ * Checks that each address has only one use. If a service took the address of a node, fence device, witness or ping
+ * target, the node that runs the service could no longer reach that host. Also checks that the node addresses on each
+ * link can reach each other.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
@@ -15,7 +16,7 @@ export interface AddressInput {
   readonly config: Pick<ClusterConfig, 'nodes' | 'services'>;
   readonly uses: readonly DeviceUse[];
   readonly agents: AgentRegistry;
-  /** Reports an error for a new file, and a warning for the active one. */
+  /** Reports an error in a file that is about to be applied, but only a warning in the active configuration. */
   readonly report: Problems['error'];
 }
 
@@ -58,7 +59,7 @@ export function isLoopback(ip: string): boolean {
   return ip.startsWith('127.') || ip === '::1';
 }
 
-/** Whether the node shares this host, as in a demo. A reply from the host then proves nothing about the node. */
+/** Whether the node runs on this host, as in the demo. A ping reply then proves nothing about the node. */
 export function isOnThisHost(id: number, { nodes }: Pick<ClusterConfig, 'nodes'>): boolean {
   const addresses = nodes.find((node) => node.id === id)?.addresses ?? [];
   return addresses.every(({ ip }) => isLoopback(ip));

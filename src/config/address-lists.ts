@@ -1,6 +1,6 @@
 /**
- * `addresses="node1=10.0.0.1 node2=10.0.0.2"` on `<heartbeat>` and `<link>` lists all node addresses on one line. They
- * are all that a cman cluster.conf lacks, so its `<clusternode>` elements can stay unchanged.
+ * `addresses="node1=10.0.0.1 node2=10.0.0.2"` on `<heartbeat>` and `<link>` lists all node addresses on one line. A
+ * cman cluster.conf lacks only the addresses, so it can be used without changes to its `<clusternode>` elements.
  */
 
 import type { XmlElement } from '#src/config/xml/element.ts';

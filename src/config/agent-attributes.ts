@@ -10,7 +10,7 @@ import { sharingHint } from './known-types.ts';
 import type { Place } from './problems.ts';
 import { suggestion } from './suggest.ts';
 
-/** Values that must be unique among resources. Maps the scope and value to their first use. */
+/** Tracks attribute values that must be unique among resources. Maps each value, with its scope, to its first use. */
 export type UniqueValues = Map<
   string,
   { readonly type: string; readonly label: string; readonly line: number; readonly value: string }
@@ -49,7 +49,7 @@ export function readAgentAttributes(attributes: Attributes, agent: Agent, unique
   return values;
 }
 
-/** Normalizes the value to the agent's spelling. */
+/** Converts a case-insensitive value to lowercase, and a legacy value to its current name. */
 function normalized({ choices, formerly, anyCase }: AttributeSpec, value: string): string {
   if (choices === undefined && anyCase !== true) return value;
   const word = value.trim().toLowerCase();

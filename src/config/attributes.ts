@@ -12,8 +12,9 @@ const NAME_HELP = `use at most ${LONGEST_NAME} letters, digits and . _ - + @`;
 const LABEL_HELP = `use at most ${LONGEST_LABEL} printable characters`;
 
 /**
- * An invalid value is reported and the fallback is returned, so that reading can continue. Every method marks the
- * attribute as known, and `finish` reports the rest. Ranges and styles come from the element's rule.
+ * If a value is invalid, the methods report it and return the fallback, so that reading can continue. Every method
+ * marks its attribute as known, and `finish` reports the remaining ones as unknown. Valid ranges and duration syntax
+ * come from the element's grammar rule.
  */
 export interface Attributes {
   readonly element: XmlElement;

@@ -2,9 +2,9 @@
  * Compares two configurations to determine which resources stop, start or keep running when the new one is applied.
  * Used both to preview a change and to execute it.
  *
- * The rules are rgmanager's, without its surprises. Values are compared as the agent receives them, including defaults,
- * so making a default explicit changes nothing. A resource that moves to another parent is stopped and started again.
- * Reordering siblings changes nothing. A resource always stops or starts together with its descendants.
+ * The rules follow rgmanager, except where its behavior was surprising. Values are compared as the agent receives them,
+ * including defaults, so making a default explicit changes nothing. A resource that moves to another parent is stopped
+ * and started again. Reordering siblings changes nothing. A resource always stops or starts with its descendants.
  */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';

@@ -35,7 +35,7 @@ function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, Ke
   return found;
 }
 
-/** Both paths under /dev: by group and volume, and by device mapper name, in which each dash is doubled. */
+/** Returns both device paths: /dev/GROUP/VOLUME, and /dev/mapper/GROUP-VOLUME with the dashes in each name doubled. */
 function pathsOf({ name, attributes }: ResourceConfig): readonly string[] {
   const group = attributes['vg_name'] ?? name;
   const volume = attributes['lv_name'] ?? '';

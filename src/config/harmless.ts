@@ -34,8 +34,8 @@ export function shortened(text: string, longest: number): string {
 }
 
 /**
- * Escapes control characters, for example as `\u202e`, in output for a terminal or another program. In JSON the escape
- * has the same value, so one function serves both. Newlines and tabs are preserved.
+ * Escapes control characters, for example as `\u202e`, in output for a terminal or another program. This is also a
+ * valid JSON escape, so the function works for both text and JSON. Newlines and tabs are preserved.
  */
 export function harmless(text: string): string {
   return text.replace(ACTIVE_OR_COLOR, (found: string, color: string | undefined) =>

@@ -72,7 +72,10 @@ function readTimings(
   return timings;
 }
 
-/** A third of deadtime, but at least two keepalives. If deadtime is too short, halfway from keepalive to deadtime. */
+/**
+ * Returns a third of deadtime, but at least twice keepalive. If that is not shorter than deadtime, it returns the
+ * midpoint between keepalive and deadtime.
+ */
 function defaultWarntime(keepalive: Millis, deadtime: Millis): Millis {
   const wanted = Math.max(Math.round(deadtime / 3), 2 * keepalive);
   return wanted < deadtime ? wanted : Math.round((keepalive + deadtime) / 2);

@@ -31,7 +31,7 @@ export function expandInstances(
   return all.map(({ service }) => service);
 }
 
-/** Whether the service with that ID is the node's own instance. */
+/** Whether the service ID names the instance that belongs to this node. */
 export function isInstanceOn(id: string, node: string): boolean {
   return id.endsWith(`@${node}`);
 }

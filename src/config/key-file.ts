@@ -1,6 +1,6 @@
 /**
- * The cluster keys. Read access to this file is enough to power off every node, so a file that other users can read is
- * rejected like a missing one. Messages never contain any part of a key.
+ * The cluster keys. Read access to this file is enough to power off every node, so the file is rejected if other users
+ * can read it. Messages never contain any part of a key.
  */
 import { advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';

@@ -12,7 +12,7 @@ export const TYPES_WITHOUT_AGENT: Readonly<Record<string, string>> = {
 /** The attribute that names a resource without `name`, for types whose rgmanager agent had no `name`. */
 export const NAMED_BY: Readonly<Record<string, string>> = { db2: 'instance', 'db2.sh': 'instance' };
 
-/** The attribute that names a resource where it is not `name`. */
+/** Returns the attribute that names a resource of this type, which is `name` for most types. */
 export function primaryAttribute(type: string): string {
   if (type === 'ip') return 'address';
   if (type === 'SAPInstance') return 'InstanceName';

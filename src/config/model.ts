@@ -119,7 +119,7 @@ export interface NodeAddress {
 
 export interface FenceMethod {
   readonly name: string;
-  /** Set for self-fencing by watchdog. The method has no devices, and elapsed time confirms the reset. */
+  /** Set for watchdog self-fencing. Such a method has no devices, and succeeds once the watchdog must have fired. */
   readonly self?: true;
   /** All devices must succeed, in this order. */
   readonly devices: readonly FenceDevice[];
@@ -143,7 +143,10 @@ export const FENCE_LOOP_LIMIT = 3;
 
 export interface FencingConfig {
   readonly postFailDelay: Millis;
-  /** The delay before fencing a node that has not been seen since the cluster started. Absent if 0; see loopLimit. */
+  /**
+   * The delay before fencing a node that has not been seen since the cluster started. Absent if 0, so that the digests
+   * of existing configurations do not change.
+   */
   readonly postJoinDelay?: Millis;
   /** How long the node with the lower fencing priority waits in a two-node fence race. `auto` calculates the delay. */
   readonly fenceDelay: Millis | 'auto';
@@ -192,9 +195,9 @@ export interface ServiceConfig {
   readonly priority: number;
   readonly autoFailback: 'on' | 'off' | 'live';
   readonly failbackDelay: Millis;
-  /** 1: alone on its node; 2: prefers an empty one. */
+  /** With 1, the service runs alone on its node. With 2, it only prefers an empty node. */
   readonly exclusive: 0 | 1 | 2;
-  /** IDs of the services that must be up first. A service with instances means its instance on the same node. */
+  /** IDs of the services that must be up first. For `instances="all"`, this refers to the instance on the same node. */
   readonly depend: readonly string[];
   /** `hard`: runs on the same node and stops with the dependency. `soft`: the dependency must be up on any node. */
   readonly dependMode: 'hard' | 'soft';
@@ -256,10 +259,10 @@ export interface ConfigProblem {
   readonly hint: string | undefined;
   /** Set for a structural error, which the schema also detects. */
   readonly structural?: true;
-  /** Set by every host check, except in released versions. */
+  /** Set by every host check. Absent in problems reported by older versions of Picket. */
   readonly area?: Area;
   /** Identifies the few problems that another check also covers. */
   readonly code?: 'unit-enabled' | 'libvirt-guests-enabled';
-  /** Commands to run on the host, if they are all that the hint proposes. */
+  /** The commands to run on the host. Set only if the hint consists entirely of commands. */
   readonly steps?: readonly Step[];
 }

@@ -31,7 +31,10 @@ export interface NodeDraft {
 const DEFAULT_LINK = 'default';
 const ALTNAME_LINK = 'altname';
 
-/** Reads addresses from `<address>`, the attribute and the `<heartbeat>` lists. Falls back to the node's name. */
+/**
+ * Reads a node's addresses from its `<address>` elements, its `address` attribute and the lists in `<heartbeat>`. If
+ * there are none and the node's name is an IP address, that address is used.
+ */
 export function readAddresses(
   element: XmlElement,
   node: Attributes,
@@ -85,7 +88,7 @@ function readIp(attributes: Attributes, name: string): string | undefined {
   return why === undefined ? ip : undefined;
 }
 
-/** `addresses` in the order of `drafts`, each in the order of `links`. */
+/** Returns one list of addresses per node, in the order of `drafts`. Each list is in the order of `links`. */
 export function resolveAddresses(
   drafts: readonly NodeDraft[],
   heartbeat: HeartbeatConfig,

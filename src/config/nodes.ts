@@ -14,7 +14,7 @@ import type { Problems } from './problems.ts';
 /** The largest number of nodes that has been tested. */
 const TESTED_NODES = 32;
 
-/** If the file defines no links, `links` is `default`, plus `altname` where applicable. */
+/** If the file defines no links, `links` contains `default`, and also `altname` if the nodes have a second ring. */
 export function readNodes(
   element: XmlElement | undefined,
   cluster: XmlElement,

@@ -1,4 +1,4 @@
-/** Spellings of yes that rgmanager treated as no. In a file written for rgmanager, their intent is ambiguous. */
+/** Values such as "true" and "on", which mean yes in Picket but which rgmanager treated as no. They cause a warning. */
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
 

@@ -1,5 +1,6 @@
 /**
- * `<ping>`: external addresses that a node in a two-node cluster uses to detect isolation. They only inhibit fencing.
+ * `<ping>`: external addresses that a node in a two-node cluster pings to detect whether it is isolated. The result can
+ * prevent a node from fencing, but never causes a fence.
  */
 
 import type { XmlElement } from '#src/config/xml/element.ts';

@@ -66,7 +66,7 @@ export function readQuorum(
   };
 }
 
-/** With two nodes the default is freeze, because the node without quorum may still be the survivor. */
+/** With two nodes the default is freeze, because the node that lost quorum may be the only one left. */
 function readPolicy(attributes: Attributes, nodes: readonly NodeConfig[]): QuorumConfig['noQuorumPolicy'] {
   const fallback = nodes.length > 2 ? 'stop' : 'freeze';
   return attributes.choice('no_quorum_policy', NO_QUORUM_POLICIES, fallback);
@@ -128,7 +128,7 @@ function readExpectedVotes(
   const votes = nodes + witness;
   const sum = witness === 0 ? "the sum of the nodes' votes" : 'the sum of the node and witness votes';
   const given = attributes.integer('expected_votes', undefined);
-  // cman required 1 here in two-node files, which only expressed the two-node rule.
+  // cman required expected_votes="1" together with two_node, so the value carries no information there.
   if (given === undefined || twoNode || votes === 0 || attributes.flag('two_node', false)) return votes;
   if (given < votes) {
     const message = `expected_votes must not be less than ${votes}, ${sum}`;

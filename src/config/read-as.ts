@@ -20,8 +20,8 @@ export function readingOf(cluster: XmlElement): Reading {
   const rms = cluster.children.filter(({ name }) => name === 'rm');
   const configured = rms.map((rm) => rm.attributes.get('read_as')?.value.trim().toLowerCase());
   for (const as of READ_AS) if (configured.includes(as)) return { as, certain: true };
-  // The result is not certain, because Picket-specific settings are also added to a cluster.conf during conversion,
-  // and must not silently change the meaning of the rest.
+  // The result is not certain, because a cluster.conf also gains Picket-specific settings when it is converted. That
+  // must not change the meaning of the other settings without a warning.
   const own = cluster.children.some(isOwn) || rms.some(hasOwn);
   return { as: own ? 'picket' : 'rgmanager', certain: false };
 }
@@ -43,7 +43,10 @@ function hasOwn(rm: XmlElement): boolean {
   return elements.some((each) => isOwn(each) || OWN_ATTRIBUTES.some((name) => each.attributes.has(name)));
 }
 
-/** Translates services to Picket's semantics. rgmanager started unprioritized services first, then priority 1. */
+/**
+ * Translates services to Picket's semantics. The priorities are inverted, because rgmanager started services without a
+ * priority first, followed by priority 1, 2 and so on.
+ */
 export function asRead(entries: readonly ServiceEntry[], reading: Reading): readonly ServiceEntry[] {
   if (reading.as === 'picket') return entries;
   const last = Math.max(0, ...entries.map(({ service }) => service.priority));

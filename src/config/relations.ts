@@ -82,7 +82,7 @@ function bothKey({ keepApart, keepTogether }: ServiceConfig): string | undefined
     : JSON.stringify([keepApart, keepTogether]);
 }
 
-/** Reports services that must both share and not share a node. In a large group, each error names one other service. */
+/** Reports services that are required to run both together and apart. Each error names only one of the others. */
 function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: ById, groups: Groups): void {
   if (service.keepApart === undefined) return;
   const othersOf = (key: string | undefined): readonly string[] =>
@@ -96,7 +96,10 @@ function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: By
     attributes.error('keep_apart', message, 'remove one of the conflicting constraints');
   }
   if (everywhere && othersOf(apartKey(service)).length > 0) {
-    attributes.error('keep_apart', 'it runs on every node, so no service can be kept apart from it');
+    attributes.error(
+      'keep_apart',
+      'this service runs on every node, so no service can be kept apart from it',
+    );
   }
 }
 

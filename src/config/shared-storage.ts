@@ -1,6 +1,7 @@
 /**
  * Checks the requirements of shared storage. The cluster name must be valid in a lock table. Every node needs a fence
- * method, because the other nodes block until a lost node is off. With DRBD, every method must power off the node.
+ * method, because the other nodes block until a lost node is confirmed off. With DRBD, every fence method must power
+ * off the node.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -14,7 +15,7 @@ export interface SharedStorageInput {
   readonly cluster: XmlElement;
   readonly config: Pick<ClusterConfig, 'name' | 'nodes' | 'services' | 'fencing'>;
   readonly agents: AgentRegistry;
-  /** Reports an error for a new file, and a warning for the active one. */
+  /** Reports an error in a file that is about to be applied, but only a warning in the active configuration. */
   readonly report: Problems['error'];
 }
 
@@ -47,7 +48,10 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
   );
 }
 
-/** Picket reports a fenced peer to DRBD as off. A peer that only lost its SAN would still treat its copy as current. */
+/**
+ * Picket reports a fenced peer to DRBD as powered off. A peer that was only cut off from the SAN keeps running, and
+ * would still treat its copy as current.
+ */
 function checkDrbdFences(
   { cluster, config, report }: SharedStorageInput,
   all: readonly ResourceConfig[],

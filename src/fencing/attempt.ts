@@ -39,9 +39,9 @@ export type PowerCheck =
 /** The interval between readings. The first intervals are shorter. */
 const BETWEEN_READINGS: Millis = 1_000;
 const FIRST_PAUSE: Millis = 125;
-/** The interval between the two precheck readings. Readings after a command need none, because agents are slow. */
+/** The pause between the two precheck readings. After a command there is no such pause, because agents are slow. */
 const PRECHECK_INTERVAL: Millis = 1_000;
-/** The timeout of the reading after a failed command, so that an absent device does not delay the next method. */
+/** The timeout of the reading after a failed command. It is short so that a dead device does not delay the fence. */
 const DOUBT_TIMEOUT: Millis = 10_000;
 /** How long packets that the target sent before it lost power may still arrive. */
 export const IN_FLIGHT: Millis = 5_000;
@@ -50,7 +50,7 @@ const DOUBTED = 'the device reported off while the node was alive, so it is not 
 /** Failures in which no command reached the device, and a reading would fail in the same way. */
 const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
 
-/** Sends the power-off command to each device in order. After a failure, a reading decides whether to continue. */
+/** Sends the power-off command to each device in order. If a command fails, continues only if the device reads off. */
 export async function powerOff(
   ports: AttemptPorts,
   plan: MethodPlan,
@@ -104,11 +104,13 @@ export async function powerOff(
 }
 
 /**
- * Polls the power until it is confirmed off, for at most `pollingTime` plus one reading. A timeout or a missing agent
- * ends the polling immediately. `readOff` serves as the first reading. The second is always a separate call, because
- * two readings in one session could both return a value that the device cached when it received the command. A target
- * that still responds gets the same time as one that still reads on, because its power may lag or packets may be in
- * flight.
+ * Polls the power state until the target is confirmed off, for at most `pollingTime` plus one reading. A timeout or a
+ * missing agent ends the polling immediately.
+ *
+ * If `readOff` is set, the power-off call has already provided the first of the two readings. The second is always a
+ * separate call, because two readings in one session could both return a value that the device cached when it received
+ * the command. If the devices read off but the target still responds, polling continues as if they read on, because
+ * the power may take a moment to drop or packets may still be in flight.
  */
 export async function verify(
   ports: AttemptPorts,
@@ -141,7 +143,7 @@ export async function verify(
       const verified = provable.length > 0;
       if (sign === undefined)
         return { kind: 'proven', evidence: evidence(plan), verified, alreadyOff: false, agentMs, checkMs };
-      // A last packet that arrives near the deadline must not discredit a device that was merely slow.
+      // Extend the deadline once, so that a late packet from the target does not cause a slow device to be distrusted.
       if (!hasResponded) deadline = Math.max(deadline, ports.clock.now() + IN_FLIGHT);
       hasResponded = true;
       if (isOver()) return cancel.aborted ? failed('', 'canceled') : rejected(ports, plan, sign);
@@ -151,7 +153,7 @@ export async function verify(
   }
 }
 
-/** Fails an attempt whose devices report "off" while the target shows that sign of life. */
+/** Fails an attempt because the target showed a sign of life, described by `sign`, while its devices reported "off". */
 export function rejected(ports: AttemptPorts, plan: MethodPlan, sign: string): AttemptFailure {
   ports.liveness?.contradicted(powerDevices(plan.off.filter(({ verifiable }) => verifiable)), sign);
   return failed(powerDevices(plan.off)[0] ?? '', `the device reports off, but the node is alive: ${sign}`);
@@ -173,7 +175,7 @@ export async function checkPower(
     if (cancel.aborted) return { kind: 'nothing' };
     if (first.kind === 'unreadable') continue;
     if (first.kind === 'on') return { kind: 'nothing', device: first.device };
-    // The first reading may follow a power-off command of an earlier view.
+    // The coordinator of an earlier view may just have sent a power-off command, so `power_wait` applies here too.
     await pause(ports.clock, Math.max(PRECHECK_INTERVAL, powerWait(devicesOf(plan))), cancel);
     const second = await readAll(ports, plan.off, cancel);
     if (second.kind !== 'off') return { kind: 'nothing' };

@@ -1,9 +1,11 @@
 /**
- * Uses a BMC's watchdog timer, which shows when its host last fed it, to shorten the fence race between two nodes.
+ * Shortens the fence race between two nodes by reading the watchdog timer of the peer's BMC, which shows when the peer
+ * last fed it.
  *
- * A daemon feeds the timer before it fences. If it finds that it has not fed it for `unfedLimit`, it first waits for
- * any power-off command from its peer to take effect. A peer that has not fed its timer for that long, and not since it
- * could have detected the loss, therefore has no command in flight and will send none. Its turn can be skipped.
+ * A daemon always feeds its timer before it fences. If it has not fed the timer for `unfedLimit`, it first waits long
+ * enough for any power-off command from its peer to take effect. Suppose that the peer has not fed its timer for that
+ * long, and has not fed it since it could have detected the loss of contact. Then the peer has no command in flight
+ * and will not send one, so this node does not have to wait for the peer's turn in the race.
  *
  * In the worst case, a timer that reports a wrong value causes both nodes to be powered off.
  */
@@ -32,7 +34,7 @@ export function bmcTimerReader(ports: AgentPorts): ReadBmcTimer {
 export interface PeerSilence {
   /** The age of the peer's last heartbeat. */
   readonly silentFor: Millis;
-  /** The longest time since the peer could have detected the loss; negative if it cannot have detected it yet. */
+  /** The time since the earliest moment at which the peer could have detected the loss. Negative before then. */
   readonly knowsFor: Millis;
 }
 
@@ -63,7 +65,8 @@ export function judgeTimer(timer: BmcTimer, peer: PeerSilence, timing: Timing): 
   const tick = shown % COARSE_TICK === 0 ? COARSE_TICK : TICK;
   const sure = (shown - tick) * SURE_SHARE;
   const limit = unfedLimit(timing);
-  // A daemon that sends heartbeats also feeds, so a timer that shows otherwise is stuck or belongs to another host.
+  // A daemon that sends heartbeats also feeds its timer. If the timer shows no feed around the last heartbeat, it is
+  // stuck or belongs to another host.
   const isCredible = shown >= 0 && timer.remainingMs > 0 && sure <= peer.silentFor + limit;
   if (!isCredible || shown + tick < peer.knowsFor) return { kind: 'no-proof' };
   if (sure >= limit && sure > peer.knowsFor) return { kind: 'unfed', unfedFor: shown };

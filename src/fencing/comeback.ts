@@ -15,9 +15,9 @@ export interface ComebackWatch {
   /** Records when the agents of a power-off command have exited. */
   trackPowerOff<T>(commands: Promise<T>): Promise<T>;
   /**
-   * Waits until even a slow device has executed the last command, then reads the power. Returns a description of the
-   * reading, or undefined if the target is off. An unreadable or untrusted device does not exclude a target that sends
-   * heartbeats.
+   * Waits until even a slow device has executed the last command, then reads the power state. Returns a description of
+   * the reading, or undefined if the target is off. If no trusted device can be read, a target that sends heartbeats
+   * may still be admitted.
    */
   settle(methods: readonly FenceMethod[], cancel: AbortSignal): Promise<string | undefined>;
   /** Resolves when the target disappears again, or its time to rejoin expires. */
@@ -32,7 +32,8 @@ export function createComebackWatch(
   resumed: boolean,
 ): ComebackWatch {
   const { clock } = ports;
-  // Commands from an earlier view were sent at an unknown time, but no later than now, because their agents are gone.
+  // The coordinator of an earlier view may have sent commands at an unknown time. Its agents have exited, so the
+  // current time is a safe upper bound.
   let lastCommandAt: Millis = resumed ? clock.now() : -Infinity;
 
   return {

@@ -123,7 +123,7 @@ const machine = fenceMachine.provide({
   },
 });
 
-/** Repeats the precheck during the delay, because the target may lose power, or its device respond, only later. */
+/** Repeats the precheck during the delay, because the target may lose power later, or its device may respond later. */
 async function precheckDuringDelay(
   { precheck }: FenceRequest,
   attempt: AttemptPorts,
@@ -137,14 +137,17 @@ async function precheckDuringDelay(
   }
 }
 
-/** Checks a member's proof from here as well: that member may not reach the target, or may run an older version. */
+/**
+ * Asks the other members to fence the target. If one succeeds, this node also checks the target for signs of life,
+ * because that member may be unable to reach the target, or may run an older version.
+ */
 async function askForHelp(
   { attempt, plan }: Job,
   { request, methods }: FenceContext,
   cancel: AbortSignal,
 ): Promise<HelpAnswer> {
   const noHelper = { kind: 'failed', device: '', reason: 'no other member is available' } as const;
-  // A member that has missed the outage of a device would accept the reading that this node has just refused.
+  // Another member may not have noticed the device's outage, and would then accept an "off" that is not yet reliable.
   const settling = methods
     .flatMap(({ devices }) => devices)
     .find((device) => attempt.trust(device) === 'settling');
@@ -152,7 +155,8 @@ async function askForHelp(
     return {
       kind: 'failed',
       device: settling.name,
-      reason: 'other members are not asked until the reading is stable',
+      reason:
+        'the device has failed recently, so no other member is asked to fence until its reading is stable',
     };
   const answer = (await request.help?.fence(cancel)) ?? noHelper;
   if (answer.kind === 'failed') return answer;

@@ -29,7 +29,7 @@ export interface FenceContext {
   /** Another member that has confirmed the target off. */
   readonly helped: Helped | undefined;
   readonly failure: Failure | undefined;
-  /** The target did not rejoin in the time allowed since the last attempt, so it is fenced despite its heartbeats. */
+  /** Set once the target has been given time to rejoin. If it has not rejoined, it is fenced despite its heartbeats. */
   readonly tolerated: boolean;
   /** Whether the power-on command was accepted or was not needed. */
   readonly poweredOn: boolean;

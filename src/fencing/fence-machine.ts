@@ -56,7 +56,10 @@ export type FenceEvent =
   | { readonly type: 'power-on' }
   | { readonly type: 'replace-methods'; readonly methods: readonly FenceMethod[] };
 
-/** The precheck is short because a power-off command reveals just as much. It may also use the whole delay. */
+/**
+ * The time limit of the precheck, unless the fence delay is longer. It is short because a power-off command also shows
+ * whether the target is off.
+ */
 const PRECHECK_LIMIT: Millis = 5_000;
 const ASK_AGAIN: Millis = 3_000;
 /** The power reading of a target whose heartbeats have resumed; undefined if it reads off. */
@@ -387,8 +390,8 @@ export const fenceMachine = setup({
           invoke: {
             src: 'letIn',
             input: ({ context }) => context.request,
-            // In a fence race, turns are measured from the target's last heartbeat, so this node must wait for a new
-            // one.
+            // In a fence race, turns are measured from the target's last heartbeat. The target has sent heartbeats
+            // again, so this node must wait for its next turn.
             onDone: [
               { guard: 'permissionNeeded', target: 'asking', actions: 'nextRound' },
               { target: 'nextAttempt' },

@@ -12,7 +12,7 @@ export interface FenceRequest {
   readonly methods: readonly FenceMethod[];
   /** Whether a device has reported "off" while the target was alive. See PlannedPowerOff. */
   readonly doubted?: (device: FenceDevice) => boolean;
-  /** Absent if only the devices can be observed. */
+  /** Checks the target for signs of life. If absent, the devices' reports are the only evidence. */
   readonly liveness?: Liveness;
   readonly action: RequestedFenceAction;
   /** The delay before the first attempt, for example for the fence race or post_fail_delay. */
@@ -23,8 +23,8 @@ export interface FenceRequest {
   readonly shortcut?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
    * Whether to read the power first. A target that reads off twice, a second apart, needs no power-off command.
-   * `meanwhile` reads only during the delay, because the peer in a fence race relies on the command being on time.
-   * `first` reads for 5 s or the delay, whichever is longer.
+   * With `meanwhile`, the power is read only during the delay, because the peer in a fence race relies on the command
+   * being sent on time. With `first`, it is read for 5 s or for the whole delay, whichever is longer.
    */
   readonly precheck: 'none' | 'meanwhile' | 'first';
   /**
@@ -39,7 +39,7 @@ export interface FenceRequest {
   readonly announce?: () => Promise<boolean>;
   /** How to admit a target whose heartbeats resume; absent if it must be fenced regardless. */
   readonly comeback?: Comeback;
-  /** An earlier view may have powered the target off, so it is powered on as if this job had done so. */
+  /** The fence began in an earlier view, which may have powered the target off. This job then still powers it on. */
   readonly resumed?: boolean;
   /** The other members, if any, which may try after all methods have failed from this node. */
   readonly help?: FenceHelp;
@@ -52,13 +52,14 @@ export interface Liveness {
    * undefined. Settles within seconds, and must not reject.
    */
   check(devices: readonly FenceDevice[], cancel: AbortSignal): Promise<string | undefined>;
-  /** Called when the target has outlived a power-off that `devices` report as done. */
+  /** Called when the target is still alive although `devices` report that they have powered it off. */
   contradicted(devices: readonly FenceDevice[], evidence: string): void;
 }
 
 /**
- * A target that could rejoin is not fenced. Before the first command, this applies immediately. Later, all attempts
- * must verifiably have ended: their agents have exited, the device has had time to act, and status does not read off.
+ * A target that could rejoin the cluster is not fenced. If no command has been sent yet, it is admitted immediately.
+ * Otherwise it is admitted only after all agents have exited, the devices have had time to act, and status does not
+ * read off.
  */
 export interface Comeback {
   /** Whether the target could be a member of the next view if this job allowed it. */
@@ -67,7 +68,7 @@ export interface Comeback {
   readonly timeout: Millis;
 }
 
-/** The other members of the view, because a device may be reachable from only some nodes. */
+/** Lets other members of the view fence the target, because a device may be reachable from only some nodes. */
 export interface FenceHelp {
   /** Asks one member at a time to try all methods once, until one confirms the fence. Must not reject. */
   fence(cancel: AbortSignal): Promise<HelpAnswer>;

@@ -114,12 +114,13 @@ function planPowerOff(device: FenceDevice, metadata: AgentMetadata | undefined):
 }
 
 /**
- * Whether a device is switched on after the fence. This only applies to power agents, which support reboot. With other
- * agents, `on` restores the disks or network of a node that may still be running its services, so the node must request
- * that itself after its next boot. A node that could only be rebooted is already on.
+ * Whether a device is switched on again after the fence. This applies only to power agents, which are recognized by
+ * their `reboot` action. With other agents, `on` restores the disks or network of a node that may still be running its
+ * services, so the node must request that itself after its next boot. If the agent can only reboot, the node is already
+ * on.
  */
 function canRestore({ agent }: FenceDevice, metadata: AgentMetadata | undefined): boolean {
-  // The name decides first, because the metadata is also missing when its query has failed.
+  // Check the agent's name first, because a failed query would leave a storage or network agent without metadata.
   if (leavesRunning(agent)) return false;
   return (
     metadata === undefined ||

@@ -43,8 +43,9 @@ export async function readPower(
 }
 
 /**
- * Returns a device that reads on, unless all devices of one method read off, which is proof. A device that does not
- * respond `within` that time is treated as unreadable. Never rejects.
+ * Returns the label of a device that reads on. Returns undefined if there is none, or if all devices of one method read
+ * off, which proves that the node is off. A device that takes longer than `within` is treated as unreadable. Never
+ * rejects.
  */
 export async function readsOn(
   ports: AgentPorts,

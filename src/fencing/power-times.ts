@@ -29,7 +29,7 @@ export function longestPowerWait(nodes: readonly { readonly fence: readonly Fenc
   return powerWait(nodes.flatMap(({ fence }) => fence.flatMap(({ devices }) => devices)));
 }
 
-/** Skips drivers that apply these attributes within their own call. */
+/** The largest value of an attribute among the devices, ignoring devices whose driver applies the attribute itself. */
 function longest(devices: readonly FenceDevice[], name: string): Millis {
   const seconds = devices
     .filter(({ agent }) => !driverOf(agent).waitsForPower)

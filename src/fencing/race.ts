@@ -8,12 +8,12 @@
  * | ---------- | ------------------------------- | ---------------------------------------------------------------- |
  * | first      | at the loss                     | the node with the higher fencing priority, then the lower ID     |
  * | second     | after `fence_delay`             | its peer                                                         |
- * | unsure     | one fence time later            | a node that cannot determine which of the two it is              |
- * | last       | one fence time later            | the same, for the higher node ID, because both may be unsure     |
+ * | unsure     | one fence time later            | a node that cannot determine whether it is first or second       |
+ * | last       | one fence time later            | an unsure node with the higher node ID, as both may be unsure    |
  * | next cycle | a fence time and deadtime later | all turns repeat; an apparently isolated node has its first turn |
  *
- * Short keepalives and fast devices shorten the first turn. The second then begins earlier and lasts longer, so that
- * all later turns match those of versions without a short first turn.
+ * With short keepalives and fast devices, the first turn is shortened. The second turn then begins earlier but ends at
+ * the usual time, so all later turns stay compatible with Picket versions that do not shorten the first turn.
  */
 import { isolationMs } from '#src/fencing/isolation.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -51,7 +51,7 @@ export interface Pace {
 export const ASSUMED_OFF_MS: Millis = 5_000;
 /** How late a node may start its turn, because clocks, schedulers and BMCs are not exact. */
 export const MARGIN: Millis = 1_000;
-/** The margin of the shortest first turn, within which the view that declares the loss must be stored. */
+/** The minimum margin of a shortened first turn. The view that records the loss must be stored within this time. */
 const LEAST_MARGIN: Millis = 400;
 
 /** The node with the higher weight goes first. If the weights are equal, the lower node ID does. */
@@ -80,7 +80,8 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
   const begins = { first: 0, second, unsure: second + longer, last: second + 2 * longer }[place];
   // If only one direction is cut, the nodes may count from heartbeats that are up to a deadtime apart.
   const cycle = second + 3 * longer + pace.deadtime;
-  // If a long `fence_delay` leaves spare time, a turn may be used for as long as the command still takes effect in it.
+  // A long `fence_delay` leaves spare time, so a node may start later in its turn if the command still takes effect
+  // before the turn ends.
   const spare = Math.max(0, second - stepOf(pace));
   const margin = MARGIN + spare - (place === 'first' ? savedMs(pace) : 0);
   // For the very first turn, the ping targets have already been checked.
@@ -102,7 +103,7 @@ export function untilPeerTurnEnds(pace: Pace, elapsed: Millis): Millis {
   return isBefore ? 0 : Math.max(0, second + longer - elapsed);
 }
 
-/** Returns how much the first turn is shortened. If all other steps are fast, less margin is needed too. */
+/** Returns how much the first turn is shortened. The margin is reduced if detection and power-off are both fast. */
 function savedMs(pace: Pace): Millis {
   if (pace.configured !== 'auto') return 0;
   return Math.max(0, MARGIN - Math.max(LEAST_MARGIN, pace.skew, landsWithin(pace)));

@@ -74,7 +74,7 @@ async function inTurn(
   }
 }
 
-/** Replacing a file is retried, because a second daemon on this host may take the temporary file of cluster.xml. */
+/** A replacement is retried, because a second daemon on this host may rename the same temporary file (cluster.xml). */
 const MAX_ATTEMPTS = 5;
 
 async function replace(path: string, data: Uint8Array, mode: number, tries = 1): Promise<void> {
@@ -115,7 +115,7 @@ async function rotate(path: string, limit: number): Promise<boolean> {
   return true;
 }
 
-/** Truncates the file immediately after reading it, to minimize the lines lost from a busy writer. */
+/** Reads the file and truncates it immediately, so that as few lines as possible from a busy writer are lost. */
 function takeContent(path: string, limit: number): Uint8Array | undefined {
   const fd = openSync(path, 'r+');
   try {

@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 const LOW_BYTES = 16 * 1024 * 1024;
 /** A relative threshold, so that a small file system is not always reported as low on space. */
 const LOW_PART = 0.1;
-/** Below this fraction, df shows 100%, because file systems reserve some space. */
+/** With less than this fraction available, df shows the disk as 100% full, because file systems reserve some space. */
 const FULL_PART = 0.01;
 /** Files that take more than this fraction of the disk are worth investigating. */
 const LARGE_PART = 0.04;

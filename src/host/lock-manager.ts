@@ -219,7 +219,10 @@ async function holderOf(directory: string, commands: Commands): Promise<ProcessI
   return { pid, startTicks };
 }
 
-/** Resolves once the holder receives events. The kernel announces a mount only once, so an earlier one would hang. */
+/**
+ * Starts the process that holds the lockspaces, and resolves once it receives kernel events. The kernel announces each
+ * mount only once, so a mount that begins before then would hang.
+ */
 async function hold(directory: string, log: string, commands: Commands): Promise<ProcessId> {
   const script = 'exec udevadm monitor --kernel --property --subsystem-match=dlm <"$0"';
   const readLog = (): Promise<string> => readFile(log, 'utf8').catch(() => '');

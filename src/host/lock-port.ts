@@ -34,8 +34,9 @@ export interface LockManager {
   /** Stops granting locks in the lockspace on this host. Resolves when that has taken effect. */
   stop(lockspace: string): Promise<void>;
   /**
-   * Starts the lockspace with these members. `fresh` have joined since its last start, and `clean` unmounted normally.
-   * A kernel that `replaysOnLeave` replays the journal of every other member that is removed.
+   * Starts the lockspace with these members. `fresh` lists the nodes that have joined since its last start, and `clean`
+   * those that unmounted normally. If the kernel supports it (`replaysOnLeave`), it replays the journal of each removed
+   * member that is not in `clean`.
    */
   start(
     lockspace: string,
@@ -49,7 +50,8 @@ export interface LockManager {
    */
   replaysOnLeave(lockspace: string): Promise<boolean>;
   /**
-   * Completes a pending local join or leave, or fails it with `refused`. If none is pending, it applies to the next.
+   * Completes a pending local join or leave, or fails it if `how` is `refused`. If none is pending, the result applies
+   * to the next one.
    */
   settle(lockspace: string, how: 'joined' | 'left' | 'refused'): Promise<void>;
 }

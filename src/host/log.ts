@@ -29,7 +29,7 @@ export function logForm(
   return { journal: env['JOURNAL_STREAM'] !== undefined, json: env['PICKET_LOG_FORMAT'] === 'json' };
 }
 
-/** Fields with a secret's name are shown as `***`, at the top and one and two levels down. */
+/** Creates the log. Fields that are named like a secret are shown as `***`, in the top three levels of nesting. */
 export function createLog(options: LogOptions): Log {
   const sink = openLogSink(options.fd ?? 1, (lines) =>
     logger.warn({ lines }, 'log lines were dropped because the log reader stalled'),

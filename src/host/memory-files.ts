@@ -1,8 +1,8 @@
 /**
  * Accesses the runtime directory synchronously, bypassing the thread pool. That directory is in memory, where a call
  * takes microseconds. An asynchronous write takes nine round trips to a low-priority thread, which is slow on a busy
- * host. Every start waits for such a write. GFS2 monitors read kernel state the same way, and a slow one stops all
- * guests.
+ * host, and every service start waits for such a write. The kernel's GFS2 state is also read synchronously, because a
+ * GFS2 monitor that times out causes all guests to be stopped.
  */
 import {
   closeSync,

@@ -8,8 +8,8 @@ export interface NotifyOptions {
   readonly commands: Commands;
   readonly log: Log;
   /**
-   * False for a program that lacks CAP_SYS_ADMIN, which another process needs to send on its behalf. systemd must then
-   * read the message before the tool exits, or it cannot identify the sender.
+   * Set to false if the program lacks CAP_SYS_ADMIN, which systemd-notify needs to send a message with the program's
+   * PID. systemd-notify must then keep running until systemd has read the message, so that systemd can identify it.
    */
   readonly lendsPid?: boolean;
 }

@@ -51,7 +51,7 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
   const reserved = new Set<OutputFile>();
   const running = new Set<OutputFile>();
   const left = new Map<string, OutputFile>();
-  /** Processes without such a file at the last scan, by PID and start time. They cannot inherit one later. */
+  /** Processes that had no output file open at the last scan, by PID and start time. They cannot inherit one later. */
   let without = new Set<string>();
   let timer: NodeJS.Timeout | undefined;
   let pause: Millis = SHORTEST_PAUSE_MS;
@@ -79,7 +79,7 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
       schedule(cut ? SHORTEST_PAUSE_MS : Math.min(2 * pause, LONGEST_PAUSE_MS));
   }
 
-  /** New commands do not shorten this pause, because a burst of starts leaves hundreds of idle released files. */
+  /** Truncates released files. This has its own interval, because a burst of starts leaves hundreds of idle files. */
   function cutLeft(): boolean {
     let cut = false;
     for (const { fd } of left.values()) cut = cutAbove(fd, CUT_LEFT_ABOVE) || cut;

@@ -12,7 +12,7 @@ interface Waiting {
   readonly fail: (error: HostError) => void;
 }
 
-/** Starts the program, which must read sh commands from standard input. It exits together with this process. */
+/** Starts a program that reads sh commands from standard input. The program exits when this process does. */
 export function openShell({ file, args, env }: Program): Shell {
   const child = spawn(file, [...args], { env: { ...env }, stdio: 'pipe' });
   let received = '';

@@ -62,7 +62,7 @@ function fedOnce(watchdog: Watchdog, running: boolean): Watchdog {
   }
 }
 
-/** A plain file in /dev is rejected, because a shell redirection must have created it while no driver was loaded. */
+/** Rejects a plain file in /dev, because it can only come from a shell redirection while no driver was loaded. */
 function kindOf(device: string): 'device' | 'file' {
   let found: ReturnType<typeof statSync>;
   try {
@@ -116,7 +116,7 @@ function timeoutIn(directory: string): Millis | undefined {
   return Number.isNaN(seconds) ? undefined : seconds * 1_000;
 }
 
-/** wdctl opens and stops the device, so use this only while the watchdog is not protecting any service. */
+/** Sets the timeout. wdctl stops the watchdog, so call this only while the watchdog is not protecting any service. */
 async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, timeout: Millis): Promise<void> {
   // Open the device first to get the system error, because wdctl's messages vary between versions.
   closeDevice(openDevice(device), device, true);

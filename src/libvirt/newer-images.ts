@@ -1,6 +1,6 @@
 /**
- * Checks on the storage that the images of a definition hold the guest's latest writes. libvirt reports no event for a
- * snapshot, so a host can crash before Picket has recorded one. The images themselves are then the only evidence.
+ * Verifies that the disk images in a guest's definition contain its latest writes. libvirt reports no event for a
+ * snapshot, so a host can crash before Picket has recorded one. The image files are then the only evidence.
  */
 import type { Commands, Millis } from '#src/host/ports.ts';
 import { runScript } from './shell.ts';
@@ -18,7 +18,7 @@ export interface ImageSearch {
   readonly images: readonly ImageToStart[];
   /** Other images that the guest has used. Their directories are searched too. */
   readonly related: readonly string[];
-  /** Images of other guests. A guest controls the header of its own raw image, so these prove nothing. */
+  /** Images of other guests. They are ignored because a guest can write any header into its own raw image. */
   readonly ignored: ReadonlySet<string>;
   readonly timeout: Millis;
 }

@@ -7,7 +7,7 @@ import { isSilence, lastError } from './virsh-errors.ts';
 
 export type Answer =
   | ({ readonly kind: 'done'; readonly stdout: string } & Reading)
-  /** libvirt returned an error. `words` is its last line. */
+  /** libvirt returned an error. `message` is its last line. */
   | ({ readonly kind: 'refused'; readonly message: string } & Refusal)
   /** libvirt did not respond. `missing` means virsh is not installed. With `late`, the call may still take effect. */
   | { readonly kind: 'silent'; readonly message: string; readonly missing: boolean; readonly late: boolean };

@@ -31,9 +31,10 @@ export interface Admission {
   /** Whether a peer that is not a member could become one, if it is not barred. */
   couldJoin(peer: PeerView | undefined, now: Millis): boolean;
   /**
-   * Whether this incarnation has left. It rejoins only after a daemon restart, or if it announces that it is still a
-   * member: its departure may have been canceled while the other nodes recorded it, and they cannot notify it. An
-   * incarnation that is still in the view is treated as left regardless, because the view without it must form first.
+   * Whether this incarnation has left the cluster. It can rejoin after a daemon restart, or by announcing that it is
+   * still a member. The latter happens if it canceled its departure while the other nodes were recording it, because
+   * they cannot notify it. The announcement is ignored while the incarnation is still in the view, because a view
+   * without it must form first.
    */
   hasLeft(member: Member): boolean;
   /** Records that a peer cannot take requests, because its session closed or its daemon has just started. */
@@ -67,7 +68,8 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const open = sameIncarnation(deps.session(peer.id), member.incarnation);
     if (open && (isSame || peer.heartbeat?.ready === true)) return member;
     if (inView === undefined) return undefined;
-    // A restarting daemon keeps its place. So does a daemon in a state from a newer version, because it is alive.
+    // A member keeps its place in the view while its daemon restarts. It also keeps its place if it reports a state
+    // that only a newer version knows, because it is evidently alive.
     if (deps.held(peer.id) || (!isSame && peer.heartbeat?.state === 'unknown')) return inView;
     // A member without a session is treated as dead after a deadtime (gray failure). A member whose daemon has
     // restarted keeps its place until it can report its services.

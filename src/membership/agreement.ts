@@ -28,7 +28,7 @@ export interface MergeInput {
   readonly epoch: Epoch;
   readonly members: readonly Member[];
   readonly acceptances: readonly Acceptance[];
-  /** Whether this is the first view after startup, in which stored evidence about missing nodes is ignored. */
+  /** Whether this is the first view after startup. That view ignores stored evidence about missing nodes. */
   readonly startUp: boolean;
 }
 
@@ -47,7 +47,7 @@ export interface AgreementHost {
   viewActive(view: View): void;
   /** No view is active on this node, so no command may be issued or executed until the next `viewActive`. */
   viewEnded(): void;
-  /** A member timed out or could not store its state. The failure is dated from `since`. */
+  /** Called when a member has timed out or could not store its state. `since` is when the failure began. */
   unable(member: NodeId, since: Millis, why: Inability): void;
   /** A member refused a request, which shows that it is responsive. */
   answered(member: NodeId): void;
@@ -132,7 +132,8 @@ export class Agreement {
   }
 
   /**
-   * Abandons the active view and returns true if one of its members is in a newer view that was never promised here.
+   * Processes a heartbeat. If its sender is a member of the active view but reports a newer view, which this node has
+   * not promised, abandons the active view and returns true.
    */
   heard({ sender, incarnation, view: theirs, highestEpoch }: Heartbeat): boolean {
     this.sawEpoch(highestEpoch);
@@ -157,7 +158,7 @@ export class Agreement {
     const viewBefore = this.#disk.state.view?.epoch;
     const prepared = host.proposing?.(epoch, members);
     try {
-      // A single node sends nothing between the promise and the view, so one write covers both.
+      // A node that is alone sends no message between promising and installing, so one disk write covers both steps.
       if (others.length > 0) await this.#promise(epoch, members);
       else this.#setPromised(epoch);
       // A write in progress may already have been acknowledged, so the new view must include it.
@@ -387,7 +388,8 @@ export class Agreement {
       timeout: deadtime,
       now: () => clock.now(),
       seen: this.sawEpoch,
-      // A change may have waited a long time for a restarting member, so its failure is dated now, not at the request.
+      // A ledger change may have waited a long time for a restarting member. The failure is therefore recorded with
+      // the current time, not the time of the request.
       failed: (id: NodeId, askedAt: Millis, why: Inability) =>
         host.unable(id, message.type === 'replicate' ? clock.now() : askedAt, why),
       answered: (id: NodeId) => host.answered(id),

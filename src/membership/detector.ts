@@ -29,13 +29,13 @@ export interface PeerChange {
   readonly to: PeerState;
   readonly renewed: boolean;
   readonly silentFor: Millis;
-  /** On one-way links, how long the peer has received nothing from this node while its own heartbeats arrive. */
+  /** Set if the peer's heartbeats arrive but ours do not reach it: how long it has received nothing from this node. */
   readonly deafFor?: Millis;
   /** On every working link, the peer's kernel reported that no daemon is listening. */
   readonly refused?: true;
 }
 
-/** The result of one heartbeat. `greet` requests an immediate reply, so that discovery does not take a keepalive. */
+/** The result of processing a heartbeat. `greet` requests an immediate reply, which speeds up peer discovery. */
 export interface HeardResult {
   readonly verdict: 'accepted' | 'replayed' | 'stale-incarnation' | 'unknown-sender' | 'unproven';
   readonly change: PeerChange | undefined;
@@ -59,13 +59,13 @@ interface Peer {
   resumedAt: Millis;
   /** The peer is restarting its daemon and is not declared dead before this time. */
   heldUntil: Millis;
-  /** When `check` can next change the state. Infinity means not before a heartbeat; undefined means not computed. */
+  /** When `check` can next change the state. Infinity if that requires a heartbeat; undefined if not computed yet. */
   due: Millis | undefined;
 }
 
 /** The number of previous incarnations kept per peer to detect replays. */
 const RETIRED_LIMIT = 64;
-/** The number of send times kept to date echoes. */
+/** The number of send times that are kept, to look up when an echoed heartbeat was sent. */
 const SENT_LIMIT = 1024;
 /** The maximum of the 32-bit field. No round trip is measured after more than an hour without a heartbeat. */
 const MAX_KEPT_US = 2 ** 32 - 1;
@@ -93,7 +93,7 @@ export class Detector {
     this.#peers = new Map(peers.map((id) => [id, newPeer(id, linkCount)]));
   }
 
-  /** Records the send time of a heartbeat, so that its echo can be dated. */
+  /** Records when a heartbeat was sent, so that the time can be looked up when a peer echoes it. */
   sent(sequence: number, at: Millis): void {
     this.#sent.set(sequence, at);
     this.#sent.delete(sequence - SENT_LIMIT);
@@ -114,7 +114,8 @@ export class Detector {
       if (isSuperseded(peer, heartbeat.incarnation)) return ignored('stale-incarnation');
       const heardUsAt = hearsUs ? this.#sent.get(echo.sequence) : undefined;
       if (heardUsAt === undefined) return this.#unproven(peer, heartbeat, link, at);
-      // This is a replay of an incarnation that was never seen here, because the current one has a newer echo.
+      // The current incarnation has echoed a more recent heartbeat of ours. This one must therefore be a replay from an
+      // older incarnation that this node never saw.
       if (heardUsAt < latest(peer.links, 'echoedAt')) return ignored('stale-incarnation');
       this.#adopt(peer, heartbeat.incarnation);
       renewed = true;
@@ -223,7 +224,7 @@ export class Detector {
   /** Returns the echoes to send on `link`: the last heartbeat received there from each peer. */
   echoes(link: number, now: Millis): readonly Echo[] {
     const echoes: Echo[] = [];
-    // This is shorter than deadtime, so that a link that fails in both directions is not mistaken for a one-way link.
+    // Use warntime rather than deadtime, so that a link that fails in both directions is not mistaken for one-way.
     const { warntime } = this.#timing;
     for (const peer of this.#peers.values()) {
       const state = peer.links[link];
@@ -276,7 +277,7 @@ export class Detector {
   }
 
   #show(peer: Peer, now: Millis): PeerView {
-    // A candidate's heartbeats are included even though it may not receive ours.
+    // Heartbeats from a new, unverified incarnation (a candidate) are included, even if it does not receive ours.
     const heard = Math.max(latest(peer.links, 'heardAt'), candidateHeardAt(peer.candidate));
     const echoed = latest(peer.links, 'echoedAt');
     const refused = latest(peer.links, 'refusedAt');
@@ -329,7 +330,10 @@ export class Detector {
     return peer.state === 'up' ? Math.min(lateAt, deadAt) : deadAt;
   }
 
-  /** A peer is alive as long as its best link delivers heartbeats and, allowing one more keepalive, echoes. */
+  /**
+   * Returns when the peer becomes late and dead. A peer is alive as long as at least one link delivers both its
+   * heartbeats and its echoes of ours. Echoes may be one keepalive older than heartbeats.
+   */
   #deadlines(peer: Peer): { readonly lateAt: Millis; readonly deadAt: Millis } {
     const { keepalive, warntime, deadtime, fastDeath } = this.#timing;
     let alive = -Infinity;
@@ -365,7 +369,7 @@ export class Detector {
   }
 }
 
-/** Converts to the microseconds of an echo. */
+/** Converts milliseconds to the microsecond value that an echo carries. */
 function keptFor(ms: Millis): number {
   return Math.max(1, Math.min(MAX_KEPT_US, Math.round(ms * 1000)));
 }

@@ -20,7 +20,7 @@ const BALLAST_BYTES = 2 * 1024 * 1024;
 
 let ballastBytes: Uint8Array | undefined;
 
-/** Untouched pages of zeros take no memory, so they are kept for the next time. */
+/** Returns the content of the ballast file. The buffer is cached, because untouched zero pages use no memory. */
 function zeros(): Uint8Array {
   ballastBytes ??= new Uint8Array(BALLAST_BYTES);
   return ballastBytes;

@@ -1,6 +1,7 @@
 /**
- * Echoes acknowledge the heartbeats that this node has received. A lost node that must be reset by its watchdog gets no
- * echoes, so that it loses its majority. The other nodes time the reset from the last echo.
+ * An echo acknowledges a heartbeat that this node has received. This node stops echoing the heartbeats of a lost node
+ * that is fenced by its own watchdog. That node then loses its majority and stops feeding the watchdog, and the other
+ * nodes can calculate from their last echo when it must have been reset.
  */
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Echo } from '#src/wire/types.ts';
@@ -11,8 +12,8 @@ import type { NodeId } from './types.ts';
 export interface Echoing {
   echoes(link: number, now: Millis): readonly Echo[];
   /**
-   * Milliseconds since the arrival of the last heartbeat from that boot that this daemon has echoed or is about to
-   * echo. The result is capped at this daemon's uptime, because any echo from a previous daemon is older.
+   * Milliseconds since this node received the last heartbeat that it has echoed, or is about to echo, for that boot of
+   * the peer. The result is capped at this daemon's uptime, because any echo from a previous daemon is older than that.
    */
   silence(peer: NodeId, boot: string): Millis;
 }

@@ -184,7 +184,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   }
 
   function rejectionReason(packet: Uint8Array, isOpened: boolean): RefusedFor {
-    // The key cannot be blamed if it decrypts the packet or if the packet has a newer format.
+    // The key is not the cause if it decrypted the packet, or if the packet has a newer format.
     if (isOpened || isOfLaterFormat(packet)) return 'later-version';
     const id = keyIdOf(packet);
     if (id === undefined || id === COMMON_ID) return 'wrong-key';

@@ -1,11 +1,13 @@
 /**
  * Tracks which peers are restarting their daemon and how long the cluster waits for them.
  *
- * A hold starts when an incarnation first announces a restart. It ends when the next incarnation becomes a member, or
- * on a timeout: `restart_hold` after the announcement, or `initdead` after the next incarnation's first heartbeat,
- * because probing services can be slow. It also ends if the host stops responding for a deadtime. A host without a
- * daemon still reports that the port is closed, whereas a host without power does not. A firewall may drop those
- * reports, so this rule applies only after the first one has arrived.
+ * This waiting period is called a hold. It starts when a daemon first announces its restart, and normally ends when
+ * the new daemon becomes a member. It times out `restart_hold` after the announcement or, once the new daemon has sent
+ * a heartbeat, `initdead` after that heartbeat, because probing services can be slow.
+ *
+ * A hold also ends if the host stops responding for a deadtime. A running host without a daemon still reports that the
+ * port is closed, whereas a host without power does not. A firewall may drop those reports, so this rule applies only
+ * after the first one has arrived.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from './epoch.ts';

@@ -18,7 +18,7 @@ export function committedLedger(agreement: {
   return agreement.ledgerBeforeDoubt ?? agreement.ledger;
 }
 
-/** Returns a node's standing. A node without a record has never been a member. */
+/** Returns the ledger's record of a node. A node without a record has never been a member. */
 export function nodeRecord(ledger: Ledger, id: NodeId): NodeRecord {
   const value = ledger.get(nodeKey(id))?.value;
   return isNodeRecord(value)
@@ -74,7 +74,10 @@ export function applyChanges(ledger: Ledger, changes: readonly LedgerRecord[]): 
   return next;
 }
 
-/** Merges ledgers. The higher stamp wins, except that proof that a node is down never overrides a later start. */
+/**
+ * Merges ledgers. The record with the higher stamp wins, except that a proof that a node is down never overrides a
+ * record of a later incarnation of that node.
+ */
 export function mergeLedgers(ledgers: readonly Ledger[]): Ledger {
   const merged = new Map<string, LedgerRecord>();
   for (const record of ledgers.flatMap((ledger) => [...ledger.values()])) {

@@ -75,8 +75,9 @@ const SHORTEST_DEADTIME = 100;
 
 /**
  * Recommends a warntime of twice the longest gap seen in normal operation, so that warnings are meaningful, and a
- * deadtime of twice the warntime but at least three keepalives. `longestPause` is this node's longest event loop stall,
- * which must not get it declared dead. Returns undefined until there are enough samples.
+ * deadtime of twice the warntime but at least three keepalives. `longestPause` is this node's longest event loop stall.
+ * It is included so that a similar stall does not get the node declared dead. Returns undefined until there are enough
+ * samples.
  */
 export function proposeTiming(
   links: readonly LinkTiming[],

@@ -30,7 +30,7 @@ export interface MembershipDelegate
   > {
   /** The witness has promised its vote to the view that this node would propose now. */
   votePromised?(): boolean;
-  /** Whether the active view has quorum, so that a view formed now can record who is lost. Default: true. */
+  /** Whether the active view has quorum, which a new view needs in order to record lost nodes. Default: true. */
   quorate?(): boolean;
   /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/life-sign.ts. */
   resumes?(): boolean;
@@ -46,7 +46,10 @@ export interface MembershipDelegate
   doubting?(): void;
   /** Whether echoes must be withheld from a peer. */
   unanswered?(peer: Member): boolean;
-  /** Returns why a peer is barred from membership (pending fencing) or, with `led`, why its proposals are rejected. */
+  /**
+   * Returns the reason if a peer is barred from membership because it is yet to be fenced. With `as` set to `led`,
+   * returns the reason if this node rejects the peer's proposals.
+   */
   barred(peer: Member, as?: 'led'): string | undefined;
 }
 

@@ -226,7 +226,7 @@ export class Membership {
     this.#sessions.close();
   }
 
-  /** cluster.xml has been reloaded. */
+  /** Announces the new version of cluster.xml after a reload. */
   useVersion(configVersion: number): void {
     this.#configVersion = configVersion;
     this.#heartbeats.sendNow();

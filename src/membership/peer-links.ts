@@ -51,7 +51,7 @@ export interface ReplayWindow {
 /** Detects duplicate sequence numbers even if datagrams are reordered, as IPsec does (RFC 4303). */
 export function createReplayWindow(): ReplayWindow {
   let highest = -1;
-  // Each slot holds the last accepted number with that remainder, which is either the same number or an older one.
+  // The slot for a number is its remainder modulo WIDTH. Each slot holds the last number that was accepted for it.
   const accepted = new Float64Array(WIDTH).fill(-1);
   return {
     accept(sequence) {

@@ -30,7 +30,7 @@ export interface PeerView {
   readonly refusedFor?: Millis | undefined;
   /** Milliseconds since the last unreadable datagram from one of the peer's addresses, if any. */
   readonly unreadFor?: Millis;
-  /** Why the last such datagram was refused. */
+  /** Why the last unreadable datagram was rejected. */
   readonly unreadAs?: RefusedFor;
   /** The peer's last stall longer than warntime since its daemon started, if any. */
   readonly stoodStill?: StoodStill;

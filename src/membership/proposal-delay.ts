@@ -17,11 +17,11 @@ import type { Member, NodeId, View } from './types.ts';
 export interface ProposalDelay {
   /** This node is about to promise that member's proposal. */
   follows(proposer: Member): void;
-  /** These peers are alive but cannot participate yet. */
+  /** Records the peers that are alive but cannot join a view yet. */
   arriving(peers: readonly NodeId[]): void;
   /** This node proposes a view now. */
   proposes(): void;
-  /** A view is active; `own` when this node formed it. */
+  /** Records that a view is active. `own` is true if this node formed it. */
   active(own: boolean): void;
   /** The other nodes formed a view without this node, which may not have heartbeats from all of them yet. */
   overtaken(): void;
@@ -51,7 +51,7 @@ export function createProposalDelay({ config, heard, now, random }: ProposalDela
   const { keepalive, deadtime } = config;
   const promise = createPromiseDelay({ deadtime, heard });
   const arrivals = createArrivalDelay(deadtime);
-  // A duel requires a third node, and in a two-node cluster any delay would lose the fence race.
+  // Competing views (see DuelDelay) require a third node. With two nodes, any delay could lose the fence race.
   const duel = config.votes.nodes.length > 2 ? createDuelDelay(config, random) : undefined;
   let overtakenAt: Millis | undefined;
 
@@ -127,9 +127,9 @@ export function createPromiseDelay({
 }
 
 /**
- * Damps duels. Two nodes that can both reach a third node but not each other would take turns forming views
- * indefinitely. This node therefore waits before it replaces another node's view, and backs off further each time this
- * recurs within a deadtime.
+ * Slows down duels, in which two nodes that can both reach a third node, but not each other, keep replacing each
+ * other's views. This node waits before it replaces another node's view, and waits longer each time that happens again
+ * within a deadtime.
  */
 export interface DuelDelay {
   /** Another node's view is active here or has replaced this node's view. */
@@ -162,8 +162,8 @@ export function createDuelDelay(
 
 /**
  * Waits for live peers that cannot join a view yet because their session is not open or they are still probing their
- * services. After a network partition, peers return one at a time, and a view formed with the first would mark the rest
- * as lost.
+ * services. After a network partition, peers return one at a time. A view formed as soon as the first one returns would
+ * mark the rest as lost.
  */
 interface ArrivalDelay {
   /** Records the peers that are alive but cannot participate at `now`. */

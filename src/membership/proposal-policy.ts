@@ -20,7 +20,7 @@ export interface ProposalInput {
   readonly viewHolders: readonly NodeId[];
   /** The coordinator has reported no view for over a deadtime, so it cannot form one (its disk may have failed). */
   readonly coordinatorStuck: boolean;
-  /** Called only while no view is seen. */
+  /** Called only while neither this node nor any eligible peer has a view. */
   readonly startUp: () => StartUpDecision;
   /** End of the pause after a failed proposal. */
   readonly notBefore: Millis;

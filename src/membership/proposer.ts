@@ -48,7 +48,7 @@ export interface Proposer {
   consider(): void;
   /** Returns the reason if this node currently rejects that proposer. */
   objection(proposer: Member): string | undefined;
-  /** Resets `membersSince`, because the other nodes only now start waiting for this node. */
+  /** Resets `membersSince` when this node becomes ready, because the other nodes start waiting for it only then. */
   restamp(): void;
   active(): void;
   inactive(): void;
@@ -80,7 +80,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     return peer !== undefined && isHeard(peer.state) && sameIncarnation(peer.incarnation, incarnation);
   }
 
-  /** Members to propose. A node whose daemon restarts keeps its place only as long as nothing else changes. */
+  /** The members to propose. A node that is restarting its daemon is kept only if the view needs no other change. */
   function candidates(now: Millis): readonly Member[] {
     const all = admission.eligible(detector.peers(now), now);
     const view = deps.agreement().activeView;
@@ -151,9 +151,9 @@ export function createProposer(deps: ProposerDeps): Proposer {
     const promised = deps.votePromised();
     const unread = deps.unread();
     const decides = votes.nodes.length > 2 || votes.witness !== undefined;
-    // Once this node has announced its departure, the other nodes continue without it, however briefly it is away.
+    // After this node has announced its departure, the other nodes continue without it, even if it returns quickly.
     const left = nodeRecord(ledger, self.id).standing === 'left';
-    // A peer with a different key is alive. The previous daemon had not lost it; this daemon just cannot read it.
+    // A peer whose datagrams are unreadable is alive but uses a different key, so it must not be treated as lost.
     const canResume = !decides && deps.resumes() && !left && unread.length === 0;
     const heard = detector.peers(now).filter(({ state }) => isHeard(state));
     return decideStartUp({

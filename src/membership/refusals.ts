@@ -10,11 +10,11 @@ import type { HeartbeatLink, NodeId } from './types.ts';
 export interface Refusals {
   /** Records a datagram that failed authentication or contains no heartbeat that this version can read. */
   note(link: number, from: Address, now: Millis, why: RefusedFor): void;
-  /** Annotates the peers with rejected datagrams, which become the reason for a link that is down. */
+  /** Adds the rejections to the peers' data. For a link that is down, a recent rejection is shown as the reason. */
   explain(peers: readonly PeerView[], now: Millis): readonly PeerView[];
 }
 
-/** A rejection explains missing heartbeats for this long. */
+/** How long a rejected datagram is reported as the reason for missing heartbeats. */
 const FRESH_MS = 60_000;
 const WARN_GAP_MS = 60_000;
 const MESSAGES: Readonly<

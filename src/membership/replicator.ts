@@ -9,7 +9,7 @@ export interface Replicator {
   submit(values: ReadonlyMap<string, unknown>): Promise<boolean>;
   /** The ledger without the batch in flight, if there is one. */
   readonly inDoubt: Ledger | undefined;
-  /** Resolves all pending changes with false because the view has ended. A batch in flight remains in doubt. */
+  /** Resolves all pending changes with false when the view ends. The outcome of a batch in flight is unknown. */
   stop(): void;
 }
 
@@ -18,7 +18,7 @@ export interface ReplicatorDeps {
   readonly ledger: () => Ledger;
   readonly version: () => number;
   readonly store: (version: number, changes: readonly LedgerRecord[]) => Promise<void>;
-  /** Resolves when every other member has stored it; rejects when one does not. */
+  /** Resolves when every other member has stored the batch. Rejects if any member fails to store it. */
   readonly send: (version: number, changes: readonly LedgerRecord[]) => Promise<void>;
   /** Called when a batch is committed. */
   readonly onCommitted: () => void;

@@ -18,7 +18,7 @@ export interface RestartingDeps {
   readonly sessions: Pick<SessionPool, 'openTo' | 'request'>;
   /** Sends a heartbeat to all peers now. */
   readonly sendNow: () => void;
-  /** Returns the reason if the peer is barred, in which case it gets no hold either. */
+  /** Returns the reason if the peer is barred from membership. The cluster does not wait for such a peer to restart. */
   readonly barred: (peer: Member) => string | undefined;
   /** A view is active here. */
   readonly active: () => boolean;
@@ -39,7 +39,7 @@ export interface Restarting {
   announced(peer: Member): void;
   /** The hold of a peer that is restarting its daemon, if any. */
   held(peer: NodeId): Hold | undefined;
-  /** Sends a request on the session. One that changes the ledger or a service waits for a peer that restarts. */
+  /** Sends a request. Requests that change the ledger or a service wait until a restarting peer is back. */
   ask(to: Member, body: Request, timeout: Millis): Promise<Reply>;
 }
 
@@ -52,7 +52,7 @@ export function createRestarting(deps: RestartingDeps): Restarting {
   const { config, detector, sessions, clock } = deps;
   const holds = createHolds(config);
 
-  /** Starts the hold of a restarting member, which keeps its place for restart_hold, once per incarnation. */
+  /** Starts a hold, at most once per incarnation. The restarting member stays in the view for restart_hold. */
   function beginHold(member: Member): void {
     const now = clock.now();
     if (!sameIncarnation(detector.peer(member.id, now)?.incarnation, member.incarnation)) return;

@@ -34,7 +34,7 @@ export interface StallCheck {
    * the same view active or none.
    */
   confirmed(): Promise<void> | undefined;
-  /** Replies to a stalled member whether its view is active on this node. */
+  /** Answers a stalled member that asks whether its view is still active on this node. */
   answer(from: Member, epoch: Epoch): Promise<Reply>;
   /** When the pending check started, in monotonic ms. */
   readonly since: Millis | undefined;

@@ -19,7 +19,7 @@ export interface StartUpInput {
   readonly joining: readonly NodeId[];
   /** Live nodes that cannot participate yet because they are probing their services or have no session. */
   readonly arriving: readonly NodeId[];
-  /** Arriving nodes in a state defined by a newer version. */
+  /** The nodes in `arriving` that report a state that only a newer Picket version knows. */
   readonly foreign?: readonly NodeId[];
   /** Nodes whose addresses send unreadable datagrams. They are alive but use a different key. */
   readonly unread?: readonly NodeId[];
@@ -106,7 +106,7 @@ function withoutMissing(
   missing: readonly NodeId[],
   resumes: boolean,
 ): Extract<StartUpDecision, { readonly kind: 'form' | 'wait-for-all' }> {
-  // That node is alive, and a view without it would fence it.
+  // A node that reports an unknown state is alive, and a view without it would fence it.
   if (missing.some((id) => input.foreign?.includes(id))) return { kind: 'wait-for-all', missing };
   if (resumes)
     return { kind: 'form', why: 'the previous daemon could have continued without the missing nodes' };

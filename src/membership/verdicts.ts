@@ -57,7 +57,8 @@ export function createVerdicts(deps: VerdictsDeps): Verdicts {
     const hasStalled = stalled > warntime;
     if (hasStalled)
       log.warn({ stalledMs: Math.round(stalled) }, 'this node stalled; deferring failure detection');
-    // A long overdue verdict concerns a peer that has just returned. Its next heartbeat shows whether it receives ours.
+    // A check is long overdue only for a peer that has just returned. Wait for its next heartbeat, which shows whether
+    // it receives ours.
     const overdue = clock.now() - due > warntime;
     const pause = hasStalled ? warntime : overdue ? keepalive : 1;
     const judgeAt = clock.now() + pause;

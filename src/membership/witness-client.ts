@@ -163,7 +163,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     pending.delete(answer.sequence);
     lastAnswer = clock.now();
     holders = answer.holder?.members ?? [];
-    // An epoch for which this node has only requested the vote is still unused.
+    // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
     const holder = answer.holder?.epoch;
     const isOwn = holder?.proposer === self.id && sameIncarnation(holder.incarnation, self.incarnation);
     if (holder !== undefined && !isOwn) deps.sawEpoch(holder.number);

@@ -52,7 +52,7 @@ export async function checkHost(
   }));
 }
 
-/** A problem without an area would be classified by its text, as if it came from a released daemon. */
+/** Sets a default area. Without one, the problem would be classified by its text, as for an older daemon. */
 export function withArea(problem: ConfigProblem): ConfigProblem {
   return { area: 'cluster.xml', ...problem };
 }

@@ -13,7 +13,7 @@ export interface HostFacts {
   readonly slowest?: SlowWrite;
   /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
-  /** The area of each entry in `silent`; absent if there are none, and from released versions. */
+  /** The area of each entry in `silent`. Absent if `silent` is empty, and in replies from older daemons. */
   readonly silentAreas?: readonly Area[];
 }
 

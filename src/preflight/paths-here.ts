@@ -100,7 +100,7 @@ export async function listDirectories(
   return new Map(listed.map(([directory, names]) => [directory, names.filter((name) => name !== '')]));
 }
 
-/** Suggests the nearest name, at most 100 times, because the search shares a thread with the daemon's heartbeats. */
+/** Returns a function that suggests the nearest name. It stops after 100 calls, so that it cannot delay heartbeats. */
 export function createGuess(): (word: string, names: readonly string[]) => string | undefined {
   let left = 100;
   return (word, names) => (left-- > 0 ? nearest(word, names) : undefined);

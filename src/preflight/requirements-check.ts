@@ -203,7 +203,7 @@ function remedy({ kind, service, place }: Wanted, path: string): string {
   const provide = kind === 'folder' ? 'create it' : 'install it';
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
-    return `most programs now run under systemd; use <systemd name="${script}"/>, also in place of a script ref="${script}"`;
+    return `most programs now run under systemd; use <systemd name="${script}"/> instead of this script and of any <script ref="${script}"/>`;
   if (service === undefined)
     return `${provide} on ${place.path.includes('/notify') ? 'every node' : 'this host'}, or correct the path`;
   return `${provide} on this host, or keep ${service} off the host with a restricted failoverdomain`;

@@ -99,7 +99,7 @@ function ofOcf(
   return [{ thing: { kind: 'agent', name: agent }, attributes: ['agent', 'type'] }, ...things];
 }
 
-/** Returns the OCF agent, such as `heartbeat:IPaddr2`, or undefined for an invalid name, which a start reports. */
+/** Returns the OCF agent, such as `heartbeat:IPaddr2`, or undefined for an invalid name, which fails at start time. */
 function agentOf(attributes: Attributes): string | undefined {
   const parts = (given(attributes, 'agent') ?? given(attributes, 'type') ?? '').split(':');
   const names = [parts.at(-2) ?? given(attributes, 'provider') ?? 'heartbeat', parts.at(-1) ?? ''];

@@ -27,7 +27,7 @@ export function isEnabled(state: UnitProperties | undefined): boolean {
   return /^enabled/.test(state?.['UnitFileState'] ?? '');
 }
 
-/** A remedy that consists of one systemctl command. The note only follows the command in the hint. */
+/** A remedy that consists of one systemctl command. `note` is appended to the hint but is not part of the command. */
 export function systemctl(args: readonly string[], note = ''): { hint: string; steps: readonly Step[] } {
   const { text: hint, steps } = advise`${{ command: ['systemctl', ...args] }}${note}`;
   return { hint, steps };

@@ -32,7 +32,7 @@ export type Thing =
   | { readonly kind: 'drbd'; readonly name: string; readonly use?: DrbdUse }
   /** A DLM lockspace for shared storage. */
   | { readonly kind: 'lockspace'; readonly locks: LockspaceUse }
-  /** A hypervisor other than Xen, because Xen ignores this guest attribute. */
+  /** The hypervisor must not be Xen, because Xen ignores this guest attribute. */
   | { readonly kind: 'not-xen'; readonly attribute: string; readonly why: string }
   /** A libvirt guest. Nodes exchange definitions, so it does not have to be defined on this host. */
   | { readonly kind: 'guest'; readonly name: string };

@@ -1,6 +1,6 @@
 /**
- * Tracks flapping services. Restarts that do not last are counted and delayed increasingly, and after several of them
- * the service moves to another node. A series ends once the service has run for a minute.
+ * Tracks flapping services, which keep failing soon after a restart. Each restart in such a series is delayed longer,
+ * and after several of them the service moves to another node. A series ends once the service has run for a minute.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Flapping, ServiceEntry } from './service-entry.ts';
@@ -50,7 +50,7 @@ export function pausedUntil(
   return next > now && next <= now + LONGEST_PAUSE ? next : undefined;
 }
 
-/** Returns the node on which the service would restart in place if not for a delay or a better node, or 0. */
+/** Returns the node on which a recovering service will restart after its delay, unless a better one is found, or 0. */
 export function returnsTo({ unsteady: series, state, target, failedOn }: ServiceEntry): number {
   if (state !== 'recovering' || series === undefined) return 0;
   const { node } = series;

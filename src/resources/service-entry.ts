@@ -21,7 +21,7 @@ export type AfterStop = 'stop' | 'disable' | 'relocate' | 'restart' | 'next-node
 
 export interface ServiceEntry {
   readonly state: ServiceState;
-  /** A state that only a newer version supports; never stored. `state` is then `error` until a `disable`. */
+  /** A state that only a newer version supports. Never stored. If set, `state` is `error` until a `disable`. */
   readonly foreignState?: string;
   /** The node that may run the service, or 0 if it is proven stopped. `mayRunOn` adds the target of a migration. */
   readonly owner: number;
@@ -56,8 +56,9 @@ export interface ServiceEntry {
   /** Why the service was stopped on its last node. It is set only without an owner, when `why` describes the stop. */
   readonly stoppedFor?: string | undefined;
   /**
-   * Describes `stoppedFor ?? why` while the service stops or has no node. Read it with `causeOf`: eb1dfd59 keeps
-   * unknown fields when it replaces the text, so this field applies only while `of` equals the text.
+   * Structured details of the text in `stoppedFor ?? why`, while the service stops or has no node. Read it with
+   * `causeOf`. Release eb1dfd59 keeps unknown fields when it replaces the text, so this field applies only while `of`
+   * equals the text.
    */
   readonly cause?: (Cause & { readonly of: string }) | undefined;
   /** The operator who froze the service, if known. It only applies while the service is frozen. */
@@ -85,7 +86,7 @@ export interface Choice {
   readonly from: number;
   /** Why the service needed a node. */
   readonly cause: string;
-  /** Describes `cause`. Absent if a released version made the choice. */
+  /** Structured details of `cause`. Absent if an older version made the choice. */
   readonly facts?: Cause;
   /** The deciding rule, such as "least loaded node". */
   readonly rule: string;
@@ -105,7 +106,7 @@ export interface Failure {
   readonly node: number;
   readonly at: Millis;
   readonly why: string;
-  /** The start failed. Released versions prefix `why` instead. */
+  /** The failure happened during a start. Older versions add a prefix to `why` instead. */
   readonly atStart?: true;
   /** Other nodes are preferred, but this one can be retried immediately, because conditions may have changed. */
   readonly worthATry?: true;

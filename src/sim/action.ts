@@ -26,7 +26,7 @@ export type DeviceMode =
   | 'reads-on'
   /** Reports success but switches seconds later, as many BMCs do. Its status is accurate. */
   | 'late'
-  /** Does not switch the power, and its status always reads off. See false-readings.ts for what that excuses. */
+  /** Does not switch the power, and its status always reads off. See false-readings.ts for excused violations. */
   | 'lies'
   /** A restarting BMC, which stops responding, then behaves like `lies` for 25 s, and then recovers. */
   | 'restarts'
@@ -99,7 +99,7 @@ export type Action =
   | { readonly kind: 'unauthenticated-peer'; readonly node: At }
   /** Makes the ping target or the witness reachable or unreachable from `node`, or by default from all nodes. */
   | { readonly kind: 'ping-target' | 'witness'; readonly up: boolean; readonly node?: At }
-  /** Fence devices, disks, clocks. */
+  // Fence devices, disks and clocks.
   /** `ms` is the delay of a `late` device. */
   | { readonly kind: 'device'; readonly node: At; readonly mode: DeviceMode; readonly ms?: Millis }
   /** Whether `by` can reach the device of `node`. */
@@ -109,7 +109,7 @@ export type Action =
   | { readonly kind: 'tear' | 'corrupt'; readonly node: At }
   /** The wall clock jumps by that much. */
   | { readonly kind: 'clock'; readonly node: At; readonly by: Millis }
-  /** Services are named as in cluster.xml, such as `service:web`. */
+  // Services, named as in cluster.xml, such as `service:web`.
   /** Crashes all resources of a running service, or only `resource`. */
   | { readonly kind: 'crash'; readonly service: string; readonly resource?: string }
   /** An operator migrates a guest to `target` without Picket (`virsh migrate`). */
@@ -141,7 +141,7 @@ export type Action =
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }
   /** An operator chooses this node's copy of a DRBD resource as the current data. */
   | { readonly kind: 'use-data'; readonly node: At; readonly resource: string }
-  /** The kernel of a node; see LockWorld.install. */
+  /** Installs a kernel version on a node; see LockWorld.install. */
   | { readonly kind: 'kernel'; readonly node: At; readonly version: KernelVersion }
   /** An operator runs the commands that this node's status proposes for a DRBD split brain. */
   | { readonly kind: 'resolve-split-brain'; readonly node: At }

@@ -28,7 +28,7 @@ export interface Counter {
   active(service: string, node: number, is: boolean): void;
   /** Records a power loss. Call this before the node's services are terminated. */
   lost(node: number): void;
-  /** A debug line of a daemon's log. */
+  /** Examines a debug line from a daemon's log, to count withheld starts. */
   logged(fields: LogFields): void;
 }
 

@@ -24,7 +24,7 @@ export interface DirectiveInvariants {
   ledgerLost(): void;
   /** Records that the restrictions are being lifted at the end of the run, which may supersede pending results. */
   lifting(): void;
-  /** Verifies that all restrictions still exist, once all nodes are in one view without any having been lifted. */
+  /** Verifies that all restrictions still exist. Call it once all nodes are in one view, before any is lifted. */
   met(): void;
   /** Verifies that the last directive for each service still applies, once all nodes are back in one view. */
   end(): void;

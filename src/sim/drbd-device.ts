@@ -29,7 +29,7 @@ export interface Side {
   data: number;
   /** This side has been up since the last connection, so it considers itself up to date. */
   stayedUp: boolean;
-  /** `use-data` has accepted this copy. It becomes the current data as soon as it is used. */
+  /** An operator has chosen this copy with `use-data`. It becomes the current data as soon as it is used. */
   chosen: boolean;
 }
 
@@ -124,7 +124,8 @@ export function isSplit({ sides }: Device): boolean {
 }
 
 /**
- * The copy that a new connection overwrites; undefined if the copies are equal. `refused`: DRBD drops the connection.
+ * Returns the copy that a new connection overwrites, or undefined if the copies are equal. Returns `refused` if DRBD
+ * drops the connection.
  */
 export function syncTarget(device: Device): Side | 'refused' | undefined {
   const { sides } = device;

@@ -43,7 +43,7 @@ export function resolveSplitBrains(world: World, node: number): boolean {
   return found;
 }
 
-/** Where status leaves the choice to the operator, the copy that is in use or was written last is kept. */
+/** If status leaves the choice open, these commands keep the copy that is in use or was written last. */
 function ownSteps(world: World, device: Device): readonly Step[] {
   const [first, second] = device.sides;
   const keepsFirst = first.role === second.role ? first.data >= second.data : first.role === 'Primary';

@@ -84,7 +84,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
   const writer = ({ services }: Device, node: number): string | undefined =>
     services.find((service) => parts.isActive(service, node));
-  /** The side of a shared device belongs to the instance of its own node. */
+  /** Returns the disks of a service on a node. Each side of a shared device belongs to the instance on its node. */
   const disksOf = (service: string, node: number): readonly Device[] =>
     all.filter(
       ({ services, shared }) =>
@@ -137,7 +137,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     return timeline.now / 1_000 < Number(until) && off.includes(peer);
   }
 
-  /** A handler that finds no daemon leaves its call for the next one. */
+  /** If no daemon is running, the handler records its call in a file for the next daemon. */
   function leaveNote(node: number, resource: string, peer: string): void {
     const note = new TextEncoder().encode(JSON.stringify({ resource, names: [peer], address: '' }));
     host(node).disk.extend(`/run/picket/drbd-call-${resource}.json`, note, false);

@@ -327,7 +327,10 @@ function liftDirectives(world: World): void {
   admitExcluded(world);
 }
 
-/** After its reset was canceled, a withdrawn node blocks a file system on older kernels until an operator fences it. */
+/**
+ * Fences nodes whose file system has withdrawn and whose reset was canceled. On older kernels, such a node blocks the
+ * file system until an operator fences it.
+ */
 function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument): void {
   for (const wait of conditions.filter((one) => hasCode(one, 'lockspace.needs-fence'))) {
     for (const name of wait.nodes ?? []) {

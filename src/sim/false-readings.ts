@@ -1,6 +1,6 @@
 /**
- * Decides when a false "off" from a fence device excuses S1 and S2: only if the node that read it had no way to notice.
- * That node must not have been able to ping the host, receive its heartbeats, or see the device restart.
+ * Decides when a false "off" from a fence device excuses violations of S1 and S2. It does so only if the node that read
+ * it could not have noticed the error by pinging the host, receiving its heartbeats, or seeing the device restart.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -90,7 +90,7 @@ export function createFalseReadings(deps: FalseReadingsDeps): FalseReadings {
       sample();
     },
     powerLost(target) {
-      // The false reading has come true in time to be accepted.
+      // The host has now really lost power, soon enough for the false reading to be accepted as proof.
       if (readings.some((reading) => reading.target === target)) invariants.nodeProven(target);
       readings = readings.filter((reading) => reading.target !== target);
     },

@@ -104,7 +104,7 @@ const ORPHAN_MS = 6_700;
 /** The time until a source detects that its target is gone. */
 const KEEPALIVE_MS = 1_000;
 const STALL_POLL_MS = 200;
-/** The probability that a cut hits the switchover, leaving a complete target that the source is unaware of. */
+/** The probability that a cut happens during the switchover, so that the source is unaware of a complete target. */
 const SPLIT_SWITCH = 0.5;
 
 export function createGuests(parts: GuestParts): Guests {

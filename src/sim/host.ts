@@ -22,7 +22,7 @@ export interface SimHost extends Powered {
   readonly daemon: Node | undefined;
   /** Whether a daemon process exists. */
   readonly hasDaemon: boolean;
-  /** Time at which a daemon last ran: now while one runs, -Infinity before the first. */
+  /** When a daemon last ran on this host: the current time while one runs, or -Infinity before the first. */
   readonly lastLife: Millis;
   readonly paused: boolean;
   /** Whether the kernel is running and responds to other hosts. */

@@ -25,13 +25,13 @@ export interface IntruderParts {
   readonly lives: (node: number) => number;
 }
 
-/** Datagrams kept of each run of a daemon, and runs kept of each node. */
+/** How many datagrams are kept per run of a daemon, and how many runs are kept per node. */
 const KEPT_OF_A_LIFE = 40;
 const KEPT_LIVES = 6;
 
 export function createIntruders(parts: IntruderParts): Intruders {
   const { config, timeline, dice } = parts;
-  /** Rings of the last datagrams, by node and run of its daemon. */
+  /** Ring buffers of the last datagrams, by node and by run of its daemon. */
   const tapes = new Map<number, Map<number, { readonly packets: Packet[]; next: number }>>();
   const otherKeys = deriveKeys(config.name, [{ id: 1, secret: new Uint8Array(32).fill(13) }]);
   const foreign = createSealer(otherKeys, dice);

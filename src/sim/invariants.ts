@@ -37,8 +37,8 @@ export interface Invariants {
   startBegan(service: string, node: number, resource?: string): void;
   active(service: string, node: number, is: boolean, resource?: string): void;
   /**
-   * An operator started the resource without Picket. That is no violation by Picket, but starting anything of the
-   * service on that node is one as long as the operator's copy is active.
+   * An operator started the resource without Picket, which is not a violation. While that copy is active, however, it
+   * is a violation for Picket to start any resource of the service on that node.
    */
   startedManually(service: string, node: number, resource: string): void;
   /** A migration has begun, so the service may now also be running on the target. */

@@ -60,7 +60,7 @@ export interface LockParts {
 interface Lockspace {
   phase: 'joining' | 'in' | 'leaving';
   runs: boolean;
-  /** The lockspace was settled with no waiter, so the next wait returns immediately. */
+  /** `settle` was called while no process was waiting, so the next wait returns immediately. */
   isAnswered?: true;
   /** The members configured in the kernel, each with its peer entry at that time. */
   members: ReadonlyMap<number, object | undefined>;

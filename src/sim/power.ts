@@ -77,7 +77,7 @@ const LATE_MS = 9_000;
 const TIMEOUT_MS = 3_000;
 /** How long a BMC that has restarted reports off and discards commands. */
 const WRONG_MS = 25_000;
-/** For this long after a power-off command, a silent BMC looks like one whose network port went down with the host. */
+/** For this long after a power-off command, an unresponsive BMC may have lost its network port with the host. */
 const AFTER_COMMAND_MS = 65_000;
 
 /** The modes in which a device returns no result. */
@@ -102,7 +102,7 @@ export interface PowerParts {
   readonly witness: PowerWitness;
 }
 
-/** Identifies the device line of a call. All devices of a node share one mode, but a daemon cannot know that. */
+/** Identifies the configured device of a call. All devices of a node share one mode, but a daemon cannot know that. */
 function deviceOf({ command }: Run): string {
   return (command.input ?? '').replace(/^action=.*$/m, '');
 }

@@ -23,7 +23,7 @@ export interface ViewInvariants {
   comesTo(service: string, node: number): void;
   /** Returns the reason if the node may not fence the target (L2). */
   weakness(node: number, target: number): string | undefined;
-  /** Number of active views so far that differ from the one before on their node. */
+  /** How often any node has activated a view that differs from its previous one. */
   readonly changes: number;
 }
 
@@ -49,7 +49,7 @@ const ACCEPTED_MS = 6_000;
 /** Longest time that the start of one resource takes, unless it fails. */
 const ONE_START_MS = 6_000;
 
-/** The standings of nodes that may be running anything. */
+/** The ledger states of nodes that may still be running services. */
 const UNPROVEN: readonly NodeStanding[] = ['lost', 'held'];
 
 function recordOf(state: DurableState | 'damaged' | undefined, key: string): LedgerRecord | undefined {
@@ -137,7 +137,7 @@ export function createViewInvariants({
     return unproven?.id;
   }
 
-  /** The view on which that daemon acts now, or acted a moment ago. */
+  /** The view that is active on the node's daemon, or that was active a moment ago. */
   function viewOf(node: number): View | undefined {
     const { view, endedAt } = seen.get(node) ?? {};
     return endedAt === undefined || now() - endedAt <= ACCEPTED_MS ? view : undefined;

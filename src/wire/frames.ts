@@ -69,11 +69,14 @@ export type Request =
   | { readonly type: 'forward'; readonly command: string; readonly argument: string }
   /** Asks, after the sender has stalled, whether the view is still active. The reply is `done` or `refused`. */
   | { readonly type: 'confirm'; readonly epoch: Epoch }
-  /** Asks for the age of the last heartbeat from that node that the receiver has echoed. */
+  /** Asks how long ago the last heartbeat arrived that the receiver has echoed (acknowledged) for `node`. */
   | { readonly type: 'silence'; readonly epoch: Epoch; readonly node: NodeId }
   /** The sender's daemon is restarting. Its services keep running. */
   | { readonly type: 'restarting' }
-  /** Delegates fencing after the coordinator has failed. `version` is the ledger version that records the fence. */
+  /**
+   * Asks a member to fence a node after the coordinator's own attempts have failed. `version` is the ledger version
+   * that records the fence.
+   */
   | {
       readonly type: 'fence';
       readonly epoch: Epoch;

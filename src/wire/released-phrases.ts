@@ -1,9 +1,10 @@
 /**
- * Releases up to eb1dfd59 have no fields for two facts that safety depends on. They put a phrase into the reason of a reply, and
- * their coordinator searches for it. This module translates in both directions, so that no other code depends on the wording.
+ * Releases up to eb1dfd59 have no fields for two facts that safety depends on. Instead, they put a fixed phrase into
+ * the reason of a reply, and their coordinator searches for that phrase. This module translates in both directions, so
+ * that no other code depends on the wording.
  */
 
-/** Frozen: released daemons match these strings. */
+/** Do not change these strings, because daemons of older releases match them. */
 const MOVED_AWAY = 'was migrated to another host, and not by Picket';
 const STILL_RUNS = 'it runs, and its last stop failed';
 
@@ -13,13 +14,13 @@ interface Facts {
   readonly stillRuns?: boolean | null;
 }
 
-/** Returns a reason from which a released coordinator can read the facts. */
+/** Returns a reason from which the coordinator of an older release can read the facts. */
 export function writeReason({ reason, movedAway, stillRuns }: Facts): string {
   if (stillRuns) return STILL_RUNS;
   return movedAway && !reason.includes(MOVED_AWAY) ? `${reason} (the guest ${MOVED_AWAY})` : reason;
 }
 
-/** Reads the facts from the fields, or from the reason if a released member sent the reply. */
+/** Reads the facts from the fields, or from the reason if a member with an older release sent the reply. */
 export function readFacts({ reason, movedAway, stillRuns }: Facts): { movedAway?: true; stillRuns?: true } {
   return {
     ...((movedAway || reason.includes(MOVED_AWAY)) && { movedAway: true }),

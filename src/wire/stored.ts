@@ -40,7 +40,7 @@ export function readStored(name: string, format: number, bytes: Uint8Array): Sto
   const match = first.startsWith(`${name} `) ? /^(\d{1,6})(?: |$)/.exec(first.slice(name.length + 1)) : null;
   if (Number(match?.[1] ?? 0) <= format) return { kind: 'damaged' };
   const writer = writerOf(text);
-  // This version never writes a newer format, so the number must be corrupt. If the writer is unknown, only the
+  // If this version wrote the file, the higher format number must be corrupt. If the writer is unknown, only the
   // checksum can distinguish a newer file from a corrupt one.
   if (writer === VERSION || (writer === undefined && !first.endsWith(` ${checksum(body)}`)))
     return { kind: 'damaged' };

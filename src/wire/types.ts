@@ -56,11 +56,11 @@ export interface NodeRecord {
   readonly predecessors?: readonly Incarnation[];
   /** When this standing began, in wall-clock ms. */
   readonly since: number;
-  /** A readable reason for this standing, such as "confirmed down by root". */
+  /** A readable reason for this state, such as "confirmed down by root". */
   readonly why: string;
   /** Fenced without a power reading, because its watchdog must have reset it or it had already stopped everything. */
   readonly byTime?: true;
-  /** For a member that was lost, its standing when it returned and the view that recorded that standing. */
+  /** For a member that has returned after being lost: its previous state, and the view that recorded that state. */
   readonly before?: {
     readonly standing: 'lost' | 'fenced';
     /** Wall-clock ms. */

@@ -7,7 +7,7 @@ export interface WitnessRequest {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sequence: number;
-  /** The witness's current name as 32 hex digits, or empty if unknown. */
+  /** The random name that the witness chose at startup, as 32 hex digits, or empty if unknown. */
   readonly witness: string;
   readonly vote: VoteWish | undefined;
 }

@@ -82,6 +82,6 @@ test('the diff contains only the changed lines', () => {
 
 test('a file without a version is not changed', () => {
   expect(addGuest('<cluster><rm/></cluster>', WEB)).toEqual({
-    problem: 'its <cluster> has no config_version="NUMBER"',
+    problem: 'the <cluster> element has no config_version="NUMBER"',
   });
 });

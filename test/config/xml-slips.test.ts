@@ -241,13 +241,13 @@ const CASES: readonly Case[] = [
   {
     title: 'a start tag instead of an end tag',
     text: '<a>\n<b>\n<c/>\n¦<b>\n</a>',
-    cause: '<b> is opened again inside the one on line 2',
+    cause: '<b> is opened again, but the <b> on line 2 is not closed',
     out: '</b>',
   },
   {
     title: 'a start tag instead of the last end tag',
     text: '<a>\n<c/>\n¦<a>\n',
-    cause: '<a> is opened again inside the one on line 1',
+    cause: '<a> is opened again, but the <a> on line 1 is not closed',
     out: '</a>',
   },
   {

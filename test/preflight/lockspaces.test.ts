@@ -78,7 +78,7 @@ test('a correctly configured host', async () => {
   expect(ran).toEqual(expect.arrayContaining([TUNE, EDIT, LVMCONFIG]));
 });
 
-const UNUSED = 'while picket and lvmlockd are running and its volumes are inactive on all nodes';
+const UNUSED = 'while picket and lvmlockd are running and the volumes of the group are inactive on all nodes';
 
 test.each<[string, PretendedHost, string]>([
   [
@@ -141,12 +141,12 @@ test.each<[string, PretendedHost, string]>([
         'corosync.service': 'loaded enabled inactive',
       },
     },
-    `warning: lvm "vg": this host starts dlm.service and corosync.service: dlm_controld controls the kernel's lock manager, so Picket cannot (systemctl disable dlm corosync, then reboot each node)`,
+    `warning: lvm "vg": this host starts dlm.service and corosync.service: dlm_controld controls the kernel's lock manager, so Picket cannot control it (systemctl disable dlm corosync, then reboot each node)`,
   ],
   [
     'corosync alone',
     unit('corosync', 'loaded enabled active'),
-    `warning: lvm "vg": this host starts corosync.service: software that uses it may also try to control the lock manager (systemctl disable corosync, then reboot each node)`,
+    `warning: lvm "vg": this host starts corosync.service: software that uses Corosync may also try to control the lock manager (systemctl disable corosync, then reboot each node)`,
   ],
 ])('%s', async (_, host, line) => expect((await check(host)).lines).toEqual([line]));
 

@@ -71,7 +71,7 @@ test.each([
   ],
   [
     '<script name="s" file="/etc/init.d/httpd"/>',
-    '[/etc/init.d/httpd] script "s": this host has no program /etc/init.d/httpd (most programs now run under systemd; use <systemd name="httpd"/>, also in place of a script ref="httpd")',
+    '[/etc/init.d/httpd] script "s": this host has no program /etc/init.d/httpd (most programs now run under systemd; use <systemd name="httpd"/> instead of this script and of any <script ref="httpd"/>)',
   ],
   [
     '<script name="s" file="/etc/picket/notes.txt"/>',

@@ -24,8 +24,8 @@ export type Promotion =
   | { readonly kind: 'no'; readonly why: string };
 
 /**
- * The state of a connection, with `Connecting` for one whose handshake can still end in a split brain. `replication`
- * holds the state of each volume that DRBD lists for the peer, and `volumes` is the number of local volumes.
+ * Returns the state of a connection, but `Connecting` as long as its handshake can still end in a split brain.
+ * `replication` holds the state of each volume that DRBD lists for the peer. `volumes` is the number of local volumes.
  *
  * DRBD 8.4, and DRBD 9 with an older peer, report Connected as soon as the sockets are open. They then compare one
  * volume at a time. A volume is `Off` until then, and the peer's role is Unknown until the first one is done. Each side

@@ -39,7 +39,7 @@ const ATTRIBUTES: Agent['attributes'] = [
 export function createDrbdAgent(): Agent {
   let watch: DrbdWatch | undefined;
 
-  /** The shared watch cannot be canceled, so starts and stops run their commands with their own tools. */
+  /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
   function watching(operation: Operation): DrbdWatch {
     const { PATH = '', LC_ALL = '' } = agentEnvironment(operation);
     const { ports, log } = operation;
@@ -47,7 +47,7 @@ export function createDrbdAgent(): Agent {
     return watch;
   }
 
-  /** A monitor that timed out would be treated as a failure, which would stop everything that uses the device. */
+  /** Returns a problem instead of timing out, because a monitor timeout would stop everything that uses the device. */
   async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['query']> {
     const { ports, timeout } = operation;
     const done = new AbortController();

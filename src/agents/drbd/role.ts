@@ -1,8 +1,8 @@
 /**
  * Promotes a DRBD resource for its service or for an incoming guest, and demotes it again.
  *
- * The promotion is simply attempted: a Secondary detects its peer's death up to 20 s late, but immediately when it is
- * promoted.
+ * The promotion is attempted even if the peer still appears to be Primary. A Secondary normally takes up to 20 s to
+ * detect its peer's death, but a promotion makes it check immediately.
  */
 import { type DrbdProblem, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { Operation, OperationResult } from '../agent.ts';
@@ -15,19 +15,19 @@ import type { DrbdWatch } from './watch.ts';
 
 /** How long a start waits for a transient condition. DRBD may detect a dead peer later than the cluster does. */
 const TRANSIENT_WAIT_MS: Millis = 15_000;
-/** udev, LVM and other tools open devices briefly. */
+/** How long to retry while the device is in use, because udev, LVM and other tools open devices briefly. */
 const HELD_MS: Millis = 10_000;
 const RETRY_MS: Millis = 300;
 /** Two hosts that boot together are connected within seconds. */
 const WAIT_CONNECT_MS: Millis = 5_000;
 /** Delay after a refused promotion, because each attempt makes DRBD call its handler several times. */
 const REFUSED_MS: Millis = 2_000;
-/** Another process that promoted the resource may be about to demote it, as `use-data` does. */
+/** How long a start waits if the resource is already Primary. Another process (`use-data`) may soon demote it. */
 const SETTLED_MS: Millis = 2_000;
 
-/** The configuration allows one Primary. */
+/** DRBD's refusal code if the configuration allows only one Primary. */
 const ONE_ALLOWED = -1;
-/** DRBD has just detected the peer's death and had it fenced. It refuses only this attempt. */
+/** DRBD's refusal code if it has just detected the peer's death and had it fenced. The next attempt can succeed. */
 const NOW_OUTDATED = -7;
 
 interface Obstacle {
@@ -130,7 +130,8 @@ export async function demote(operation: Operation): Promise<OperationResult> {
   const retryLimit = Math.min(HELD_MS, operation.timeout / 2);
   for (;;) {
     const failure = await tools.demote(name);
-    // A hung demotion may be queued behind a promotion that waits for the handler, so Secondary proves nothing.
+    // A hung demotion may be queued behind a promotion that waits for the fence-peer handler. In that case, the
+    // current role Secondary does not prove that the demotion is done.
     if (failure === undefined || (failure.unfinished !== true && (await isUnused(tools, name)))) {
       // A migration may have allowed two Primaries. If this call fails, the next `adjust` resets the option.
       if (!isShared(operation)) await tools.allowTwoPrimaries(name, false);
@@ -163,8 +164,9 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
 }
 
 /**
- * Whether picketd has already notified the handler that the peer is off, so that no wait is needed. The marker starts
- * with its expiry as an uptime, because a killed daemon leaves it behind and `picket test` runs without a daemon.
+ * Whether picketd has already confirmed the peer off for the fence-peer handler, so that no wait is needed. The marker
+ * file starts with the uptime at which it expires. It must expire, because a killed daemon leaves the file behind and
+ * `picket test` runs without a daemon.
  */
 async function isKnownOff({ ports, runDirectory }: Operation, name: string): Promise<boolean> {
   const first = async (path: string): Promise<number> =>

@@ -27,7 +27,10 @@ type ResourceDraft = Draft<Omit<DrbdResource, 'disks' | 'connections'>> & {
   readonly connections: ConnectionDraft[];
 };
 
-/** `replication:Off` is never printed. Such a volume is omitted, or shows a disk state that outlasts a connection. */
+/**
+ * Peer disk states that DRBD remembers from an earlier connection. `replication:Off` is never printed, so a volume in
+ * that state is either omitted or shown with one of these.
+ */
 const REMEMBERED: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent', 'DUnknown']);
 
 /**

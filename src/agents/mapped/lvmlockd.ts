@@ -57,7 +57,7 @@ async function enableLocking(operation: Operation): Promise<string | undefined> 
   return `cannot enable locking for volume group "${group}": ${why}. Deactivate its volumes on all hosts with vgchange --activate n ${group}`;
 }
 
-/** lvmlockd retains the global lockspace, and a node with a lockspace cannot leave the cluster. */
+/** Releases the global lockspace if it is the last one. lvmlockd would keep it, and the node could then not leave. */
 async function end(operation: Operation): Promise<OperationResult> {
   const { ports } = operation;
   const left = (await ports.files.list(LOCKSPACES).catch(() => [])).filter((name) => name.startsWith('lvm_'));

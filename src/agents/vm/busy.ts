@@ -1,4 +1,4 @@
-/** Detects a libvirt job on a guest. Most requests wait for the job, so a timeout does not mean that QEMU is hung. */
+/** Detects a libvirt job on a guest. Most requests wait for such a job, so their timeout does not mean QEMU is hung. */
 
 import { isIncoming } from '#src/libvirt/refusal.ts';
 import type { Guest } from './guest.ts';

@@ -75,8 +75,8 @@ export async function connectionOf({ resource, ports }: Operation): Promise<stri
 }
 
 /**
- * A guest that has arrived and was not accepted is only a copy. Its memory may be older than its disks, because the
- * source may have continued to run, so nothing may resume it.
+ * Marks a guest as a `copy` if it has arrived by migration but the coordinator has not accepted it yet. It must not be
+ * resumed: the source may have kept running, so its memory may be older than its disks.
  */
 async function markUnaccepted(operation: Operation, observation: Observation): Promise<Observation> {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return observation;

@@ -1,7 +1,7 @@
 /**
- * This host's role in a guest's migration. libvirt reports a copy that has arrived and never run as "paused (user)",
- * exactly like a guest that an operator paused, so only this note can distinguish them. It outlives the daemon, but not
- * a boot.
+ * A note on disk that records this host's role in a guest's migration. libvirt reports a guest that has arrived but
+ * never run as "paused (user)", exactly like a guest that an operator paused, so only this note can distinguish them.
+ * The note survives a daemon restart, but not a reboot.
  */
 import type { Handover, Operation } from '../agent.ts';
 import { instanceName } from '../instance.ts';

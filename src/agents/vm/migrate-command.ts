@@ -33,8 +33,9 @@ export function routesTo(
 }
 
 /**
- * A post-copy migration cannot arrive paused. It is safe once it has switched, because libvirt never resumes the source
- * after that. This bandwidth, in MiB/s, keeps it from completing before the switch.
+ * The bandwidth limit in MiB/s before the switch to post-copy. A post-copy migration cannot make the guest arrive
+ * paused, so it is safe only after the switch, when libvirt no longer resumes the source. The low limit keeps the
+ * migration from completing before then.
  */
 const BEFORE_SWITCH = '1';
 

@@ -59,8 +59,8 @@ export async function migrateGuest(
 }
 
 /**
- * Tries the routes in turn. libvirt refuses post-copy for a guest that is to arrive paused, so post-copy is a second
- * attempt.
+ * Tries the routes in turn. The first attempt never uses post-copy, because libvirt refuses post-copy for a guest that
+ * is to arrive paused. If configured, post-copy is used in a second attempt when the first one is too slow.
  */
 async function transfer(
   guest: Guest,
@@ -113,8 +113,8 @@ async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
 }
 
 /**
- * Resumes the guest through the target's libvirt, while the cluster has members of a release that cannot do so on
- * request. The guest must be off on this host. Returns the reason if the target is unreachable.
+ * Resumes the guest through the target's libvirt. This is needed while any member runs an older release that cannot
+ * resume a guest on request. The guest must be off on this host. Returns the reason if the target is unreachable.
  */
 export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
   const { driver, operation } = guest;
@@ -130,9 +130,9 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
 }
 
 /**
- * Destroys the paused copy that a failed migration left on the target, while the cluster has members of an earlier
- * release. The target would report that copy as a running guest. The guest must be on this host, and no migration may
- * be in progress.
+ * Destroys the paused copy that a failed migration left on the target. This is needed while any member runs an older
+ * release, because the target would report that copy as a running guest. The guest must be on this host, and no
+ * migration may be in progress.
  */
 export async function discardOnTarget(guest: Guest, target: MigrationTarget): Promise<void> {
   const { driver, operation, name } = guest;

@@ -63,8 +63,8 @@ export async function monitorGuest(
 }
 
 /**
- * Adds the proof that a migration from this host succeeded. A guest that is off for any other reason may have run
- * since.
+ * If the guest left this host by a successful migration, adds proof of that (`handover`) to the result. A guest that is
+ * off for any other reason gets no proof, because it may have run here after the target received its copy.
  */
 async function withHandover(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
   const { coordinatorResumes, leftFor } = guest.operation;
@@ -72,13 +72,14 @@ async function withHandover(guest: Guest, result: MonitorResult): Promise<Monito
   const source = note?.role === 'source' ? note : undefined;
   if (!result.migrated && !source?.gone) return result;
   if (source !== undefined && coordinatorResumes) return { ...result, handover: source.guest };
-  // Earlier releases leave no note. Their guests arrive paused only under Xen, which cannot migrate a paused guest.
+  // Older releases write no note. With them, a guest arrives paused only under Xen, and it was running before,
+  // because Xen cannot migrate a paused guest.
   const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
   const why = isWaiting && leftFor !== undefined ? await resumeOnTarget(guest, leftFor) : undefined;
   return why === undefined ? result : { status: 'unknown', reason: why };
 }
 
-/** The guest is on this host to stay, so any migration of it is over. */
+/** Cleans up after any earlier migration, once the guest is known to stay on this host. */
 async function endHandover(guest: Guest): Promise<void> {
   const { operation } = guest;
   const { coordinatorResumes, leftFor } = operation;

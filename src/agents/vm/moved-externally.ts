@@ -7,7 +7,7 @@ import { instanceName } from '../instance.ts';
 import { kindOf } from './domain-state.ts';
 import type { Observation } from './guest.ts';
 
-/** Contains the frozen phrase from wire/released-phrases.ts, which would otherwise be appended. */
+/** Contains the exact phrase from wire/released-phrases.ts, because that module would otherwise append it. */
 export const MOVED_EXTERNALLY =
   'the guest was migrated to another host, and not by Picket, so it may be running there. Migrate it back with virsh migrate, or stop it on that host';
 
@@ -58,7 +58,8 @@ export function createResidents(): Residents {
       if (result.status === 'running') await note(operation);
       if (result.status !== 'not-running') return result;
       const isMoved = result.migrated === true && (await has(operation));
-      // The guest moved while no daemon was running. The next monitor detects that, as the previous daemon would have.
+      // The guest moved while no daemon was running. Report it as running, so that the next monitor detects the move
+      // just as the previous daemon would have.
       if (isMoved && operation.unseen === true) return { status: 'running', reason: '' };
       // Other probes only report what is on this host.
       if (operation.probe === true) return result;

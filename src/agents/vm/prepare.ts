@@ -25,7 +25,8 @@ export async function prepareGuest(operation: Operation): Promise<OperationResul
   const guest = await openGuest(operation);
   const why = (await removeLeftovers(guest)) ?? (await lacksMemory(guest));
   if (why !== undefined) return failed(why);
-  // A source of an earlier release never confirms a handover, so a guest that an operator paused would be destroyed.
+  // A source with an older release never confirms a handover. With a note, a guest that an operator had paused would
+  // then be mistaken for a leftover copy and destroyed.
   await (operation.coordinatorResumes
     ? writeHandoverNote(operation, { role: 'target' })
     : removeHandoverNote(operation));

@@ -54,8 +54,8 @@ async function allQemus(files: Proc): Promise<Qemus> {
 
 /** Only for qemu:///system. Proves that no QEMU exists by reading every process on the host in turn. */
 export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
-  // When libvirt is unresponsive, the host is busy and all guests are checked concurrently. The slow scan would time
-  // out.
+  // Try the shared scan first. When libvirt is unresponsive, the host is busy and all guests are checked concurrently,
+  // so the slow scan below could time out.
   const living = await livingQemu(files, name);
   if (living !== undefined) return { kind: 'lives', pid: living };
   let pids: readonly string[];

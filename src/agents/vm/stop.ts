@@ -22,7 +22,7 @@ const POLL_MS: Millis = 1_000;
 /** Longer than libvirt's 30 s timeout for acquiring a guest's job lock. */
 const JOB_LOCK_MS: Millis = 35_000;
 
-/** Guests miss the first press while they boot. */
+/** The interval between power button presses. They are repeated because a guest ignores them while it boots. */
 const PRESS_AGAIN_MS: Millis = 5_000;
 /** QEMU handles a button press immediately unless it is hung. */
 const PRESS_MS: Millis = 20_000;
@@ -79,7 +79,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
           Math.max(timeBeforeDestroy(guest) - settings.shutdownTimeout, guest.left() / 3),
         );
       unanswered = typeof end === 'object' ? unanswered + 1 : 0;
-      // Two failures while libvirt itself responds mean that an unanswered QEMU request is blocking this one.
+      // If this fails twice while libvirt itself responds, an unanswered QEMU request is blocking it, so stop retrying.
       if (unanswered < 2) continue;
     }
     const orderly = (kind === 'running' && ready) || kind === 'passing';
@@ -95,8 +95,8 @@ function timeBeforeDestroy(guest: Guest): Millis {
 }
 
 /**
- * Whether a guest that is off may still start. libvirt keeps an abandoned start request queued invisibly behind other
- * jobs. A power button press waits in the same queue, so nothing is left ahead of the second press.
+ * Whether a guest that is off may still start. libvirt may have queued an abandoned start request behind other jobs,
+ * where it is not visible. A power button press waits in the same queue, so after two presses no such request is left.
  */
 async function mayBegin(guest: Guest, observation: Observation): Promise<boolean> {
   if (observation.kind !== 'known') return false;

@@ -86,7 +86,8 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
     if (action === 'pause') {
       const isIdle =
         answer.kind === 'done' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
-      // A suspend that timed out may have taken effect, and a reported failure gets the other copy paused too.
+      // A suspend that timed out may still have taken effect. Check, because after a reported failure the other copy
+      // of the guest would be paused too.
       return isIdle || isPaused(await guest.observe()) ? { ok: true } : failed(answer.message);
     }
     if (answer.kind !== 'done') return failed(answer.message);
@@ -95,7 +96,7 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
   return { ok: true };
 }
 
-/** libvirt ends the other kinds of pause automatically. */
+/** Whether the guest stays paused until it is resumed. libvirt ends the other kinds of pause automatically. */
 function isPaused(observation: Observation): boolean {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return false;
   return hasIoError(observation) || ['suspended', 'held'].includes(kindOf(observation.domain));

@@ -26,7 +26,7 @@ export function metric<Name extends MetricName>(
   return { name: `picket_${name}`, help, type, samples };
 }
 
-/** Needed when the metrics are read from a file. Prometheus detects a failed scrape on its own. */
+/** The `up` metric is needed when the metrics are read from a file. Prometheus detects a failed scrape itself. */
 export function up(isUp: boolean): Metric {
   return metric('up', [{ value: isUp }]);
 }

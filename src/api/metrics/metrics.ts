@@ -17,7 +17,7 @@ interface EventTally {
   metrics(): readonly Metric[];
 }
 
-/** All readers of one source share a tally, because a counter must never decrease. */
+/** All readers of one source share the event counts, because a counter must never decrease. */
 const tallies = new WeakMap<Reading, EventTally>();
 
 export async function renderMetrics(control: Reading): Promise<string> {
@@ -30,7 +30,7 @@ export async function renderMetrics(control: Reading): Promise<string> {
 }
 
 function createEventTally(): EventTally {
-  // Every series starts at 0, because Prometheus misses the first increase of a series that appears with it.
+  // Every series starts at 0, because Prometheus would miss the first increase of a series that first appears as 1.
   const counts = new Map(EVENT_NAMES.map((name) => [name, 0]));
   let last = 0;
 

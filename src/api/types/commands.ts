@@ -1,4 +1,4 @@
-/** Operator commands and their results. The `...Fields` constants are request fields of the table in operations.ts. */
+/** Operator commands and their results. The `...Fields` constants define the request fields used in operations.ts. */
 
 import * as v from 'valibot';
 import { AREAS } from '#src/conditions/types.ts';
@@ -226,9 +226,9 @@ export const ConfigDiff = object({
   others: list(text(), 'Changes outside the services, one line each'),
 });
 
-/** A peer as the environment of DRBD's handler identifies it. */
+/** The identity of a peer, taken from the environment of DRBD's handler. */
 export interface DrbdPeerHints {
-  /** Host names from DRBD's configuration; those of all peers if DRBD does not identify one. */
+  /** Host names from DRBD's configuration. If DRBD does not identify one peer, the names of all peers. */
   readonly names: readonly string[];
   /** The peer's replication address; empty if unknown. */
   readonly address: string;

@@ -1,4 +1,4 @@
-/** Result codes of commands. They are the codes of rgmanager's clusvcadm, where it has them. */
+/** Result codes of commands. Where possible, they are the same as those of rgmanager's clusvcadm. */
 import { type Infer, oneOf } from './schema.ts';
 
 export type ResultCode = Infer<typeof ResultCode>;

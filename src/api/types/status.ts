@@ -121,7 +121,7 @@ export const TimingStatus = object({
   ),
 });
 
-/** A reboot or a required reset. It lasts until the node is back in a new boot, or until `picket online`. */
+/** A pending reboot or required reset. It lasts until the node rejoins after booting, or until `picket online`. */
 export type RebootStatus = Infer<typeof RebootStatus>;
 export const RebootStatus = object({
   ...directive,

@@ -26,7 +26,7 @@ const AGENT_DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 export interface CheckedFile {
   readonly path: string;
   readonly text: string;
-  /** `read` is the parsed configuration. `config` is the same value, but only if there are no errors. */
+  /** `read` is the parsed configuration. `config` is the same value, but is undefined if any check found an error. */
   readonly read: ClusterConfig | undefined;
   readonly config: ClusterConfig | undefined;
   readonly problems: readonly ConfigProblem[];
@@ -36,7 +36,9 @@ export interface CheckedFile {
   readonly node: string | undefined;
 }
 
-/** Checks a file (by default this host's) and its prerequisites on this host. Throws CliError if it is missing. */
+/**
+ * Checks a file (by default this host's) and its prerequisites on this host. Throws CliError if the file is missing.
+ */
 export async function checkFile(files: Files, file?: string): Promise<CheckedFile> {
   const { path, text, mode } = await find(files, file === undefined ? USUAL_FILES : [file]);
   const { config: read, problems: found, fencePlaces, root } = loadShown(text, path, agents, undefined, true);

@@ -5,7 +5,7 @@ export interface ClustatView {
   readonly cluster: string;
   readonly generation: number;
   readonly quorate: boolean;
-  /** Whether this node has a view. Without one, the service table is omitted. */
+  /** Whether this node has joined a membership view. If it has not, the service table is omitted. */
   readonly manages: boolean;
   /** Sorted by id. */
   readonly members: readonly ClustatMember[];
@@ -28,7 +28,7 @@ export interface ClustatService {
   readonly state: number;
   readonly stateText: string;
   readonly frozen: boolean;
-  /** Whether a part of the service is down while it runs. */
+  /** Whether the service is running with some of its resources down. */
   readonly partial: boolean;
   /** `none` if the service has no owner. */
   readonly owner: string;
@@ -112,7 +112,10 @@ export function memberExit(view: ClustatView, name: string): number {
   return member.online ? 0 : 1;
 }
 
-/** Exit code for -s: 0 if starting, started, migrating or stopping, else the state's number; 255 if not found. */
+/**
+ * clustat's exit code for -s: 0 if the service is starting, started, migrating or stopping, 255 if it does not exist,
+ * and otherwise rgmanager's number for its state.
+ */
 export function serviceExit(view: ClustatView, name: string): number {
   const found = view.manages ? view.services.find((each) => each.name === name) : undefined;
   if (found === undefined) return 255;

@@ -147,7 +147,7 @@ function memberOf({ members }: ClustatView, wanted: string | undefined): string 
   return wanted === undefined ? undefined : (findNode(members, wanted)?.name ?? wanted);
 }
 
-/** The member's exit code takes precedence. The service's is used only if the member is online. */
+/** The exit code for -m takes precedence. The exit code for -s is used only if the member is online. */
 function exitOf(view: ClustatView, { member, service }: Options): number {
   const ofMember = member === undefined ? 0 : memberExit(view, member);
   if (ofMember !== 0 || service === undefined) return ofMember;

@@ -159,7 +159,7 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   return 0;
 }
 
-/** Finishes an act. On a terminal, it pauses to give the user time to read. */
+/** Finishes one part of the demo. On a terminal, it pauses to give the user time to read. */
 async function closeAct({ clock, observer, printer }: Stage): Promise<void> {
   await printer.close();
   if (process.stdout.isTTY) await pause(clock, READING_MS, observer.closed);

@@ -1,7 +1,7 @@
 /**
  * `picket-drbd-fence-peer`: DRBD's fence-peer handler. If picketd confirms that the peer is off, it prints `fenced` and
- * exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts success to DRBD's code 7, because a crashing
- * runtime has its own exit codes, including 5 and 7, which must never reach DRBD.
+ * exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts 0 to DRBD's exit code 7. This program does not
+ * use DRBD's codes directly, because Node.js itself can exit with 5 or 7 when it crashes, and DRBD would act on that.
  */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';

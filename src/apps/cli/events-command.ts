@@ -45,7 +45,7 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
 async function lastFailover(client: ControlClient): Promise<string> {
   const events = await client.events(0);
   // Service events are ignored because a service may start long after the next failover has begun.
-  // A node that an operator confirmed down before it was lost has only a node.fenced event.
+  // If an operator confirmed a node down before it was declared lost, there is only a node.fenced event.
   const last = events.findLast(
     ({ name, failover }) => failover !== undefined && /^(node\.(lost|fenced)|fence\.started)$/.test(name),
   );
@@ -53,7 +53,7 @@ async function lastFailover(client: ControlClient): Promise<string> {
   return last.failover;
 }
 
-/** A lost node has no record of its own failover, so the message names a node that does. */
+/** A node that was fenced has no record of its own failover, so the message suggests a node that has one. */
 async function whereToAsk(client: ControlClient): Promise<string> {
   const { node, fences } = await client.status();
   const seenBy = fences.find(({ by }) => by !== node)?.by;

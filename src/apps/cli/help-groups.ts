@@ -1,7 +1,7 @@
 /** Organizes `picket --help` by task, and explains the differences between similar commands. */
 import type { Command } from 'commander';
 
-/** Of several similar commands, one is listed under its task and the others are listed as specialized commands. */
+/** Where several commands are similar, the main one is listed under its task and the rest as specialized commands. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Get started': ['demo', 'init'],
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],

@@ -51,8 +51,8 @@ interface NewFile {
 
 /**
  * Returns exit code 0 after writing a valid cluster.xml (to standard output without --output). Otherwise it writes
- * nothing and returns 1. Existing files are never overwritten. Keys and passwords are never printed, except for the
- * kind of password that can only be stored in cluster.xml.
+ * nothing and returns 1. Existing files are never overwritten. Keys and passwords are never printed, unless a password
+ * cannot be stored in a separate file and is therefore part of cluster.xml.
  */
 export async function importCommand(options: ImportCommandOptions): Promise<number> {
   const files = createFiles();

@@ -23,7 +23,7 @@ export async function withCause(error: unknown): Promise<unknown> {
 async function withObstacle(error: ControlError): Promise<ControlError> {
   const { findWithoutDaemon } = await import('./doctor/without-daemon.ts');
   const findings = await findWithoutDaemon(error, createClock().wall());
-  // Findings after the daemon's own finding do not prevent it from starting.
+  // Only the findings that are listed before the one about the daemon prevent it from starting.
   const before = findings.slice(
     0,
     findings.findIndex(({ area }) => area === 'daemon'),
@@ -36,7 +36,7 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
     return withFullDisk(error, (await hostHere(createFiles())).disk);
   }
   const fix = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
-  // Copying the key is the second of two alternatives in the text, and not the only fix.
+  // If the fix is to copy the key, the text already ends with "copy it from NODE", so the command continues it.
   const lead = first.steps[0]?.command[0] === 'scp' ? ' with' : '. To fix this, run';
   const message = `picketd is not running on this host and cannot start: ${first.text}${lead}: ${fix}. For details, see journalctl -u picket`;
   return new ControlError(error.kind, message, error.problem, error.code);

@@ -37,7 +37,10 @@ interface RebootReport extends CommandResult {
 const WAIT_MS: Millis = 30 * 60_000;
 const POLL_MS: Millis = 1_000;
 
-/** Returns exit code 0 once the node has rejoined, or once the reboot has begun with --no-wait or for this node. */
+/**
+ * Returns exit code 0 once the node has rejoined. With --no-wait, or if the local node is rebooted, it returns 0 as
+ * soon as the reboot has begun.
+ */
 export async function rebootCommand(
   client: ControlClient,
   wanted: string,

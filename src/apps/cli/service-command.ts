@@ -26,7 +26,8 @@ export async function moveCommand(
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
   const verb = found?.hasGuest || service.startsWith('vm:') ? 'migrate' : 'relocate';
-  // A daemon that reports no conditions also lacks `hasGuest`, and a relocation would shut the guest down.
+  // An old daemon reports neither `conditions` nor `hasGuest`. The service may then contain a guest, which a
+  // relocation would shut down.
   if (verb === 'relocate' && found !== undefined && conditions === undefined)
     throw new CliError(
       `the running picketd is too old to report whether ${service} contains a guest. Use picket migrate for a guest, or picket relocate`,
@@ -65,7 +66,7 @@ export async function serviceCommand(
 function execute(client: ControlClient, command: ServiceCommand, isSilent: boolean): Promise<CommandResult> {
   let hasMoved = false;
   const concerns = ({ service, name }: ClusterEvent): boolean => {
-    // After a migration, the cleanup on the source is hidden because it reads as if the guest had stopped.
+    // Events after a migration are hidden, because the cleanup on the source would suggest that the guest has stopped.
     if (service !== command.service || hasMoved) return false;
     hasMoved = command.verb === 'migrate' && name === 'service.started';
     return true;

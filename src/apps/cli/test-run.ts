@@ -34,7 +34,10 @@ export interface TestRunOptions {
 
 export const RUN_DIRECTORY = '/run/picket';
 
-/** Defaults to the active version. Returns exit code 0 on success, which for `status` means that everything runs. */
+/**
+ * Uses the active cluster.xml if no file is given. Returns exit code 0 on success, which for `status` means that all
+ * resources are running.
+ */
 export async function testRun(
   op: TestOperation,
   given: string | undefined,

@@ -9,7 +9,7 @@ import { errorMessage } from '#src/host/ports.ts';
 import { type ForHost, type HostText, questionsFor } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';
 
-/** The maximum length that the main thread parses, which takes a few tens of milliseconds. */
+/** A file up to this length is parsed on the main thread, which takes a few tens of milliseconds at most. */
 const SHORT = 64 * 1024;
 
 export function parse(text: string, name: string): Promise<ReadFile> {

@@ -22,7 +22,7 @@ export function createHostCheck(
   ports: Pick<Host, 'clock' | 'commands' | 'files'>,
   { node, runDirectory, path }: HostCheckOptions,
 ): HostCheck {
-  /** Checks the permissions of this host's own file, which will contain the same secrets as the text. */
+  /** Checks the permissions of this host's cluster.xml, which will contain the new version's secrets. */
   async function ownFile(): Promise<readonly ConfigProblem[]> {
     const found = await ports.files.stat(path).catch(() => undefined);
     const exposed = exposure(path, found?.mode ?? 0);

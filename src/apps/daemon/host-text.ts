@@ -13,7 +13,7 @@ export interface HostText {
   readonly node: string;
 }
 
-/** The checks to run, or only the problems if the file does not allow any checks. */
+/** The checks to run, or only a list of problems if the file is invalid or does not list this host. */
 export type ForHost = HostQuestions | { readonly problems: readonly ConfigProblem[] };
 
 export function questionsFor({ text, name, node }: HostText): ForHost {

@@ -71,7 +71,7 @@ async function terminate(): Promise<void> {
     if (job !== undefined && job !== 'stop' && job !== 'restart') fail([CUT_SHORT], 1);
     busy = false;
   }
-  // Services that are already running must be adopted before they can move, so this is called again once startup
+  // The daemon must adopt the running services before it can move them, so this function is called again once startup
   // has finished.
   if (daemon === undefined) return;
   busy = true;
@@ -84,7 +84,7 @@ async function terminate(): Promise<void> {
 
 /** `picket restart-daemon`. The process re-executes itself, so no supervisor is required. */
 async function restart(): Promise<void> {
-  // A daemon that is still waiting to leave may restart, because the pending SIGTERM is passed on.
+  // A daemon that is still waiting to leave the cluster may restart, because the new process inherits the SIGTERM.
   if (daemon === undefined || (busy && !terminated)) return;
   busy = true;
   await daemon.restart();

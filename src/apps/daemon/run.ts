@@ -143,7 +143,7 @@ export async function runDaemon(
   });
   const metrics = readMetricsAddress(options.metrics);
   if (typeof metrics === 'string') {
-    // This must not prevent the daemon from starting, or its node would be fenced.
+    // A bad metrics address must not prevent the daemon from starting, or its node would be fenced.
     node.warn('metrics', condition('metrics.bad-address', { cause: metrics }));
     log.error({}, metrics);
   }
@@ -170,7 +170,7 @@ export async function runDaemon(
     async restart() {
       log.info({ node: self.name }, 'restarting; the services keep running and the other nodes wait');
       await node.restarting();
-      // A fence agent that cannot be killed must not delay the restart until the peers stop waiting.
+      // The cleanup has a time limit, so that an unkillable fence agent cannot make the peers give up on this node.
       await Promise.race([end(), pause(clock, END_MS)]);
       log.info({ node: self.name }, 'picketd is exiting for a restart');
     },
@@ -211,7 +211,7 @@ export async function runDaemon(
   };
 }
 
-/** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the ballast file. */
+/** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the file that reserves disk space. */
 function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirectory: DurableDirectory): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {

@@ -1,7 +1,7 @@
 /**
- * Serves status.sock from a separate thread, because every local user can connect to it. Whatever clients send, the
- * heartbeat thread only has to produce one response at a time. If the load crashes the worker thread, a new one is
- * started.
+ * Serves status.sock from a separate thread, because every local user can connect to it. However many requests arrive,
+ * the main thread, which sends the heartbeats, only has to produce one response at a time. If the load crashes the
+ * worker thread, a new one is started.
  */
 import { Worker } from 'node:worker_threads';
 import type { ReadControl } from '#src/api/operations.ts';

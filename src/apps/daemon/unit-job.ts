@@ -1,4 +1,4 @@
-/** Queries systemd's job for this daemon. During a restart, the services keep running and the peers wait. */
+/** Asks systemd whether it is stopping or restarting this daemon. During a restart, the services keep running. */
 import type { Commands, Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from './usual-path.ts';
 

@@ -12,7 +12,10 @@ export interface TimedFiles {
 const KEPT: Millis = 3_600_000;
 
 export function timedFiles(files: Files, clock: Pick<Clock, 'now' | 'wall'>): TimedFiles {
-  /** Slowest first, in chronological order. A write that is followed by a slower one can never be the maximum. */
+  /**
+   * The writes that are or may become the slowest of the last hour, oldest and slowest first. A write is dropped as
+   * soon as a slower one follows it.
+   */
   let longest: readonly (SlowWrite & { readonly ended: Millis })[] = [];
   const open = new Set<Millis>();
 

@@ -42,7 +42,7 @@ const PRINTABLE = /^[\x20-\x7e\r\n\t]+$/;
 const MAYBE = /pass|pwd|psk|secret|token|community|credential|auth|cookie|key|_pw|fence_|@/i;
 /** Matches `"password":"x"`, also in nested JSON, where each quote has the same number of backslashes. */
 const FIELD = /(?<![\w.-])([\w.-]+)(\\*")\s*:\s*\2/g;
-/** Matches `Password: x`. A plain word followed by more text is a sentence, as in `wrong password: check the device`. */
+/** Matches `Password: x`. Sentences such as `wrong password: check the device` match too, but are not masked. */
 const LABELED = /(?<![\w.-])([\w.-]+)(\s*:\s+)([^\s"',;]+)(?=(.*))/g;
 const HEADER =
   /\b((?:proxy-)?authorization["']?\s*[:=]\s*["']?\w+\s+|(?:set-)?cookie["']?\s*[:=]\s*["']?)[^\s"']+/gi;

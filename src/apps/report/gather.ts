@@ -80,7 +80,7 @@ async function statusFiles(
   }
 }
 
-/** Omits the files that exceed the size limit. The logs come last, so they are omitted first. */
+/** Drops files once the total exceeds the size limit. The logs come last, so they are dropped first. */
 function bounded(found: readonly ReportFile[], gaps: readonly Gap[]): Pick<HostPart, 'files' | 'gaps'> {
   let size = 0;
   const files = found.filter(({ text }) => {

@@ -104,7 +104,7 @@ interface Lines {
   readonly warning: string | undefined;
 }
 
-/** Commands.run keeps 256 KiB, which is too little for a journal. */
+/** Streams the program's output and keeps the newest lines. Commands.run keeps only 256 KiB, which is too little. */
 function newestLines(
   { clock, commands }: ToolPorts,
   program: Parameters<Commands['follow']>[0],

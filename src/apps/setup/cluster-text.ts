@@ -14,7 +14,7 @@ export interface ClusterAnswers {
   readonly ping: string | undefined;
   /** A host outside the cluster that runs picket-witness. */
   readonly witness: string | undefined;
-  /** Whether a node without a fence device is treated as off once its watchdog must have reset it. */
+  /** Whether nodes without a fence device use watchdog self-fencing. */
   readonly watchdog: boolean;
 }
 
@@ -58,7 +58,7 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
     ...(watchdog ? [one('watchdog', { timeout: '10s' })] : []),
-    // By default, one of two nodes keeps its services without quorum. Watchdog fencing requires that they stop.
+    // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.
     ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
     {
       name: 'clusternodes',

@@ -50,7 +50,10 @@ export interface PlacedHost {
   readonly inventory: Pick<HostInventory, 'interfaces'> | undefined;
 }
 
-/** The specified heartbeat networks, completed from the hosts' addresses, or else all shared networks. */
+/**
+ * Returns the networks of the addresses that the user specified, and looks up the other hosts' addresses on them. If no
+ * addresses were specified, it returns all shared networks.
+ */
 export function heartbeatNetworks(
   hosts: readonly PlacedHost[],
 ): readonly SharedNetwork[] | { readonly problem: string } {

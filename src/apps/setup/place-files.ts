@@ -12,7 +12,7 @@ export interface HostFile {
   readonly instead?: string;
 }
 
-/** `left` means that the file was not written because a different file on that host has conflicting content. */
+/** `other`: the host has this file with different content. `left`: not written, because another file is `other`. */
 export type Placed = 'written' | 'same' | 'other' | 'left';
 
 const WITHIN: Millis = 60_000;
@@ -32,7 +32,7 @@ export async function placeFiles(
   return new Map([...placed].map(([, how, path = '']) => [path, how as Placed]));
 }
 
-/** Reads those of the files that exist on the host, in the given order. Rejects with HostError. */
+/** Reads the files from the host in the given order, skipping any that do not exist. Rejects with HostError. */
 export async function fetchFiles(shell: Shell, paths: readonly string[]): Promise<readonly HostFile[]> {
   const each = paths
     .map(quoted)

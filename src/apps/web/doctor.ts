@@ -1,5 +1,6 @@
 /**
- * `picket doctor` for the page: all findings, and each node's DRBD state. It loads all nodes, so it runs on request.
+ * `picket doctor` for the page: all findings, and each node's DRBD state. The checks put load on every node, so they
+ * run only on request.
  */
 
 import type { ControlClient } from '#src/api/client.ts';

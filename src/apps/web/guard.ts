@@ -1,6 +1,6 @@
 /**
- * Rejects requests from other sites, which any open page can make a browser send. The Host header must name this server
- * (to prevent DNS rebinding), and a request from a page must have this server's origin.
+ * Rejects cross-site requests, which any page that is open in the browser can send. The Host header must name this
+ * server (to prevent DNS rebinding), and a request from a page must have this server's origin.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 

@@ -1,7 +1,7 @@
 /**
- * Polls picketd on behalf of all browsers, and only while at least one is connected: immediately after an event, and
- * periodically otherwise. The daemon has a single reader regardless of the number of browsers, and serves it from the
- * status socket, off the heartbeat thread.
+ * Polls picketd on behalf of all browsers, and only while at least one is connected. It polls immediately after an
+ * event, and periodically otherwise. The daemon therefore has a single client regardless of the number of browsers, and
+ * that client uses the status socket, which the heartbeat thread does not serve.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
@@ -32,7 +32,7 @@ const QUIET: Millis = 5_000;
 const BUSY: Millis = 1_000;
 /** Delay after an event, to batch related events such as the starts of thirty guests. */
 const BATCH_DELAY: Millis = 200;
-/** A daemon that responds slowly is polled less often. */
+/** The pause between polls is at least this multiple of the last response time, to spare a slow daemon. */
 const SLOWER = 5;
 /** The number of events that a node retains. */
 const KEPT = 3_000;

@@ -12,7 +12,7 @@ export interface BootNotes<T extends { readonly boot: string }> {
 
 const FORMAT = 1;
 
-/** Format of a note; absent in notes of the first release. */
+/** The format version of a note. Notes written by the first release have none. */
 interface Formatted {
   readonly format?: number;
 }

@@ -39,7 +39,10 @@ export interface ClusterRpc {
   ask(to: Member, question: MemberQuestion, argument: object, timeout: Millis): Promise<unknown>;
   /** Sends a configuration request to another member. Resolves with an Error if there is no reply. Never rejects. */
   configure(to: Member, step: string, argument: object, timeout: Millis): Promise<unknown>;
-  /** As coordinator, gets the ms since `member` last answered `node`, or undefined if not reported. Never rejects. */
+  /**
+   * As coordinator, asks `member` how many ms ago it last acknowledged a heartbeat from `node`. Resolves with undefined
+   * if the member does not report it. Never rejects.
+   */
   echoAge(view: View, member: Member, node: NodeId): Promise<Millis | undefined>;
   /** Handles a request from a member. Never rejects. */
   handle(from: Member, request: Request): Promise<Reply>;

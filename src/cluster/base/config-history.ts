@@ -1,5 +1,6 @@
 /**
- * config/history.json records who applied each version. The first release expects an array, so [0] holds the format.
+ * config/history.json records who applied each cluster.xml version. The first release expects the file to be an array,
+ * so the format version is stored in the first entry.
  */
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';

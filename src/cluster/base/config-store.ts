@@ -1,6 +1,6 @@
 /**
- * Persistent store of the cluster.xml versions that this node has seen: the text of each, and who applied it, when and
- * why. A text is on disk before this node acknowledges it.
+ * Persistent store of the cluster.xml versions that this node has seen. It holds the content of each version, and who
+ * applied it, when and why. This node acknowledges a version only after writing it to disk.
  */
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -16,7 +16,9 @@ export interface ConfigStore {
   get(digest: string): Promise<string | undefined>;
   /** Path of the file that `put` writes. */
   pathOf(version: number, digest: string): string;
-  /** Records that this version became active here, and removes texts that are no longer needed. Never rejects. */
+  /**
+   * Records that this version became active here, and deletes old versions that are no longer needed. Never rejects.
+   */
   note(entry: HistoryEntry): Promise<void>;
   /** Entries, newest first. Never rejects. */
   history(): Promise<readonly HistoryEntry[]>;
@@ -65,11 +67,12 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
   }
 
   /**
-   * Removes texts that the history does not list. The history may have been lost, so the newest fill its free slots.
+   * Deletes old versions that the history does not list. Because the history may have been lost, the newest unlisted
+   * versions are kept, up to a total of KEPT.
    */
   async function forget(version: number, listed: ReadonlySet<string>): Promise<void> {
     const number = (name: string): number => Number.parseInt(name, 10);
-    // A text with a higher version may be about to become active.
+    // A higher version is never deleted, because it may be about to become active.
     const others = (await files.list(directory))
       .filter((name) => name.endsWith('.xml') && !listed.has(name) && number(name) < version)
       .toSorted((a, b) => number(b) - number(a));

@@ -40,11 +40,10 @@ export interface ConfigurationSource {
   readonly complete: (text: string, name: string, activeText: string) => Promise<ReadFile>;
   /** Returns the text with a different config_version, or undefined if it has no such attribute. */
   readonly withVersion: (text: string, version: number) => string | undefined;
-  /** `activeText`: see `complete`. */
+  /** Reads and parses the file. Masked values are filled in from `activeText`, as in `complete`. */
   readonly readFile: (activeText: string) => Promise<ReadFile>;
   /** Replaces the file, preserving any draft that it contained. Rejects with HostError. */
   readonly writeFile: (text: string) => Promise<void>;
-  /** Path of the file. */
   readonly path: string;
 }
 
@@ -53,7 +52,7 @@ export function shortDigest(digest: string): string {
   return digest.slice(0, 12);
 }
 
-/** `version 9 (0123456789ab)`. The digest distinguishes texts that have the same version. */
+/** Formats a version as `version 9 (0123456789ab)`. The digest distinguishes files with the same version number. */
 export function nameOf({ config, digest }: Configuration): string {
   return `version ${config.version} (${shortDigest(digest)})`;
 }
@@ -69,7 +68,7 @@ export interface TextToCheck {
   readonly text: string;
   /** Name of the text in problem messages. */
   readonly name: string;
-  /** `new` checks only resources that were added or changed relative to the active configuration; `drbd`, only DRBD. */
+  /** Limits the check: `new` to resources that were added or changed since the active version, `drbd` to DRBD. */
   readonly only?: 'new' | 'drbd';
 }
 

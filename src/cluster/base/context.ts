@@ -1,4 +1,4 @@
-/** The services that the parts of a node have in common. Each part picks the ones that it needs. */
+/** The dependencies that the components of a node share. Each component picks the ones that it needs. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Log } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -11,7 +11,7 @@ export interface NodeContext {
   readonly log: Log;
   /** The active configuration. It changes while the daemon runs. */
   readonly config: () => ClusterConfig;
-  /** Membership and RPC call back into the parts, so a part must not use them while it is being constructed. */
+  /** Membership and RPC call back into the components, so a component must not use them during its construction. */
   readonly membership: () => Membership;
   readonly rpc: () => ClusterRpc;
   readonly nodeName: (id: NodeId) => string;

@@ -10,10 +10,13 @@ import { KEPT } from './event-history.ts';
 export const previousFile = (path: string): string => `${path}.1`;
 export const failoverFile = (path: string): string => `${path}.failovers`;
 
-/** Characters parsed before yielding. This takes only a few milliseconds, because the same thread sends heartbeats. */
+/**
+ * How many characters are parsed before yielding to the event loop. The same thread sends heartbeats, so it must not be
+ * blocked for more than a few milliseconds.
+ */
 const SLICE = 32 * 1024;
 const NO_DELAY: Millis = 0;
-/** A larger number indicates corruption. Commands accept up to 15 digits. */
+/** A larger sequence number indicates a corrupt file. Commands accept sequence numbers of up to 15 digits. */
 const HIGHEST_SEQUENCE = 1e15;
 /** The start of every line. It cannot occur inside a string, where quotes are escaped. */
 const LINE_PREFIX = '{"sequence":';
@@ -61,12 +64,12 @@ export async function readEvents(
   return numbered(newestFirst.reverse());
 }
 
-/** The sequence number is ignored because events from version 0.1.0 are renumbered. */
+/** Identifies an event without using its sequence number, because events from version 0.1.0 are renumbered. */
 function identity({ at, message }: ClusterEvent): string {
   return `${at} ${message}`;
 }
 
-/** Version 0.1.0 restarted the numbering at each start. */
+/** Makes the sequence numbers increase. Version 0.1.0 restarted the numbering at each daemon start. */
 function numbered(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
   let last = 0;
   return events.map((event) => {

@@ -13,7 +13,7 @@ export interface EventHistory {
   add(event: ClusterEvent): void;
   /** Inserts events of earlier runs, oldest first, before the existing events. */
   addEarlier(events: readonly ClusterEvent[]): void;
-  /** Events with a higher sequence, oldest first. */
+  /** Returns the events with a higher sequence number, oldest first. */
   after(sequence: number): readonly ClusterEvent[];
 }
 

@@ -14,7 +14,7 @@ export interface EventFields extends Omit<ClusterEvent, 'sequence' | 'at' | 'clo
 
 export interface EventLog {
   emit(event: EventFields, scope?: EventScope): void;
-  /** The events of this run have a higher sequence. */
+  /** All events of the current daemon run have a higher sequence number than this. */
   readonly earlier: number;
   /** Returns retained events with a higher sequence number, oldest first. */
   after(sequence: number): readonly ClusterEvent[];
@@ -36,7 +36,7 @@ const DISK_TIMEOUT: Millis = 2_000;
  * read, or if it is unreadable.
  */
 const PER_START = 1_000_000_000;
-/** A larger difference between wall-clock and elapsed time is not rounding, but means that the clock was set. */
+/** If wall-clock time and monotonic time diverge by more than this, the clock was set. Less may be rounding. */
 const MIN_CLOCK_STEP: Millis = 100;
 /** Size at which the file is rotated. The previous file is kept. */
 const FILE_LIMIT_BYTES = 4 * 1024 * 1024;
@@ -66,7 +66,7 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
     });
     history.addEarlier(events);
     const last = events.at(-1)?.sequence ?? 0;
-    // The start counter may have been lost.
+    // If the start counter was lost, earlier events have higher numbers, so the numbering continues after them.
     if (last > sequence) earlier = sequence = last;
     recalling = undefined;
   }

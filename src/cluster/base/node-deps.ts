@@ -42,7 +42,8 @@ export interface NodeDeps
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
   /**
-   * Provides the initial cluster.xml and access to other versions. `config` is the initial one as the daemon uses it.
+   * Provides the initial cluster.xml and access to other versions. `config` above is the initial version in the form
+   * that the daemon uses.
    */
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;

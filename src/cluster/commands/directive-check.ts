@@ -9,7 +9,8 @@ import { serviceId } from '#src/config/no-service.ts';
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
 /**
- * Returns a refusal during maintenance or a lock. A move or restart would stop a service that could not start again.
+ * Refuses a command that maintenance or a cluster lock forbids. A lock also forbids moves and restarts, because they
+ * would stop a service that could not be started again.
  */
 export function directiveObjection(
   { directives }: Pick<Coordinator, 'directives'>,

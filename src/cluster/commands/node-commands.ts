@@ -1,8 +1,8 @@
 /**
  * Operator commands that fence a node or confirm that it is down.
  *
- * Only the coordinator reports that a node is recorded as down. Other members may have the change on disk slightly
- * before it is committed, and operators rely on the word "recorded".
+ * Only the coordinator reports that a node is recorded as down, because operators rely on that report. Another member
+ * may have the change on disk slightly before it is committed, and would report it too early.
  */
 
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
@@ -57,16 +57,19 @@ export interface NodeCommands {
   bars(peer: Member): boolean;
   /** Drops fence requests that the new active view must not execute. */
   viewFormed(): void;
-  /** Nodes confirmed down during this startup, with the reason to record, if valid in a view of `acceptances`. */
+  /**
+   * Returns the nodes that an operator confirmed down during this startup, each with the reason to record. Only
+   * confirmations that are still valid in the view formed from `acceptances` are included.
+   */
   confirmed(acceptances: readonly Acceptance[]): ReadonlyMap<NodeId, string>;
-  /** Drops commands about earlier incarnations of a peer that is up. */
+  /** Called when a peer is up. Discards fence requests and confirmations that concern its earlier incarnations. */
   seen(peer: NodeId, incarnation: Incarnation | undefined): void;
 }
 
 interface FenceRequest {
   readonly incarnation: Incarnation | undefined;
   readonly wish: RequestedFenceAction;
-  /** The cluster's own reason; undefined if an operator made the request. */
+  /** The reason if Picket itself requested the fence; undefined if an operator did. */
   readonly why: string | undefined;
   /** ID of the node's last fence at the time of this request. */
   readonly before: string | undefined;
@@ -94,7 +97,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (!alone.quorate) return noQuorum(node, alone);
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
     const request = { incarnation, wish, why, before: lastFenceOf(ledger, node.id)?.id };
-    // A barred node drops out of the next view and becomes lost, so all fencing takes the same path.
+    // The request excludes the node from the next view, where it becomes lost and is fenced like any lost node.
     requests.set(node.id, request);
     membership.consider();
     return outcome(node, request);
@@ -123,7 +126,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     return result('QUORUM', `${message}; its power state was not changed`);
   }
 
-  /** Evaluates the quorum of the active view without that node, allowing for the witness. */
+  /**
+   * Evaluates whether the active view would have quorum without that node, assuming that the witness grants its vote.
+   */
   function quorumWithout(node: NodeId): QuorumVerdict {
     const members = deps.membership().agreement.activeView?.members ?? [];
     const others = members.map(({ id }) => id).filter((id) => id !== node);
@@ -137,7 +142,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       const { agreement } = deps.membership();
       const { activeView } = agreement;
       const coordinator = deps.coordinator();
-      // Only a coordinator knows what all members have stored. Until the next view, that may be the target itself.
+      // Only the coordinator knows what all members have stored, so the request is forwarded to it. The exception is a
+      // coordinator that is itself the target, which remains coordinator until the next view.
       if (coordinator === undefined && activeView !== undefined && activeView.epoch.proposer !== node.id) {
         return deps.forward('fence', {
           node: node.name,
@@ -171,7 +177,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     return result('AGAIN', `${node.name} restarted before it was fenced; see picket status`);
   }
 
-  /** There is no ledger yet, so the confirmation is kept in memory and recorded in the view that it allows to form. */
+  /**
+   * Handles confirm-down before this node has joined a view. Nothing can be recorded yet, so the confirmation is kept
+   * in memory. It allows a view to form, and is then recorded in that view.
+   */
   async function confirmAtStartUp(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
     const { agreement } = deps.membership();
     const peers = deps.membership().peers();
@@ -195,7 +204,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     );
   }
 
-  /** Only the coordinator can answer, because this node does not know what the other members have stored. */
+  /**
+   * Handles confirm-down in a view. Only the coordinator can do so, because only it knows what all members have stored.
+   */
   async function confirmInView(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return deps.forward('confirm-down', command);
@@ -225,7 +236,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     return result('INVAL', advise`${sign.what}; nothing was recorded${remedy}`);
   }
 
-  /** Objects if the node was alive while its power state was being read, which makes the confirmation outdated. */
+  /** Refuses the confirmation if the node sent a heartbeat while its power state was being read. */
   function heardSince(node: NodeConfig, since: Millis): CommandResult | undefined {
     const peer = deps
       .membership()
@@ -240,7 +251,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   }
 
   /**
-   * Objects if the node is powered on and its services would be taken over. Checked once, by the coordinator if any.
+   * Refuses the confirmation if the node is powered on, because its services would be started elsewhere. The check runs
+   * once: on the coordinator, or on this node if there is no view.
    */
   async function poweredObjection(
     node: NodeConfig,
@@ -254,7 +266,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
     const [device, address] = await Promise.all([
       readsOn(deps.ports, node, POWER_READ_TIMEOUT_MS),
-      // A host that has not replied so far is not pinged again, which would take another second.
+      // A host that is pinged continuously and has not replied is not pinged again, which would take another second.
       isUnwatched || deps.hosts().answering().has(node.id) ? deps.hosts().ask(node.id) : undefined,
     ]);
     if (device === undefined && address === undefined) return undefined;

@@ -72,7 +72,7 @@ function targetObjection(
   };
 }
 
-/** Objects if the service does not support migration, with the same result code as rgmanager. */
+/** Refuses to migrate a service that does not support migration, with the same result code as rgmanager. */
 function migrationObjection(
   services: Services,
   id: string,
@@ -89,7 +89,10 @@ function migrationObjection(
   return { code: 'INVAL', ...messageOf(advise`${why}; to stop it and start it on that node, run: ${move}`) };
 }
 
-/** Objects if a dependency stays down until an operator intervenes. As in rgmanager, nothing is recorded then. */
+/**
+ * Refuses to enable a service whose dependency stays down until an operator intervenes. As in rgmanager, the refused
+ * command leaves the service's state unchanged.
+ */
 function dependencyObjection(services: Services, id: string): Refused | undefined {
   const { index } = services;
   const service = index.find(id);
@@ -102,7 +105,7 @@ function dependencyObjection(services: Services, id: string): Refused | undefine
     if (entries.some(({ state, held }) => state !== 'disabled' && !isStuck(state) && !held)) continue;
     const states = [...new Set(entries.map(({ state }) => state))].join(', ');
     const what = `${id} depends on ${name}, which is ${states}`;
-    // A stuck service cannot be enabled. Its own status explains what to do first.
+    // A dependency in the failed or error state cannot be enabled. `picket explain` shows what to do first.
     const stuck = entries.length > 0 && entries.every(({ state }) => isStuck(state));
     const first = stuck ? picket('explain', name) : picket('enable', name);
     const advice = stuck
@@ -117,7 +120,7 @@ function isStuck(state: string): boolean {
   return state === 'failed' || state === 'error';
 }
 
-/** Objection when the command would wait for a frozen service, which only an operator may touch. */
+/** Refuses the command if a frozen dependent service would have to stop first, because Picket must not touch it. */
 function frozenDependent({ index, entry }: Services, id: string): Refused | undefined {
   const owner = entry(id)?.owner ?? 0;
   if (owner === 0) return undefined;
@@ -128,7 +131,7 @@ function frozenDependent({ index, entry }: Services, id: string): Refused | unde
   return { code: 'DEPEND', ...messageOf(advice) };
 }
 
-/** Objects if no other node can run the service, because stopping it would cause needless downtime. */
+/** Refuses to relocate a service that no other node can run, because stopping it would cause needless downtime. */
 function relocateObjection(
   services: Services,
   id: string,
@@ -141,7 +144,9 @@ function relocateObjection(
   return { code: commonCode(others), message: `no other node can run ${id}: ${explain(others).join('; ')}` };
 }
 
-/** Returns the code of the rule that excludes all online nodes if there is a single such rule, or else DOMAIN. */
+/**
+ * If a single placement rule excludes all online nodes, returns the result code of that rule. Otherwise returns DOMAIN.
+ */
 export function commonCode(ranks: readonly NodeRank[]): ResultCode {
   const [first, ...more] = new Set(ranks.map(({ obstacle }) => obstacle).filter((one) => one !== 'member'));
   const isRelation = first === 'exclusive' || first === 'depend' || first === 'apart' || first === 'together';

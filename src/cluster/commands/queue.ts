@@ -115,7 +115,7 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   };
 }
 
-/** `relocate service:web to node2 (root)`. */
+/** Formats a command as `relocate service:web to node2 (root)`. */
 export function commandText({ verb, service, node, who }: ServiceCommand): string {
   const where = node === undefined ? '' : ` to ${node}`;
   const by = who === undefined || who === '' ? '' : ` (${who})`;

@@ -54,11 +54,16 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   /** Issues the directive. With `wait`, resolves when the node starts to reboot or the reboot fails. Never rejects. */
   issue(command: RestrictCommand): Promise<CommandResult>;
   handleAsCoordinator(step: RebootStep): Promise<CommandResult>;
-  /** Records why this node is not rebooting as requested. Resolves when that is recorded or has failed. */
+  /**
+   * Records why this node could not reboot as requested. Resolves when the reason is stored or storing it has failed.
+   */
   stays(why: string): Promise<void>;
 }
 
-/** A damaged file system is withdrawn again after each reset. Without this limit, hosts would be reset endlessly. */
+/**
+ * The minimum time between two resets of a node. A damaged file system fails again after each reset, so without this
+ * limit the host would be reset endlessly.
+ */
 const BETWEEN_RESETS_MS: Millis = 3_600_000;
 /** How long to wait for a view before asking the operator to try again. */
 const STORE_TIMEOUT_MS: Millis = 60_000;
@@ -70,7 +75,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const resetExecutor = createResetExecutor({ ...deps, refuse, fence });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
 
-  /** Returns the reason not to reset a node that needs a reset, if any. */
+  /** Returns a refusal if the node cannot be reset, or was already reset recently. */
   function resetObjection(node: NodeConfig): CommandResult | undefined {
     const { id, name } = node;
     if (deviceMethods(node).length === 0) return result('INVAL', `${name} has no fence device`);
@@ -125,7 +130,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     why: string,
   ): Promise<CommandResult> {
     const record = directives.reboot(id);
-    // If `told` is missing, this is a newer directive.
+    // `told` is set once the node has been instructed to reboot. A directive without it is newer than the failure.
     const matches = record?.reboot?.told !== undefined && record.reboot.target.boot === target.boot;
     if (matches && !(await directives.update(rebootKey(id), failing(record, why)).committed))
       return viewChanged();

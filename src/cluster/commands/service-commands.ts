@@ -34,7 +34,10 @@ export interface ServiceCommandsDeps {
 
 export interface ServiceCommands {
   run(command: ServiceCommand, overruled: Overruled): Promise<CommandResult>;
-  /** Refuses without queuing: a guest that is migrating to one node is not sent on to another afterward. */
+  /**
+   * Returns a refusal that applies before the command is queued. A guest that is migrating to one node must not be
+   * migrated to another node as soon as it arrives.
+   */
   refusal(command: ServiceCommand): CommandResult | undefined;
   /** Must be called when an entry is committed, because a command may be waiting for it. */
   check(): void;
@@ -42,7 +45,10 @@ export interface ServiceCommands {
   stop(): void;
 }
 
-/** How long a command waits for a service in transition, and for completion. Exceeds the default agent timeouts. */
+/**
+ * How long a command waits for a service to finish a transition, and then for its own completion. This is longer than
+ * the default agent timeouts.
+ */
 const COMMAND_TIMEOUT_MS: Millis = 15 * 60_000;
 
 interface Waiter {
@@ -152,7 +158,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         accepted = joined.code === 'SUCCESS';
         return joined;
       }
-      // A service with a pending configuration change would apply it on the wrong node.
+      // The migration waits for a pending configuration change, which would otherwise be applied on the wrong node.
       if (event.type === 'migrate' && services.isChanging(id)) return undefined;
       const objection = findObjection(services, id, event, from);
       if (objection !== undefined) return { ...objection, owner: nameOf(entry?.owner ?? 0) };
@@ -168,7 +174,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return accepted ? { from } : first;
   }
 
-  /** Objects to an operator's claim that a failed service is not running anywhere if copies of it are found. */
+  /**
+   * By enabling or disabling a failed service, an operator states that it is not running anywhere. This probes all
+   * members and refuses the command if the service may still be running on one of them.
+   */
   async function copiesObjection(id: string, command: ServiceCommand): Promise<CommandResult | undefined> {
     const { verb, althoughUnclear = false } = command;
     const entry = services.entry(id);
@@ -201,7 +210,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return { code: refusal.code, ...messageOf(why), owner: nameOf(entry.owner) };
   }
 
-  /** Applies the event. A move includes services that are kept together with this one. Target 0 is any other node. */
+  /**
+   * Applies the event. A relocation also moves the services that must run together with this one. A target of 0 means
+   * any other node.
+   */
   function applyEvent(id: string, event: OperatorEvent, from: NodeId): StepResult {
     if (event.type !== 'relocate') return services.apply(id, event);
     const ranks = event.target === 0 ? services.ranks(id, { avoid: from, withGroup: true }) : [];
@@ -255,7 +267,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     );
   }
 
-  /** Joins a running migration to the same node, or refuses. Returns undefined if a new migration may start. */
+  /**
+   * If the service is already migrating to `target`, the command shares the result of that migration. Returns a refusal
+   * if it is migrating elsewhere or cannot migrate now, and undefined if a new migration may start.
+   */
   function joinMigration(
     id: string,
     entry: ServiceEntry | undefined,

@@ -90,7 +90,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const next = values.get(CONFIG_KEY) as ConfigRecord | undefined;
     if (next !== undefined) record = next;
     const isCommitted = await deps.submit(values);
-    // Submissions resolve in order, so this is the latest one.
+    // Submissions resolve in order, so `next` is the latest committed record.
     if (next !== undefined && isCommitted) settled = next;
     return isCommitted;
   }
@@ -166,8 +166,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const { configuration, problems } = await deps.parse(text, command.name ?? 'cluster.xml');
     if (configuration === undefined) return result('INVAL', `cluster.xml has errors; ${UNCHANGED}`, problems);
     const { digest } = configuration;
-    // As with any command, an identical second push joins the first, because a version that is still being stored is
-    // not active yet (S8).
+    // As with any command, an identical second push waits for the result of the first. It must not report success
+    // earlier, because a version that is still being stored is not active yet (S8).
     if (pushing?.digest === digest) return pushing.done;
     if (settled?.digest === digest)
       return result('SUCCESS', `${nameOf(configuration)} is already active`, problems);

@@ -119,7 +119,10 @@ export function nameFor({ config, digest }: Configuration): ConfigName {
   return { version: config.version, digest, meaning };
 }
 
-/** Masked values cannot be restored yet: this node lacks the active values, and its own may be outdated. */
+/**
+ * The error for a file with masked values on a node that does not have the active version yet. The node cannot fill in
+ * the values, because those of its own version may be outdated.
+ */
 export function cannotUnmaskYet(name: string, behind: string): string {
   return `${name}: cannot restore the masked values (${MASK}) yet: ${behind}`;
 }

@@ -40,7 +40,8 @@ interface MemberVersions {
 }
 
 /**
- * Returns why no version can be applied, with the remedy. Undefined if one was selected or none can be selected now.
+ * Selects and applies the first version of a new cluster. If the nodes' files conflict, resolves with the problem and
+ * its remedy. Resolves with undefined if a version was selected, or if a member did not respond.
  */
 export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
   const all = await queryMembers(deps);
@@ -50,7 +51,7 @@ export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
   const [first] = top;
   if (first === undefined) return undefined;
   const { digest, meaning } = first.versions.inUse;
-  // Two versions of Picket may parse one text differently.
+  // The digests are also compared, because two releases of Picket may parse the same file differently.
   const differs = ({ versions: { inUse } }: MemberVersions): boolean =>
     inUse.digest !== digest && inUse.meaning !== meaning;
   if (top.some(differs)) return conflict(highest, top, deps);
@@ -100,7 +101,7 @@ function conflict(version: number, all: readonly MemberVersions[], { nodeName, p
     return advise`on ${on}: ${{ ...picket('config', 'push', path), on, condition }}`;
   });
   const what = `cluster.xml version ${version} has different content on different nodes (${list})`;
-  return advise`${what}. Apply the correct one ${joined(pushes, ', or ')}`;
+  return advise`${what}. Apply the correct file ${joined(pushes, ', or ')}`;
 }
 
 async function applyFrom(deps: FirstDeps, node: NodeId, digest: string, why: string): Promise<void> {

@@ -40,7 +40,7 @@ export async function checkOnOthers(
   return { nodes: await Promise.all(checks) };
 }
 
-/** Adds to the result of a push any host problems that are reported shortly afterward. Never rejects. */
+/** Adds the problems that the host checks found to the result of a push, after a short wait for them. Never rejects. */
 export async function withHostFindings(
   pushed: Promise<ConfigPushResult>,
   hostChecks: readonly Promise<readonly ConfigNodeCheck[]>[],

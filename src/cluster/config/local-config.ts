@@ -1,6 +1,7 @@
 /**
- * A member's local configuration: the version in use, the stored texts, and fetching the active version. A member uses
- * a version only once the ledger records it as active, and stores the text before acknowledging it.
+ * A member's local configuration. This module tracks the cluster.xml version in use, stores other versions, and fetches
+ * the active one if it is missing. A member writes a version to disk before acknowledging it, and uses it only once the
+ * ledger records it as active.
  */
 
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
@@ -61,10 +62,8 @@ export interface LocalConfig {
   earlier(digest: string): Promise<ClusterConfig | undefined>;
   /** Parses an operator's text, filling in masked values (`picket config show`). Never rejects. */
   complete(text: string, name: string): Promise<ReadFile>;
-  /** See ConfigFile. */
   readonly reread: ConfigFile['reread'];
   readonly replaceFile: ConfigFile['replace'];
-  /** Warnings about the file; see ConfigFile. */
   readonly warnings: ConfigFile['warnings'];
   stop(): void;
 }
@@ -121,7 +120,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
       const text = (await source.store.get(digest)) ?? (await deps.fetch(digest));
       const wrong = text === undefined ? undefined : await keep(text, digest);
       if (text === undefined) {
-        const message = `no online member has its text; apply a newer version with picket config push`;
+        const message = `no online member has a copy of the active version; apply a newer version with picket config push`;
         failure = { digest, message };
       } else if (wrong !== undefined && wrong.length > 0) {
         failure = { digest, message: `it cannot be used here: ${wrong[0]}` };

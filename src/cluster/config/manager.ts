@@ -63,7 +63,7 @@ export interface ConfigManager extends HandlersOf<'config'> {
   /** Why the service must not start here: according to the local ledger, another service holds one of its resources. */
   heldBack(service: string): string | undefined;
   follow(): void;
-  /** Services that are being removed, from the last version that had them. Never rejects. */
+  /** Returns the services that are being removed, as defined in the last version that contained them. Never rejects. */
   removed(): Promise<readonly ServiceConfig[]>;
   earlier(digest: string, service: string): Promise<ServiceConfig | undefined>;
   /** Handles a request from another member. Never rejects. */
@@ -338,7 +338,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     },
     check: (text, name) => checkOthers({ text, name }),
     async push(command) {
-      // The coordinator checks the hosts, also for members that forward a push.
+      // Only the coordinator runs the host checks. Other members forward the push to it.
       const { checkHost } = deps.node;
       if (configCoordinator === undefined || checkHost === undefined) return push(command);
       const { text, name = 'cluster.xml' } = command;

@@ -24,7 +24,7 @@ export interface ConfigPlan {
   readonly objections: readonly Advice[];
 }
 
-/** `record` belongs to the active version. Its pending service updates are carried over. */
+/** `record` is the ledger record of the active version. Its pending service updates are carried over into the plan. */
 export function planChange(
   before: ClusterConfig,
   after: ClusterConfig,
@@ -53,7 +53,7 @@ export function planChange(
   return { deltas, changing: [...changing.values()], added, objections };
 }
 
-/** A guest that was to be left running must be stopped after all if a service in the new version uses it. */
+/** A removed guest is normally left running, but it must be stopped if a service in the new version uses it. */
 function unlessTaken(change: ChangingService, used: ReadonlySet<string>): ChangingService {
   if (change.leave !== true || !change.stops.some((id) => used.has(id))) return change;
   const { leave: _, ...stopped } = change;

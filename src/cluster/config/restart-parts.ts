@@ -24,9 +24,7 @@ export function restartObjections(running: ClusterConfig, next: ClusterConfig): 
   return objections;
 }
 
-/**
- * Returns the version as used by a daemon that started with `running`, whose startup-only settings remain in effect.
- */
+/** Returns `next` with its startup-only settings replaced by those of `running`, which the daemon started with. */
 export function withRunning(next: ClusterConfig, running: ClusterConfig): ClusterConfig {
   const { noQuorumGrace, noQuorumPolicy } = next.quorum;
   const { watchdog: _, ...rest } = next;
@@ -46,8 +44,8 @@ export function withRunning(next: ClusterConfig, running: ClusterConfig): Cluste
 
 /**
  * Returns the startup configuration of a daemon whose file is newer than the active version. The file supplies the
- * startup-only settings and the fence device credentials. Without the latter, a lone node could never correct a wrong
- * password, because applying a version requires a view. The set of devices is never taken from the file, because an
+ * startup-only settings and the fence device credentials. Applying a version requires a view, so a node that is alone
+ * would otherwise have no way to correct a wrong password. The set of devices is never taken from the file, because an
  * unfinished file may omit one of two power supplies.
  */
 export function atStart(active: ClusterConfig, file: ClusterConfig): ClusterConfig {

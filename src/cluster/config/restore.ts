@@ -1,7 +1,7 @@
 /**
  * `picket config restore VERSION` pushes the text of an earlier version, including its secrets, under the next version
- * number. `picket config restore --file` overwrites this node's file with the active version. It takes no version
- * number, so that a suggested command keeps its meaning if the active version changes.
+ * number. `picket config restore --file` overwrites this node's file with the active version. The `--file` form takes
+ * no version number, so that a command suggested by status remains correct if the active version changes.
  */
 import type { ConfigRestoreCommand } from '#src/api/operations.ts';
 import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';

@@ -23,7 +23,7 @@ export interface RolloutDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeNa
   readonly record: () => ConfigRecord | undefined;
   /** The record that all members have stored. */
   readonly settled: () => ConfigRecord | undefined;
-  /** Stores the record, and the removal of a service's entry. */
+  /** Stores the configuration record, together with any change to a service's entry. */
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly services: () => Pick<
     ServiceController,
@@ -53,9 +53,9 @@ export interface Rollout {
   /** Where and why a new service may still be running after a stop command; undefined once that is resolved. */
   unclear(service: string): string | undefined;
   /**
-   * Records that a service has released its old resources. Must be called when its start is due but not yet requested,
-   * so that it is not running anywhere. Otherwise two services that swap resources would deadlock. Resolves when the
-   * record is stored.
+   * Records that a service has released its old resources. Must be called just before the service's start command is
+   * sent, when it is not running anywhere. Without this call, two services that swap resources would wait for each
+   * other forever. Resolves when the record is stored.
    */
   gaveUp(service: string): Promise<void>;
   /** Starts no further steps, and resolves when none is in progress. */
@@ -127,12 +127,12 @@ export function createRollout(deps: RolloutDeps): Rollout {
   async function follow(change: ChangingService): Promise<boolean> {
     const { service: id } = change;
     const entry = deps.services().entry(id);
-    // The record has no owner, but a member may still run the service. It releases nothing until that is resolved.
+    // The entry has no owner, but a member may still run the service. Its resources stay held until that is resolved.
     if ((entry?.owner ?? 0) === 0 && deps.services().inDoubt(id)) return false;
     if (find(id) === undefined) return remove(change, entry);
     if (change.what === 'added') return probeAndAdopt(id);
     if (entry === undefined || entry.owner === 0) {
-      // The change may have fixed the cause of the failure.
+      // The change may have fixed the cause of an earlier failure, so the service may be tried again.
       if (entry?.held === false && entry.failedOn.length > 0)
         apply(id, { type: 'changed', why: 'its configuration changed' });
       await store(id, undefined);
@@ -201,12 +201,15 @@ export function createRollout(deps: RolloutDeps): Rollout {
     }
     await deps.services().committed(id);
     const entry = deps.services().entry(id);
-    // The entry is stored now, so that any later report that it is running refers to a known service.
+    // The entry is stored now, so that a later report that the service is running finds it in the ledger.
     await store(id, undefined, entry === undefined ? undefined : [id, entry]);
     return true;
   }
 
-  /** Stops the service on the other nodes, because it can have only one owner. Resolves with those that failed. */
+  /**
+   * Stops the service on the other nodes, because it can have only one owner. Resolves with the nodes where that
+   * failed.
+   */
   async function stopOn(id: string, others: readonly Found[]): Promise<readonly Found[]> {
     const stops = await Promise.all(others.map(({ node }) => deps.perform(node, id, 'stop')));
     const left = others.filter((_, index) => {
@@ -272,7 +275,10 @@ export function createRollout(deps: RolloutDeps): Rollout {
     }
   }
 
-  /** Services listed in neither cluster.xml nor the pending changes, because the ledger is older than the file. */
+  /**
+   * Returns the services in the ledger that are listed in neither cluster.xml nor the pending changes. This happens
+   * when the ledger is older than the file.
+   */
   function unnamed({ changing: named }: ConfigRecord): readonly ChangingService[] {
     const ids = new Set(named.map(({ service }) => service));
     const retired = deps.retired().filter((id) => !ids.has(id) && find(id) === undefined);

@@ -1,4 +1,4 @@
-/** Reports services that fail to start after a push, because the operator expects more than an active version. */
+/** Reports services that fail to start after a push, because the operator expects the services to run as well. */
 
 import type { ConfigPushResult } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';

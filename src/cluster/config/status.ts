@@ -16,7 +16,7 @@ import { heldBy } from './held-back.ts';
 
 type Config = Pick<ClusterConfig, 'services' | 'nodes'>;
 
-/** `config`: the version in use. */
+/** `config` is the version that this node uses. */
 export function configWaits(ledger: Ledger, config: Config): readonly Condition[] {
   const record = configRecord(ledger);
   if (record === undefined) return [];

@@ -57,7 +57,9 @@ export interface CoordinatorDeps
   readonly ledger: Ledger;
   /** The ledger as this node had stored it before the members' reports were merged into it. */
   readonly ledgerBeforeReports: Ledger;
-  /** The ledger as this node had stored it when the previous view ended with a change in doubt. */
+  /**
+   * The ledger without the last change of the previous view, if it is uncertain whether all members stored that change.
+   */
   readonly ledgerBeforeDoubt: Ledger | undefined;
   readonly doubts: readonly Doubt[];
   readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
@@ -113,19 +115,25 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const { self, view, config, ledger, clock } = deps;
   const members = new Set(view.members.map((member) => member.id));
   const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
-  /** Members whose departure is being recorded. It is final even if they cancel it, so nothing is placed on them. */
+  /** Members whose departure is being recorded. They can no longer cancel it, so no service is placed on them. */
   const gone = new Set<NodeId>();
-  /** Since when this node has wanted exactly the members of this view (monotonic ms). */
+  /** The time at which this node decided that the view should have exactly these members (monotonic ms). */
   const wantedSince = deps.membership.membersSince;
   let stopped = false;
   let again = evaluateAfterMissedHeartbeats();
 
-  /** Whether this view may fence and start services, as it was formed and as it is now. */
+  /**
+   * Whether this view has quorum, which it needs to fence and start services. It must have had quorum when it was
+   * formed, and must still have it.
+   */
   const verdict = (): QuorumVerdict => deps.quorum.verdict(view);
   /** Time in ms since the node's last heartbeat on any link; Infinity if there was none. */
   const silentFor = (node: NodeId): Millis => deps.membership.peer(node)?.silentFor ?? Infinity;
 
-  /** A node that sent heartbeats until it was off blocks starts (`falseFence`) until it has missed some. */
+  /**
+   * A node that sent heartbeats until it was powered off looks falsely fenced (`falseFence`), which blocks starts until
+   * it has missed a few heartbeats. This reevaluates the services after that time.
+   */
   function evaluateAfterMissedHeartbeats(): Cancel {
     return clock.after(MISSED_KEEPALIVES * config().heartbeat.keepalive + 1, () => services.evaluate());
   }
@@ -317,7 +325,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       ledger: deps.ledgerBeforeReports,
       ledgerBeforeDoubt: deps.ledgerBeforeDoubt,
       times() {
-        // This node's previous daemon may have received heartbeats from the peer until then.
+        // This node's previous daemon may have received heartbeats from the peer until it exited.
         const silent = Math.min(silentFor(peer), deps.resumedSince() ?? Infinity);
         if (silent === Infinity) return undefined;
         const knownFor = clock.now() - wantedSince;

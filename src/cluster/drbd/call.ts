@@ -14,7 +14,10 @@ import type { DrbdNote } from './notes.ts';
 
 export interface DrbdCall {
   readonly note: DrbdNote;
-  /** Whether an earlier daemon left the call and no handler has contacted this one. A later handler joins this call. */
+  /**
+   * Whether the call was taken over from an earlier daemon, and no handler has contacted this daemon about it yet. A
+   * handler that does so later joins this call.
+   */
   inherited: boolean;
   state: DrbdCallState;
   /** Since when the resource has been without that peer, wall-clock ms. */
@@ -23,10 +26,11 @@ export interface DrbdCall {
   askedAt: Millis;
   answeredAt: Millis;
   /**
-   * The peer's last fence at the time of the call, or in the next view with full history. Older fences prove nothing.
+   * The peer's most recent fence when DRBD made the call. If this node did not have the full ledger history then, the
+   * value is taken in the next view that has it. Fences older than this one prove nothing about the call.
    */
   before: LastFence;
-  /** Whether `before` comes from such a view. */
+  /** Whether `before` was taken in a view with the full ledger history. */
   beforeIsKnown: boolean;
   proof: string | undefined;
   power: { readonly at: Millis; readonly off: string | undefined } | undefined;
@@ -46,7 +50,8 @@ export interface DrbdCall {
 }
 
 /**
- * Records the fences that preceded the call. Without a view, or alone after losing its ledger, a node may miss some.
+ * Records the peer's last fence before the call. This is repeated until the result is reliable, because a node may not
+ * know all fences while it has no view, or while it is alone after losing its ledger.
  */
 export function noteFences(
   call: DrbdCall,
@@ -115,7 +120,7 @@ export function answer(call: DrbdCall, clock: Clock, outcome: DrbdFencePeerResul
   call.handlers.clear();
 }
 
-/** This node's DRBD waits. Resources that are waiting for the same thing are reported together. */
+/** The waits that status shows for this node's DRBD. Resources that wait for the same event are reported together. */
 export function drbdWaits(
   calls: Iterable<DrbdCall>,
   self: string,

@@ -1,5 +1,6 @@
 /**
- * Claims to fence live members. They are sent to the coordinator, decided there, and executed by an authorized node.
+ * Handles claims. A claim is a request to fence a live member because DRBD has lost its connection to that member. The
+ * coordinator decides each claim and fences the target, unless it is the target itself.
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -22,7 +23,10 @@ export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' |
 }
 
 export interface DrbdClaiming {
-  /** Claims the target and returns the outcome so far. Must be repeated while I/O is suspended. See DrbdClaim.ready. */
+  /**
+   * Requests that the target be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. For
+   * `ready`, see DrbdClaim.
+   */
   claim(target: NodeConfig, ready: boolean): string;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
@@ -79,7 +83,8 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       case 'yield':
         return result('AGAIN', 'the peer has also lost the connection and has the higher fencing priority');
       case 'fence': {
-        // The coordinator does not fence itself. The claimant does, and this node's own claim yields to it.
+        // The coordinator does not fence itself. If it is the target, the claimant fences it, and the coordinator's own
+        // claim against the claimant is refused.
         const target = deps.config().nodes.find(({ id }) => id === claim.target);
         if (target !== undefined && target.id !== deps.self) fence(target);
         return result('SUCCESS', 'it is being fenced');

@@ -6,7 +6,10 @@
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-/** A claim by a member whose I/O is suspended and that has up-to-date data. It is repeated while that holds. */
+/**
+ * A request to fence a peer, from a member that has up-to-date data and suspended I/O. The member repeats the request
+ * for as long as both are true.
+ */
 export interface DrbdClaim {
   readonly asker: NodeId;
   readonly target: NodeId;
@@ -23,7 +26,7 @@ export type DrbdVerdict =
 
 export interface DrbdClaims {
   hear(claim: DrbdClaim): DrbdVerdict;
-  /** Withdraws the verdict on a node that cannot be fenced, which makes its own claims valid again. */
+  /** Withdraws the decision to fence a node that cannot be fenced. That node's own claims are then considered again. */
   spare(target: NodeId): void;
 }
 

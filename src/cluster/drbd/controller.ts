@@ -88,7 +88,10 @@ const HELD_INTERVAL_MS: Millis = 1_000;
 const FROZEN_INTERVAL_MS: Millis = 3_000;
 /** Time limit for DRBD to resume I/O after an answer. After that, the answer is treated as lost. */
 const THAW_MS: Millis = 10_000;
-/** Time for a handler whose daemon exited to contact the next one. That handler then reports to DRBD. */
+/**
+ * After a daemon restart, how long to wait for a handler to reconnect. If it does, the handler passes the answer to
+ * DRBD, and `resume-io` is not needed.
+ */
 const ASKED_AGAIN_MS: Millis = 5_000;
 /** How long a handler that was called for a promotion is kept waiting. The start is retried afterward. */
 const PROMOTION_HOLD_MS: Millis = 8_000;
@@ -127,7 +130,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     connectedSince,
   };
 
-  /** A connection may have been made and lost unnoticed while this node was stalled. */
+  /**
+   * When the resource last connected. A stall of this node is treated as a connection, because one may have been made
+   * and lost unnoticed during the stall.
+   */
   function connectedSince(resource: string): Millis | undefined {
     const seen = known().find(({ name }) => name === resource)?.since;
     const { last } = membership().stallCheck;
@@ -135,9 +141,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   }
 
   /**
-   * Returns the nodes that are confirmed off for the resource, or none if the local data is not up to date. The proofs
-   * are first recorded as reported: DRBD may continue without these nodes even if the start fails, and any later
-   * connection is to a new boot of theirs.
+   * Returns the nodes that are confirmed off for the resource, or none if the local data is not up to date. Each proof
+   * is marked as reported before this returns, because DRBD may continue without these nodes even if the start fails.
+   * If DRBD connects to one of them later, that node has booted again.
    */
   async function offFor(resource: string): Promise<readonly string[]> {
     const seen = await kernelStatus.of(resource);
@@ -205,7 +211,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   async function evaluate(call: DrbdCall): Promise<void> {
     const drbd = await kernelStatus.of(call.note.resource);
     if (ending.signal.aborted) return;
-    // The cluster may have moved on while this node was stalled, so its state is invalid until its view is confirmed.
+    // The cluster may have changed while this node was stalled, so no decision is made until its view is confirmed.
     const doubt = membership().stallCheck.confirmed();
     if (doubt !== undefined) return doubt;
     const isSeen = drbd !== undefined && !('problem' in drbd);
@@ -253,7 +259,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
   }
 
-  /** The handler's answer is about one peer, but `resume-io` continues without all of them. */
+  /** Checks the other peers before `resume-io`. Unlike a handler's answer, that command applies to all lost peers. */
   function decideResume(proven: DrbdDecision, drbd: DrbdResource): DrbdDecision {
     const off = [...calls.values()]
       .filter((call) => call.note.resource === drbd.name && decide(call, drbd).kind === 'fenced')
@@ -366,7 +372,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     call.proof = undefined;
     call.power = undefined;
     call.beforeIsKnown = false;
-    // DRBD asks again only if it has been connected in between.
+    // DRBD makes a new call only if it has reconnected to the peer since the last one.
     notes.forgetHere(proofKey(call.note.resource, peer.id));
     noteFences(call, membership().agreement, peer.id);
     deps.suspect(peer.id);

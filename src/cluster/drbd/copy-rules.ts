@@ -1,6 +1,7 @@
 /**
- * Decides whether a DRBD copy is the current one where DRBD cannot. A copy that once continued alone attaches as
- * UpToDate and is promoted without the fence-peer handler, even if an operator has since chosen the other copy.
+ * Decides whether a DRBD copy has the current data, in the cases where DRBD cannot determine that. A copy that once
+ * continued without its peer attaches as UpToDate and is promoted without the fence-peer handler, even if an operator
+ * has since chosen the other copy.
  */
 
 import type { ReplicaState } from '#src/agents/agent.ts';
@@ -32,8 +33,8 @@ export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyR
   if (state.connected && state.synchronized)
     return { boot, verified: true, supersedes: marksOf(peers, () => true) };
   const wasVerified = isVerified(copies);
-  // A copy that is UpToDate right after a boot continued alone earlier. This restores a mark that was lost or never
-  // stored.
+  // A copy that is UpToDate right after a boot must have continued without its peer earlier. It is marked as diverged,
+  // in case that mark was lost or never stored.
   const isAhead = state.upToDate && !state.synchronized && (state.writable || !wasVerified);
   const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
@@ -103,12 +104,15 @@ export function timeText(at: Millis): string {
   return `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 }
 
-/** An operator can choose another copy only while this node is off, so the result holds until the next boot. */
+/**
+ * Whether this node's copy has been verified during this boot. The result holds until the next boot, because an
+ * operator can choose another copy only while this node is off.
+ */
 function isVerified({ boot, own }: Copies): boolean {
   return own.record?.boot === boot && own.record.verified;
 }
 
-/** The copy's mark, unless another node has superseded it. */
+/** Returns the record that the copy has diverged, unless another node's record supersedes it. */
 function divergenceOf({ own, peers }: Copies, copy: Copy): Divergence | undefined {
   const mark = copy.record?.diverged;
   if (mark === undefined) return undefined;
@@ -119,8 +123,8 @@ function divergenceOf({ own, peers }: Copies, copy: Copy): Divergence | undefine
 }
 
 /**
- * A chosen copy prevails over one that was only used alone. Two decisions cannot be ordered, because clocks may be
- * wrong.
+ * A copy that an operator chose prevails over one that only continued without its peer. If both copies were chosen,
+ * neither prevails: the clocks may be wrong, so it is unknown which choice came last.
  */
 function prevails(copies: Copies, copy: Copy, other: Copy): boolean {
   return isChosen(divergenceOf(copies, copy)) && !mayBeChosen(divergenceOf(copies, other));

@@ -47,7 +47,10 @@ const STORE_MS: Millis = 20_000;
 export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const { self, boot, clock, known } = deps;
   const agreement = (): Membership['agreement'] => deps.membership().agreement;
-  /** The rules use these records immediately, because a coordinator of an earlier version never stores them. */
+  /**
+   * This node's own records. They take effect before they are in the ledger, because a coordinator that runs an earlier
+   * release never stores them.
+   */
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   const stored = (resource: string): CopyRecord | undefined =>

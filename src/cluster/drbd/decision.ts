@@ -22,7 +22,7 @@ export interface DrbdFacts {
     readonly standing: NodeRecord['standing'];
     /** Whether heartbeats from the peer's daemon are being received. */
     readonly heard: boolean;
-    /** Proof that the boot to which DRBD was connected is off; undefined while there is none. */
+    /** Proof that the peer has been powered off since DRBD was last connected to it; undefined while there is none. */
     readonly proof: string | undefined;
     /** The peer's power state, as read since DRBD asked; undefined before the first reading. */
     readonly power: { readonly off: string | undefined } | undefined;
@@ -88,7 +88,7 @@ export function isFrozen({ role, suspended }: DrbdResource): boolean {
   return role === 'Primary' && suspended.includes('fencing');
 }
 
-/** Decides about a live member. It is fenced only for suspended I/O, never for a promotion. */
+/** Decides what to do about a peer that is a live member. It is fenced only to resume I/O, never for a promotion. */
 function aboutMember(
   { peer, resource, graceOver }: DrbdFacts,
   drbd: DrbdResource,

@@ -19,7 +19,7 @@ export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'm
   readonly quorum: () => QuorumVerdict;
   /** When the resource's last connection was made, monotonic ms; undefined when this daemon has seen none. */
   readonly connectedSince: (resource: string) => Millis | undefined;
-  /** Whether cluster.xml has the resource: only then does a peer's watchdog guard it. */
+  /** Whether the resource is in cluster.xml. A peer's watchdog protects only such resources. */
   readonly isConfigured: (resource: string) => boolean;
   /** See FenceTimes.of. */
   readonly fencedAt: (node: NodeId) => Millis | undefined;
@@ -93,13 +93,14 @@ export function drbdFacts(
 }
 
 /**
- * Returns proof that the boot to which DRBD was connected is off. A fence after DRBD's call is such a proof. So is an
- * earlier fence, because DRBD may detect the loss later than the cluster, but only once per resource: DRBD asks again
- * about a peer that was reported off only if it has reconnected. An earlier fence is also invalid if the node sent a
- * heartbeat after it, or if the lost connection was made after it. The node has then booted again, and it may only be
- * its daemon that is not running.
+ * Returns proof that the peer has been powered off since DRBD was last connected to it.
  *
- * A timeout is proof only if the node's watchdog guards its disks. The same applies to its announcement that it left.
+ * A fence after DRBD's call is such a proof. An earlier fence can be one too, because DRBD may detect the loss later
+ * than the cluster. It can be used only once per resource: if DRBD asks again about a peer that was reported off, the
+ * peer has reconnected. An earlier fence is also no proof if the peer sent a heartbeat after it, or if the lost
+ * connection was made after it. In both cases the peer has booted again, and may be running without its daemon.
+ *
+ * A fence by timeout, or the peer's announcement that it has left, is proof only if its watchdog protects its disks.
  */
 export function drbdProof(
   deps: Omit<DrbdFactsDeps, 'quorum' | 'isChosen'>,
@@ -112,7 +113,7 @@ export function drbdProof(
   const acceptsTimeout = isGuarded || !deps.isConfigured(note.resource);
   const isFenced = standing === 'fenced';
   const seen = membership.peer(peer.id);
-  // A fenced node appears alive for one deadtime. If the device reported off wrongly, the node keeps sending.
+  // A fenced node still appears alive for one deadtime. Only continuing heartbeats show that the fence did not work.
   const isSilent = (seen?.silentFor ?? 0) > MISSED_KEEPALIVES * deps.config().heartbeat.keepalive;
   const heard = isSilent ? undefined : heardAs(seen);
   // The incarnation that is recorded as off is alive: the fence device was wrong.

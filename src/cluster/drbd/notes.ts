@@ -13,7 +13,7 @@ export interface DrbdNote extends DrbdPeerHints {
 export interface DrbdNotes {
   /** Reads the calls with suspended I/O, including those recorded by handlers that found no daemon. Never rejects. */
   read(): Promise<readonly DrbdNote[]>;
-  /** Records that the proof was reported for `key`. */
+  /** Records that DRBD was given this proof. `key` identifies the resource and the peer. */
   markReported(key: string, proof: string): void;
   reportedProof(key: string): string | undefined;
   /** Like `reportedProof`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */

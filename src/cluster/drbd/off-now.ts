@@ -23,11 +23,11 @@ export async function whyOff(
   if (isHeard()) return undefined;
   const off = await deps.powerOff(node, cancel);
   if (off !== undefined) return isHeard() ? undefined : off;
-  // A record may predate the node's last boot, so it is used only if no device reports a power state.
+  // The ledger record may predate the node's last boot, so it is used only if no device reports a power state.
   const recorded = (): NodeRecord => nodeRecord(committedLedger(deps.membership().agreement), node.id);
   if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
   // The node may have joined, and even left again, while its power state was being read.
   const { standing, why, byTime } = recorded();
-  // A timeout cannot distinguish a dead host from one that has left with newer data.
+  // A fence by timeout is not enough, because the host may still be running, with newer data.
   return standing === 'fenced' && byTime !== true && !isHeard() ? why : undefined;
 }

@@ -34,7 +34,7 @@ export function findDrbdPeer(
   const [only] = found;
   if (only === undefined) {
     return {
-      problem: `DRBD's peer (${hints}) is not a node in cluster.xml (${list}): use the same name there as in DRBD`,
+      problem: `DRBD's peer (${hints}) is not a node in cluster.xml (${list}): use the same host name in DRBD and in cluster.xml`,
     };
   }
   if (found.size > 1) {

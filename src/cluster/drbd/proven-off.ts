@@ -19,7 +19,10 @@ export interface ProvenOffDeps {
   readonly log: Log;
 }
 
-/** A killed daemon may leave the file behind. No host can boot and be lost again within this time. */
+/**
+ * How long a notice is valid, in seconds. A killed daemon may leave the file behind, but no host can boot and be lost
+ * again within this time.
+ */
 const VALID_S = 10;
 const UPTIME = '/proc/uptime';
 

@@ -9,7 +9,10 @@ export interface StartGuard {
   whyNotStart(resource: string): string | undefined;
 }
 
-/** A resource that was just added to cluster.xml has yet to be inspected and connected. */
+/**
+ * How long a start waits for an objection to clear. A resource that was just added to cluster.xml needs time to be
+ * inspected and to connect.
+ */
 const OBJECTION_TIMEOUT_MS: Millis = 15_000;
 const RETRY_MS: Millis = 300;
 
@@ -20,7 +23,7 @@ export function guardDrbd(agents: AgentRegistry, guard: () => StartGuard): Agent
     ...found,
     async start(operation: Operation) {
       const resource = operation.resource.attributes['resource'] ?? '';
-      // Placement avoids a stale copy, but it may act on an old report, and a restart in place does not consult it.
+      // Placement already avoids a stale copy, but it may use an old report, and a restart on the same node skips it.
       const reason = await lastingObjection(operation, () => guard().whyNotStart(resource));
       if (reason !== undefined) return { ok: false, reason, timedOut: false };
       await guard().provenOff.notify(resource);

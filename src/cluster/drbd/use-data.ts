@@ -34,7 +34,7 @@ export interface UseData {
   isChosen(resource: string): boolean;
 }
 
-/** Longer than DRBD waits for its handler. */
+/** The timeout of the promotion. It is longer than the time that DRBD waits for its handler. */
 const PROMOTION_MS: Millis = 90_000;
 const TRY_AGAIN_MS: Millis = 300;
 
@@ -67,7 +67,10 @@ export function createUseData(deps: UseDataDeps): UseData {
     return proofs.length === 0 ? `drbdadm does not list any other host for ${name}` : proofs;
   }
 
-  /** Retries because udev briefly opens a device that has become writable. On failure, the service finds it Primary. */
+  /**
+   * Demotes the resource. This is retried because udev briefly opens a device that has become writable. If all attempts
+   * fail, the resource is still Primary when its service starts.
+   */
   async function release(resource: string): Promise<void> {
     for (let tries = 0; tries < 4; tries += 1) {
       if ((await drbd?.demote(resource)) === undefined) return;

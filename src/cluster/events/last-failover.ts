@@ -28,7 +28,10 @@ interface Timed {
 /** A start that follows the others by this long was waiting for something else, such as an operator. */
 const LATER: Millis = 60_000;
 
-/** Without a view (`inView`), an unfinished fence may be one that this node began before it was fenced itself. */
+/**
+ * `inView` is whether this node is in a view. If not, unfinished fences are ignored, because this node may have begun
+ * them before it was fenced itself.
+ */
 export function lastFailover(
   ledger: Ledger,
   events: readonly ClusterEvent[],
@@ -148,7 +151,10 @@ function timed(events: readonly ClusterEvent[]): readonly Timed[] {
   });
 }
 
-/** The loss that led to this fence. If another coordinator took over the fence, the two have different IDs. */
+/**
+ * Finds the event for the loss that led to this fence. The event has a different failover ID if another coordinator
+ * took over the fence.
+ */
 function lossOf(node: string, id: string, all: readonly Timed[]): Timed | undefined {
   const begun = all.findIndex(({ event }) => event.failover === id && !isSilence(event));
   const own = all.find(({ event }) => event.name === 'node.lost' && event.failover === id);
@@ -165,7 +171,8 @@ function silenceBefore(lost: Timed, asked: boolean, all: readonly Timed[]): Sile
   const detections = all.filter(({ event }) => {
     return isSilence(event) && event.node === node && event.failover === failover;
   });
-  // This node detects the missing heartbeats after the loss if other nodes were faster, or if an operator fenced the node.
+  // This node may detect the missing heartbeats only after the loss is recorded, if other nodes were faster. That
+  // detection is not used if an operator requested the fence.
   const late = asked ? undefined : detections[0];
   const best = detections.findLast(({ event }) => event.sequence < lost.event.sequence) ?? late;
   if (best === undefined) return { ms: undefined };
@@ -185,7 +192,7 @@ function fenceTimes(
 ): Pick<FailoverStatus, 'delay' | 'fence'> {
   if (state !== 'fenced') return { delay: null, fence: null };
   if (took === undefined) return { delay: null, fence: offMs ?? null };
-  // Delays between several attempts are part of the fence.
+  // If there were several attempts, the delays between them are counted as fencing time.
   if (offMs === undefined || attempts > 0 || offMs > took) return { delay: 0, fence: took };
   return { delay: took - offMs, fence: offMs };
 }

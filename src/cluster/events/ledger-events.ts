@@ -45,7 +45,10 @@ export function createEventDiff(nodeName: (id: NodeId) => string, events: EventL
   };
 }
 
-/** Whether a record predates this view. A view restamps all members, so a new member is the one that joined last. */
+/**
+ * Whether a record predates this view. Every view writes the records of all members again, so the stamp does not show
+ * who is new. Only the member that joined last is treated as new.
+ */
 function isOlder({ stamp, value }: LedgerRecord, view: Epoch, latest: number): boolean {
   return !sameEpoch(stamp.epoch, view) || (isMember(value) && value.since < latest);
 }

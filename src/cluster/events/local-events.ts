@@ -7,7 +7,7 @@ const DONE = { start: 'started', stop: 'stopped' } as const;
 
 type PartState = Extract<LocalEvent, { type: 'part' }>['state'];
 
-/** Events of an independent resource, while the rest of the service keeps running. */
+/** Events for a resource that fails or recovers independently, while the rest of its service keeps running. */
 const PART: Readonly<Record<PartState, readonly [name: EventFields['name'], text: string]>> = {
   restarting: ['resource.recovering', 'is being restarted independently'],
   leaving: ['resource.leaving', 'is not critical and is being stopped after a failure'],

@@ -39,7 +39,7 @@ export interface Notifier {
   stop(): void;
 }
 
-/** The most events that are queued for one target. */
+/** The maximum number of queued events for one target. */
 const LONGEST_QUEUE = 100;
 /** The delays before a webhook is retried. A failover often begins with a network outage. */
 const PAUSES_MS: readonly Millis[] = [2_000, 10_000];
@@ -67,7 +67,7 @@ export interface Notification {
   readonly conditions: readonly Condition[];
 }
 
-/** The codes that an event reports, unless its name is the code. */
+/** The condition codes that belong to each event. Events that are named after their condition code are not listed. */
 const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'drbd.frozen': ['drbd.suspended'],
   'fence.power-on-failed': ['power.failed'],
@@ -219,7 +219,7 @@ function codesOf({ name }: ClusterEvent): readonly string[] {
   return REPORTS[name] ?? (isCode(name) ? [name] : []);
 }
 
-/** Selects the conditions that the event reports from those of this node's status. */
+/** Selects, from the conditions in this node's status, those that belong to the event. */
 function reportedBy(
   event: ClusterEvent,
   current: readonly Condition[],
@@ -233,7 +233,7 @@ function reportedBy(
       agree(service, one.service) &&
       agree(data['link'], one.link) &&
       agree(data['resource'], one.resource) &&
-      // A service or resource identifies the condition. The node of a DRBD event is the peer.
+      // The node is not compared if the condition names a service or resource, because a DRBD event names the peer.
       (node === undefined || (one.service ?? one.resource) !== undefined || concerns(one, node)),
   );
   return { severity: conditions[0]?.severity ?? EVENTS.get(name)?.level ?? 'info', conditions };
@@ -281,7 +281,7 @@ function environmentOf({
   return { PATH, LC_ALL: 'C', ...Object.fromEntries(clean) };
 }
 
-/** The text of a warning includes its remedies, and those of a wait are in its endings. */
+/** Describes a condition with its remedies. A warning includes them in its text, but a wait lists them in `ends`. */
 function describe({ kind, text, ends = [] }: Condition): string {
   return kind === 'warning' || ends.length === 0 ? text : `${text}; ${endingText(ends)}`;
 }

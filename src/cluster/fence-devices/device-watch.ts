@@ -17,8 +17,8 @@ export interface DeviceWatch {
   /** Checks all devices now, and then every fence_check_interval. Must be called again after a reload. */
   start(): void;
   /**
-   * Checks the devices of a node that may need fencing soon, unless they were just checked. With `ahead`, this node
-   * would do the fencing, so it logs in now and keeps the sessions until the node is back.
+   * Checks the devices of a node that may need fencing soon, unless they were just checked. `ahead` means that this
+   * node would do the fencing. It then logs in to the devices now and keeps the sessions until the node is back.
    */
   checkNow(node: string, ahead: boolean): void;
   /**
@@ -71,7 +71,7 @@ const TURN_MS: Millis = 1_000;
 const LAST_TURN = 15;
 /** Maximum jitter of a node's rounds, as a fraction of the interval. */
 const JITTER = 0.1;
-/** Primes that scatter similar numbers. */
+/** Primes that turn consecutive node IDs and round numbers into well-spread jitter values. */
 const [BY_NODE, BY_ROUND, OUT_OF] = [7_919, 104_729, 1_009];
 
 export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
@@ -83,7 +83,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const kept = new Map<string, KeptSessions>();
   let slowest: Millis = 0;
   let timer: Cancel = () => {};
-  /** Number of the latest start(). */
+  /** Counts the calls of start() and stop(), so that the checks of an earlier start() can be abandoned. */
   let run = 0;
   let round = 0;
   let complete = false;
@@ -99,9 +99,9 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   }
 
   /**
-   * Whether the device reports off a second time while the node is alive. Services start elsewhere on the strength of
-   * "off", and some agents report it when they cannot read the device (fence_virsh without virsh, SNMP 2 with an
-   * unknown outlet). A node that still sends heartbeats one deadtime later was on.
+   * Whether the device reports "off" a second time while the node is alive. This matters because "off" allows services
+   * to start elsewhere, and some agents report it when they cannot read the device (fence_virsh without virsh, SNMP 2
+   * with an unknown outlet). If the node still sends heartbeats one deadtime later, the first reading was wrong.
    */
   async function readsOffWhileAlive({ device, node }: Due, before: string): Promise<boolean> {
     await pause(clock, deps.config().heartbeat.deadtime);
@@ -131,7 +131,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     conclude(due, await probe(due));
   }
 
-  /** The check's session is the first one kept open. No further logins are attempted on a failing device. */
+  /**
+   * Checks a device and, with `ahead`, opens sessions for a fence. The session of the check is kept as the first of
+   * them. No further logins are attempted on a failing device.
+   */
   async function getReady(due: Due, ahead: boolean): Promise<void> {
     const { key, device } = due;
     const sessions = ahead
@@ -178,7 +181,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     }
   }
 
-  /** Inherits the previous daemon's distrust, which cannot be reestablished while a node is down or being fenced. */
+  /**
+   * Keeps distrusting the devices that the previous daemon found to report "off" wrongly. That fault cannot be detected
+   * again while the node is down or being fenced.
+   */
   function inheritDoubts(all: readonly Due[]): void {
     for (const { key, label, node } of all) {
       const isIt = (previous: DeviceFault): boolean =>
@@ -258,7 +264,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
 // The checks are staggered so that two nodes do not log in to the same BMC at the same moment, because many BMCs allow
 // few sessions. No randomness is needed as long as the nodes' schedules differ.
 
-/** How long `self` waits before it checks the device of `target`. The node with the next ID after it goes first. */
+/** How long `self` waits before it checks a device of `target`. The node whose ID follows the target's checks first. */
 export function turnAt(nodes: readonly { readonly id: NodeId }[], target: NodeId, self: NodeId): Millis {
   const ids = nodes.map(({ id }) => id).filter((id) => id !== target);
   const inTurn = [...ids.filter((id) => id > target), ...ids.filter((id) => id < target)];

@@ -8,7 +8,10 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 /** The parts of a test result that the device watch needs. */
 export type Tried = Pick<DeviceTest, 'device' | 'ok' | 'why' | 'power' | 'ms'>;
 
-/** Returns the devices that `by` itself used for the node's last fence, or none if it did not succeed that way. */
+/**
+ * Returns a passed test for each device that node `by` used in the last fence of `node`. Returns none if that fence did
+ * not succeed, or was executed by another node.
+ */
 export function testsByFence(node: NodeConfig, by: NodeId, ledger: Ledger): readonly Tried[] {
   const run = lastFenceOf(ledger, node.id)?.record;
   if (run?.state !== 'fenced' || run.by !== by || run.helper !== undefined) return [];

@@ -1,8 +1,8 @@
 /**
  * Runs this node's `<unfence>`. After a boot, the node restores the access that fencing removed, and accepts no service
- * until then. As under cman, it does so only as a member of a quorate view. Otherwise another node may be about to
- * fence it, or a majority may be running without it, and it must not touch the disks. The agents are canceled when the
- * view ends.
+ * until then. As under cman, it does so only as a member of a quorate view. Outside such a view it must not touch the
+ * disks, because another node may be about to fence it, or a majority may be running without it. The agents are
+ * canceled when the view ends.
  */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
@@ -192,9 +192,9 @@ interface UnfencePorts extends AgentPorts {
 }
 
 /**
- * Turns on all devices in order and continues after a failure, as fenced does. Resolves with undefined if every device
- * accepted the command and none reports off afterward, or else with the failures on one line, without secrets. Never
- * rejects, and settles within twice the devices' timeouts plus a few seconds for each agent's metadata.
+ * Turns on all devices in order and continues after a failure, as cman's fenced does. Resolves with undefined if every
+ * device accepted the command and none reports off afterward, or else with the failures on one line, without secrets.
+ * Never rejects, and settles within twice the devices' timeouts plus a few seconds for each agent's metadata.
  */
 export async function unfenceOnce(
   devices: readonly FenceDevice[],

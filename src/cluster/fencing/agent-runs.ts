@@ -18,7 +18,7 @@ export interface FenceAgentRuns extends Pick<FenceHelper, 'answer' | 'follow'> {
    * bounded, because an agent that hangs in the kernel must not keep this node out of every view.
    */
   quiet(): Promise<void> | undefined;
-  /** Awaits quiet(), then returns the result of `say`. */
+  /** Awaits quiet(), then returns the result of `report`. */
   afterAgents<T>(report: () => T): Promise<T>;
   /** Stops the agents of the view. `stopped` resolves when the agents that this node ran as coordinator exit. */
   viewEnded(stopped: Promise<void> | undefined): void;

@@ -12,7 +12,7 @@ export function isBeingFenced(ledger: Ledger, node: NodeId): boolean {
   return currentFence(ledger, node)?.state === 'running';
 }
 
-/** Whether the cluster is waiting for the node's watchdog to reset it. A view with the node would keep it alive. */
+/** Whether the cluster is waiting for the node's watchdog to reset it. Admitting the node would prevent the reset. */
 export function isAwaitingTimeout(ledger: Ledger, node: NodeId): boolean {
   const fence = currentFence(ledger, node);
   return fence?.state === 'waiting' && fence.method === 'self';

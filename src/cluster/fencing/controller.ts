@@ -40,7 +40,7 @@ export interface FenceControllerDeps
   readonly epoch: Epoch;
   readonly forbidden: string | undefined;
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
-  /** Resolves within a few seconds, as soon as `delay` is known. */
+  /** Resolves when `delay` can be called, which takes a few seconds at most. */
   readonly ready?: () => Promise<void>;
   readonly delay: (node: NodeId) => Delay;
   /** The check before the first power-off command. See FenceRequest. */
@@ -102,7 +102,10 @@ interface Run {
   wasHeard?: boolean;
 }
 
-/** Whether an operator may confirm the node down. If it left or was fenced by timeout, only DRBD needs that. */
+/**
+ * Whether an operator may confirm the node down. For a node that has left or was fenced by timeout, only DRBD needs the
+ * confirmation.
+ */
 export function mayBeConfirmed({ standing, byTime }: NodeRecord): boolean {
   return standing === 'lost' || standing === 'left' || (standing === 'fenced' && byTime === true);
 }
@@ -161,7 +164,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     if (!stopped && run.record.state !== 'fenced') launch(node, run);
   }
 
-  /** Records whether the host still responds to ping, which means that only its daemon has failed. */
+  /** Records whether the host still responds to ping. If it does, the host is up and only its daemon has failed. */
   async function recordPingReply(node: NodeId, run: Run): Promise<void> {
     const answered = run.record.asked ? undefined : await deps.answersPing(node);
     if (stopped || !isOpen(run.record)) return;
@@ -407,7 +410,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async fencedByTimeout(node, evidence) {
       const run = runs.get(node);
-      // A late command would power off the node after it has restarted.
+      // The fence job is canceled first, because a late command would power off the node after it has restarted.
       await run?.job?.cancel();
       if (stopped || recordOf(node).standing !== 'lost') return false;
       const name = nameOf(node);

@@ -20,7 +20,9 @@ export interface CutOffInput {
 export interface CutOff {
   /** The evidence that this node is cut off, if there is any. */
   readonly sign: string | undefined;
-  /** Whether a ping target has just responded, which is stronger than the absence of such evidence. */
+  /**
+   * Whether a ping target has just responded. This shows that the node is connected, which a missing `sign` does not.
+   */
   readonly reached: boolean;
 }
 
@@ -43,7 +45,8 @@ function findCable({ config, self, kernel }: CutOffInput): string | undefined {
   const services = config.services
     .flatMap(startOrder)
     .flatMap(({ type, attributes }) => (type === 'ip' ? (attributes['address']?.split('/')[0] ?? []) : []));
-  // The carrier of an address on the peer is unknown here. A node without any address fences second anyway.
+  // This node cannot check the carrier for an address that is active on the peer. That does no harm, because a node
+  // without any service address fences second anyway.
   const out = services.find((address) => kernel.carrier(address) === false);
   if (out !== undefined) return `the interface for ${out} has no carrier on this node`;
   if (services.length > 0) return undefined;

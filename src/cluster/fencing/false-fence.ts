@@ -47,7 +47,8 @@ export function findFalseFence({
   keepalive,
   offFor,
 }: FalseFenceInput): Condition | undefined {
-  // A node fenced while sending appears alive for a deadtime. Only a falsely fenced node keeps sending.
+  // A node that was sending heartbeats when it was fenced still appears alive for one deadtime. The fence was false
+  // only if the heartbeats continue.
   const isSilent = ({ id, silentFor = Infinity }: PeerView): boolean =>
     silentFor > MISSED_KEEPALIVES * keepalive && silentFor >= (offFor(id) ?? Infinity);
   const falselyFenced = peers.find((peer) => {

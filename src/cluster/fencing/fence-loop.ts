@@ -12,7 +12,7 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 /** The period in which fences are counted. */
 export const LOOP_WINDOW_MS: Millis = 3_600_000;
 
-/** `node` must not rejoin `other` yet. */
+/** A fence loop between two nodes. While it lasts, `node` must not rejoin a view that contains `other`. */
 export interface FenceLoop {
   readonly node: NodeId;
   readonly other: NodeId;
@@ -86,7 +86,7 @@ export function findLoop(
   return loops.toSorted((a, b) => b.until - a.until)[0];
 }
 
-/** `it and node1 have fenced each other 4 times in the last hour (fence_loop_limit 3)` */
+/** Formats a loop as `it and node1 have fenced each other 4 times in the last hour (fence_loop_limit 3)`. */
 export function loopText(
   { count, other }: FenceLoop,
   limit: number,

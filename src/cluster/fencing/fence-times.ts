@@ -32,7 +32,7 @@ export function createFenceTimes(
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();
-    // Records that arrive with the earlier history are not new.
+    // When this node recovers the ledger's earlier history, the fences in that history are not new.
     const isNews = isCurrent && knowsPast === knewPast;
     for (const { id } of nodes()) {
       const { standing, since } = nodeRecord(ledger(), id);

@@ -1,7 +1,7 @@
 /**
- * Fences a lost node on behalf of a coordinator that failed to. Tries each method once and reports the result. Requests
- * are accepted only from the coordinator of the active view, and only while the local ledger lists the node as lost.
- * The attempt is canceled when an operator confirms the node down or the view ends.
+ * Fences a lost node on behalf of a coordinator whose own attempts have failed. Tries each method once and reports the
+ * result. Requests are accepted only from the coordinator of the active view, and only while the local ledger lists the
+ * node as lost. The attempt is canceled when an operator confirms the node down or the view ends.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -116,7 +116,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
         doubted,
       };
       if (command.step === 'power-on') {
-        // The node stays fenced even if the view ends.
+        // Powering on is not canceled when the view ends, because the node remains recorded as fenced.
         const reason = await powerOnOnce(request, command.method, deps.ports, new AbortController().signal);
         return { ...emptyReply(command), ok: reason === undefined, reason: reason ?? '' };
       }

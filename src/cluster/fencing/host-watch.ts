@@ -32,8 +32,9 @@ export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config'> {
 const PING_INTERVAL: Millis = 5_000;
 
 /**
- * The addresses at which only the node's host can answer. Nodes may share a host, as in a demonstration, and a
- * management controller such as Intel AMT may share the address of its host and answer while the host is off.
+ * Returns the addresses at which a ping reply can come only from the node's own host. Other addresses are excluded
+ * because nodes may share a host, as in a demonstration, and a management controller such as Intel AMT may share the
+ * address of its host and reply while the host is off.
  */
 export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self: NodeId): readonly string[] {
   const find = (wanted: NodeId): NodeConfig | undefined => nodes.find(({ id }) => id === wanted);

@@ -30,9 +30,12 @@ export interface LivenessDeps extends Pick<NodeContext, 'clock' | 'config'> {
 }
 
 const PING_EVERY: Millis = 1_000;
-/** A host that has ignored continuous pings for this long is not pinged again after the reading. */
+/** If a host has not replied to continuous pings for this long, it is not pinged again after its device reports off. */
 const SILENT_AFTER: Millis = 250;
-/** How long beyond the deadtime a silent host is pinged continuously. A later fence takes a second longer. */
+/**
+ * How long beyond the deadtime a silent host is pinged continuously. A fence after that takes a second longer, because
+ * it needs a new ping.
+ */
 const WATCH_FOR: Millis = 20_000;
 /** Linux sends one ICMP error per second to each peer (icmp_ratelimit). */
 const ICMP_INTERVAL: Millis = 1_000;

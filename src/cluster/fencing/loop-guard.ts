@@ -33,7 +33,7 @@ export interface LoopGuard {
 
 export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
   const { self, nodeName, clock } = deps;
-  /** For each node, when the last fence of the reported loop ended. */
+  /** For each node, the end time of the last fence in the loop that has already been reported. */
   const reported = new Map<NodeId, number>();
 
   function activeLoop(node: NodeId): FenceLoop | undefined {

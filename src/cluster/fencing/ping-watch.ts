@@ -19,9 +19,9 @@ export interface PingWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'e
   readonly commands: Commands;
 }
 
-/** The check interval. It is short because a loss must be judged by recent replies. */
+/** The check interval. It is short because only recent replies help to decide which node is cut off. */
 const CHECK_EVERY: Millis = 30_000;
-/** A target that stopped responding within this many deadtimes before a loss may share its cause. */
+/** If a target stopped responding within this many deadtimes before the peer was lost, both may have the same cause. */
 const RECENT_DEADTIMES = 3;
 
 /** The ping targets in use. Only a two-node cluster without a witness needs them. */

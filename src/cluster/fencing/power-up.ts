@@ -1,8 +1,10 @@
 /**
- * Powers on the nodes that this node needs, and waits for them. This applies when it is the first to boot after all
- * nodes were off, because their ledgers may be newer, and when it is left without a majority. No service starts until
- * they have joined. Each node is powered on once, only if every missing node reads off, and only if it was not left off
- * deliberately.
+ * Powers on the nodes that this node needs, and waits for them. No service starts until they have joined. This applies
+ * in two cases: when this node is the first to boot after all nodes were off, because the others may have newer
+ * ledgers, and when this node is left without a majority.
+ *
+ * Each node is powered on only once, and only if the fence devices report every missing node as off. A node that was
+ * deliberately left off is not powered on.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -178,7 +180,8 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
 /** Whether, according to the local ledger, the node was in use when it went down and was not left off deliberately. */
 function isWanted(ledger: Ledger, self: NodeId, node: NodeId): boolean {
-  // If this node left, the rest continued and may have been shut down since. A reboot is too short for that.
+  // If this node left the cluster, the other nodes kept running and may have been shut down deliberately since. This
+  // does not apply if it left only to reboot, which is too short for that.
   const isRebooted = directive(ledger, rebootKey(self)) !== undefined;
   if (nodeRecord(ledger, self).standing === 'left' && !isRebooted) return false;
   const { standing } = nodeRecord(ledger, node);

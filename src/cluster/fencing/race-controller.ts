@@ -43,7 +43,7 @@ export interface RaceController {
   recheck(): Promise<void>;
   delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
-  /** Waits before a retry until a power-off command cannot cross one from the peer. */
+  /** Waits before a retry, so that the two nodes cannot send their power-off commands at the same time. */
   againPermitted(): Promise<void>;
 }
 
@@ -51,7 +51,7 @@ const STALLED =
   'yielding to the peer, which may be fencing now because this node has not fed its BMC watchdog recently';
 
 const TOO_OLD =
-  'the reading took more than a second, or this node did not feed its own watchdog during that time';
+  'reading the BMC took more than a second, or this node did not feed its own watchdog during that time';
 
 export interface PeerWatchdogDeps {
   readonly read: (cancel: AbortSignal) => Promise<BmcTimer | string>;
@@ -67,7 +67,7 @@ interface Unfed {
   readonly askedAt: Millis;
 }
 
-/** A BMC has few sessions, and the power-off command needs one. */
+/** Limits the readings of the peer's BMC, which allows few sessions. The power-off command needs one of them. */
 const MAX_READINGS = 8;
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
@@ -95,14 +95,16 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   /**
-   * If this node did not feed its watchdog, the peer may have fenced early. Returns the time until that takes effect.
+   * If this node did not feed its BMC watchdog for a while, the peer may have skipped its fence delay. Returns the time
+   * until such a fence would have taken effect.
    */
   function delayAfterStall(): Millis {
     return Math.max(0, deps.feedBeforeFence() + stepOf(pace()) - clock.now());
   }
 
   /**
-   * Whether this node may fence early. It has fed its watchdog since before the query, so the peer cannot do so too.
+   * Whether this node may skip its fence delay. It must have fed its own watchdog continuously since before it queried
+   * the peer's BMC, so that the peer cannot reach the same conclusion.
    */
   function isUnopposed(): boolean {
     return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeFence() <= unopposedAt;

@@ -29,15 +29,19 @@ export interface RaceInput {
   readonly mayBeOutdated: boolean;
 }
 
-/** Each of the node's services adds one plus its priority. A migrating service is counted at its source. */
+/**
+ * Returns the node's fencing priority. Each service that it owns adds one plus the service's priority. A migrating
+ * service is counted at its source.
+ */
 export function weightOf(config: ClusterConfig, ledger: Ledger, node: NodeId): number {
   const owned = config.services.filter(({ id }) => serviceEntry(ledger, id)?.owner === node);
   return owned.reduce((sum, { priority }) => sum + 1 + Math.max(0, priority), 0);
 }
 
 /**
- * Returns this node's slot in the race. Only the coordinator can be one change ahead of its peer. If that change
- * decides who fences first, the nodes may disagree, so the coordinator takes a slot that the peer cannot have.
+ * Returns this node's slot in the fence race. The coordinator's ledger can be one change ahead of the peer's. If that
+ * change decides who fences first, the nodes may disagree, so the coordinator takes a later slot that the peer never
+ * uses.
  */
 export function raceTurn(input: RaceInput): Turn {
   const { config, self, peer, ledgerBeforeDoubt } = input;
@@ -74,7 +78,10 @@ function skewOf({ keepalive }: HeartbeatConfig): Millis {
   return 2 * keepalive;
 }
 
-/** The time without heartbeats after which a peer is dead. A daemon that its kernel reports dead cannot race. */
+/**
+ * The time without heartbeats after which a peer is treated as dead. The case of a host that reports its daemon as not
+ * running is ignored here, because such a peer cannot take part in a fence race.
+ */
 export function silenceOf({
   deadtime,
   warntime,
@@ -95,18 +102,19 @@ export interface LossTimes {
 }
 
 /**
- * Returns the time since the loss, for a node in the given slot. Both sides count from the same last heartbeats.
+ * Returns the time since the loss, for a node in the given slot. Both nodes count from the same last heartbeats.
  *
- * The first node assumes the earliest time at which the peer can have detected the loss. A node in any other slot
- * counts from the peer's last heartbeat, even one that arrives during the wait: the peer is then alive, and may detect
- * the loss that much later. If the peer's daemon has restarted and receives nothing, both nodes count from the restart.
- * The correction is limited to one deadtime, so that a peer with a broken device cannot delay fencing indefinitely.
+ * The node in the first slot counts from the earliest time at which the peer can have detected the loss. A node in any
+ * other slot counts from the peer's last heartbeat, even one that arrives during the wait: the peer is then alive, and
+ * may detect the loss that much later. If the peer's daemon has restarted and receives nothing, both nodes count from
+ * the restart. These adjustments are limited to one deadtime, so that a peer with a broken device cannot delay fencing
+ * indefinitely.
  */
 export function sinceLoss(heartbeat: HeartbeatConfig, place: Place, times: LossTimes): Millis {
   const { knownFor, silentFor, unheardFor } = times;
   const least = knownFor - heartbeat.deadtime;
   if (place !== 'first') {
-    // An echo is as old as the heartbeat that it answers.
+    // `unheardFor` counts from when the acknowledged heartbeat was sent, up to one keepalive before the peer's reply.
     const sinceRestart = times.restarted ? (unheardFor ?? 0) - heartbeat.keepalive : 0;
     return Math.max(Math.max(silentFor, sinceRestart) - silenceOf(heartbeat), least);
   }

@@ -1,13 +1,16 @@
 /**
  * Waits on the coordinator until a node with `<method name="self">` must have been reset by its own watchdog.
  *
- * Such a node feeds its watchdog only while a majority echoes heartbeats that are less than `patience` old
- * (watchdog-policy.ts). If no member of a majority has echoed it for `patience` plus twice its timeout, it has been
- * reset or was running nothing. The timeout is doubled because a restarted daemon may open the watchdog once without a
- * majority, which feeds it (watchdog-controller.ts). All members are queried concurrently, and the duration of the
- * query is subtracted from their replies. The result is a period in which none of them echoed the node.
+ * Such a node feeds its watchdog only while a majority has acknowledged (echoed) one of its heartbeats that is less
+ * than `patience` old (watchdog-policy.ts). If no member of a majority has acknowledged a heartbeat for `patience` plus
+ * twice the watchdog timeout, the node has been reset or was running nothing. The timeout is doubled because a
+ * restarted daemon may open the watchdog once without a majority, and opening it also feeds it
+ * (watchdog-controller.ts).
  *
- * The node's fence devices are tried in parallel, and the first proof wins.
+ * All members are asked concurrently how long ago they last acknowledged a heartbeat, and the duration of the query is
+ * subtracted from their replies. The smallest result is a period in which no member acknowledged any.
+ *
+ * The node's fence devices are tried in parallel, and whichever proof comes first is used.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -26,16 +29,18 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly view: View;
   readonly ledger: Ledger;
   readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
-  /** The time since the member last echoed the node. Undefined if the member does not report it. */
+  /**
+   * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
+   */
   readonly echoAge: (member: Member, node: NodeId) => Promise<Millis | undefined>;
 }
 
 interface Silence {
-  /** The time for which no member has echoed the node. */
+  /** The time since any member last acknowledged a heartbeat from the lost node. */
   readonly span: Millis;
-  /** The member that echoed it last. */
+  /** The member that sent that last acknowledgment. */
   readonly by: NodeId;
-  /** The time for which this node has not echoed it. */
+  /** The time since this node last acknowledged a heartbeat from the lost node. */
   readonly own: Millis;
 }
 
@@ -44,7 +49,10 @@ export interface SelfFenceTimeouts {
   stop(): void;
 }
 
-/** How many deadtimes a lost node that sends heartbeats has to rejoin. After that it is no longer echoed. */
+/**
+ * How many deadtimes a lost node that sends heartbeats is given to rejoin. After that, the members stop acknowledging
+ * its heartbeats.
+ */
 const DEADTIMES_TO_RETURN = 3;
 
 export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceTimeouts {
@@ -80,7 +88,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
-      // The other side may have held the witness's vote until this view obtained it.
+      // The lost node may have held the witness's vote, and so kept feeding its watchdog, until this view obtained it.
       const left = Math.max(
         needed - span,
         witness === undefined ? 0 : 2 * terms.timeout - (clock.now() - began),
@@ -133,7 +141,7 @@ function textFor(recorded: WaitState, name: string, by: string): string {
       return `${name} sends heartbeats but has not rejoined; they are no longer acknowledged, so that its watchdog resets it`;
     case 'silent':
     case 'nothing':
-      return `${name} will be reset by its watchdog, unless it is running nothing`;
+      return `${name} will be reset by its watchdog, unless it is running no services`;
   }
 }
 

@@ -33,7 +33,7 @@ export interface SignOfLife {
   readonly what: string;
   /** Advice on reconnecting the two nodes. Empty if they will reconnect automatically. */
   readonly wayOut: Advice;
-  /** The two parts of `wayOut`, if it ends with commands. */
+  /** `wayOut` split into the condition to reach and the commands to run, if it ends with commands. */
   readonly parts?: { readonly when: string; readonly how: Advice };
   readonly hasOtherKey?: true;
 }
@@ -126,7 +126,7 @@ export function isCutOff({ deaf, config }: Observation): boolean {
   return deaf !== undefined && deaf.size > 0 && deaf.size >= config.heartbeat.links.length;
 }
 
-/** Advice on confirming the node down manually. This node cannot verify that, or it would have fenced the node. */
+/** Advice on confirming the node down manually. The operator must verify that it is off, because this node cannot. */
 export function manualConfirmation(id: NodeId, observed: Observation): Advice {
   const confirm = mayConfirmDown(id, observed);
   if (confirm === undefined) return advise``;
@@ -136,7 +136,10 @@ export function manualConfirmation(id: NodeId, observed: Observation): Advice {
   return advise`if you have verified that ${name} is powered off${how}, run: ${confirm}`;
 }
 
-/** Evidence of life or, failing that, of power. In the latter case an operator must power off the host and confirm. */
+/**
+ * Returns evidence that the node's daemon is alive or, failing that, that its host has power. If the host only has
+ * power, an operator must power it off before confirming it down.
+ */
 export function signOfPower(id: NodeId, observed: Observation): SignOfLife | undefined {
   const alive = signOfLife(id, observed);
   if (alive !== undefined) return alive;
@@ -155,7 +158,7 @@ export function signOfPower(id: NodeId, observed: Observation): SignOfLife | und
     const check = { ...picket('status'), on: name };
     return {
       what: `${name} has power (${sign}), but does not respond to ping: its network is down or one-way, or the host is hung`,
-      wayOut: advise`its packets arrive here again: check the cables, the switch and the firewalls; on ${name}, ${check} shows its side`,
+      wayOut: advise`its packets arrive here again: check the cables, the switch and the firewalls; on ${name}, ${check} shows which heartbeats that node receives`,
     };
   }
   return {
@@ -188,7 +191,7 @@ function copyAndRestart(file: string, from: string, to: string): Advice {
   return advise`${copy} && ${restart}`;
 }
 
-/** The usual cause is a firewall, or a switch that has learned the wrong port. */
+/** The remedy for a one-way link. The usual cause is a firewall, or a switch that has learned the wrong port. */
 function bothWays(self: NodeId, id: NodeId, config: Observation['config']): Remedy {
   const [from = '', to = ''] = [self, id].map(
     (one) => config.nodes.find((node) => node.id === one)?.addresses[0]?.ip,

@@ -1,6 +1,6 @@
 /**
- * Withholds echoes from a lost node that sends heartbeats but cannot rejoin, so that its own watchdog resets it. Also
- * reports to the coordinator how long ago this node last echoed it.
+ * Stops acknowledging (echoing) the heartbeats of a lost node that cannot rejoin, so that its own watchdog resets it.
+ * Also reports to the coordinator how long ago this node last acknowledged one of them.
  */
 
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
@@ -11,9 +11,9 @@ import type { Ledger, Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
 /**
- * Whether the local ledger lists the node as lost and no longer echoed. This binds only members of a quorate view,
- * because only such a view can exclude a node. Two nodes that excluded each other and have both left their views since
- * must be able to reconnect.
+ * Whether the local ledger lists the node as lost, and requires that its heartbeats are no longer acknowledged. This
+ * applies only on members of a quorate view, because only such a view can exclude a node. Two nodes that excluded each
+ * other and have both left their views since must be able to reconnect.
  */
 export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boolean {
   const { standing, incarnation: lost } = nodeRecord(ledger, id);
@@ -32,7 +32,7 @@ export function reportEchoAge(
   const isItsOwn = view !== undefined && sameEpoch(view.epoch, epoch) && epoch.proposer === from.id;
   if (!isItsOwn || !includesMember(view.members, from))
     return { type: 'refused', reason: 'not the coordinator of the active view', promised: 0 };
-  // Only the watchdog of the lost boot matters, and echoes to another boot do not feed it.
+  // Only acknowledgments sent to the lost boot matter, because those sent to another boot do not feed its watchdog.
   const { incarnation } = nodeRecord(agreement.ledger, node);
   return {
     type: 'silent',

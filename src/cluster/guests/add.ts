@@ -85,7 +85,7 @@ function eligible({ config }: AddingDeps, { domain }: GuestAddCommand): readonly
   return nodes.filter(({ id }) => members?.includes(id) ?? true).map(({ name }) => name);
 }
 
-/** The problems of a guest that is running outside its failover domain. */
+/** Returns a problem for each node outside the guest's failover domain on which the guest is running. */
 function outsideDomain({ on }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
   return on
     .filter(({ node, state }) => state !== 'off' && !eligibleNodes.includes(node))
@@ -95,7 +95,7 @@ function outsideDomain({ on }: GuestReport, eligibleNodes: readonly string[]): r
     );
 }
 
-/** The problems of resource types that this version has no agent for. */
+/** Returns a problem for each required resource type that this release has no agent for. */
 function missingAgents({ agents }: AddingDeps, { drbd }: GuestAddCommand): readonly string[] {
   const types = drbd.length > 0 ? ['vm', 'drbd'] : ['vm'];
   return types

@@ -8,16 +8,23 @@ import type { Files } from '#src/host/ports.ts';
 
 interface PartBaseline {
   readonly cluster: string;
-  /** The digest of the local text, which differs where another libvirt version formats it differently. */
+  /**
+   * The digest of the local copy. It differs from `cluster` if the local libvirt version formats the XML differently.
+   */
   readonly local: string;
-  /** The digest that this node's own text replaced. */
+  /** The digest of the version that was replaced when this node published its own. */
   readonly replaces?: string | undefined;
 }
 
 export type Baseline = { readonly [part in Part]?: PartBaseline | undefined } & {
-  /** Set while this node is the last one known to have run the guest. Identifies the usage record that it saw then. */
+  /**
+   * Set while this node is the last one known to have run the guest. The value identifies the usage record that was in
+   * the ledger when the guest ran here.
+   */
   readonly ranHere?: string | undefined;
-  /** The snapshots that the cluster had. Only these are removed here when the cluster no longer has them. */
+  /**
+   * The snapshots that the cluster had at the last exchange. Only these are removed here when they disappear from it.
+   */
   readonly snapshotIds?: readonly string[];
 };
 
@@ -26,7 +33,7 @@ export interface Baselines {
   get(guest: string): Promise<Baseline>;
   /** Rejects when the disk cannot be written. The change then lasts until the daemon exits. */
   update(guest: string, change: Baseline): Promise<void>;
-  /** Saves a text that is about to be overwritten. Rejects when that fails. */
+  /** Saves a copy of a definition or other state that is about to be overwritten. Rejects when that fails. */
   saveReplaced(guest: string, part: Part, text: string): Promise<void>;
   replacedPath(guest: string, part: Part): string;
   /** Removes the baseline of a guest that is no longer managed. Never rejects. */

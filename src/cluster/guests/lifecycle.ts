@@ -1,6 +1,6 @@
 /**
- * The cluster's work around the operations of the `vm` agent. It records this daemon's starts for libvirt's hook,
- * updates a guest before it starts, and records the guest's state before it stops or moves.
+ * The steps that run before and after the operations of the `vm` agent. They announce this daemon's starts to libvirt's
+ * hook, update a guest before it starts, and record the guest's state before it stops or moves.
  */
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -29,7 +29,7 @@ export interface GuestLifecycleDeps {
   readonly notes: GuestNotes;
   readonly synchronizer: Pick<Synchronizer, 'sync' | 'exclusive'>;
   readonly peers: Pick<Peers, 'collect'>;
-  /** The other member whose libvirt runs the guest, among the members that respond, if any. Never rejects. */
+  /** Returns the name of another member whose libvirt runs the guest, if any responds that it does. Never rejects. */
   readonly runsOn: (guest: string) => Promise<string | undefined>;
   readonly ports: SyncDeps['ports'];
 }
@@ -47,7 +47,7 @@ export function runsThere(node: string): string {
 /** How long a start waits for a libvirt that may be restarting. */
 const LIBVIRT_WAIT: Millis = 10_000;
 const LIBVIRT_RETRY: Millis = 500;
-/** How long a stop waits for its record. A stop must succeed without the other nodes. */
+/** How long a stop waits for the guest's state to be recorded. A stop must succeed even without the other nodes. */
 const FLUSH_WAIT: Millis = 5_000;
 const STORAGE_WAIT: Millis = 120_000;
 
@@ -69,7 +69,7 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     if (lastOwner === 0) await synchronizer.sync(name, 'flush');
     const outdated = await peers.collect(name);
     if (outdated !== undefined) return { outdated, problems: [] };
-    // If this fails, the check of the images still applies.
+    // A failure is ignored, because the disk images are still checked before the start.
     await synchronizer
       .exclusive(name, (context) => adoptFromOutdated(context, lastOwner))
       .catch(() => undefined);
@@ -140,7 +140,7 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     },
     async stop(operation, run) {
       const { name } = operation.resource;
-      // The live disks can be read only until the guest is off.
+      // The disks in use must be recorded now, because libvirt no longer reports them once the guest is off.
       void synchronizer.sync(name, 'flush');
       const result = await run(operation);
       if (!result.ok) return result;

@@ -80,10 +80,16 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
 
   const others = (): readonly Member[] =>
     (agreement().activeView?.members ?? []).filter((one) => !sameMember(one, self));
-  /** The records that are being replicated. A second report must not pass the check against the old value. */
+  /**
+   * The records that are being replicated. A second report for the same key waits, so that it is not checked against
+   * the old value.
+   */
   const replicating = new Map<string, Promise<unknown>>();
 
-  /** The other member whose libvirt runs the guest. A timeout proves nothing, and leaves the decision to the ledger. */
+  /**
+   * Returns the name of another member whose libvirt runs the guest. A member that does not respond is skipped, which
+   * leaves the decision to the ledger.
+   */
   async function runsOn(guest: string): Promise<string | undefined> {
     const replies = await Promise.all(
       others().map(async (member) => {

@@ -39,7 +39,10 @@ export interface SyncAnswer {
 /** No method rejects. */
 export interface Peers {
   fetch(digest: string): Promise<string | undefined>;
-  /** Sends a text to all members and then records it, unless the record is no longer `replaces`. True when recorded. */
+  /**
+   * Sends a guest's definition or other state to all members, and then records its digest in the ledger, provided that
+   * the recorded digest is still `replaces`. Resolves with true if the new digest was recorded.
+   */
   publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean>;
   publishUsage(guest: string, usage: UsageRecord): Promise<boolean>;
   /**
@@ -47,9 +50,9 @@ export interface Peers {
    * reason if a member has newer state that this node cannot get.
    */
   collect(guest: string): Promise<string | undefined>;
-  /** The members that run a released version, which copies only definitions. */
+  /** The members that run an earlier release, which synchronizes only definitions and no other guest state. */
   outdated(): Promise<readonly NodeId[]>;
-  /** The definition that libvirt has on such a member. */
+  /** Fetches the guest's definition from libvirt on a member that runs an earlier release. */
   definitionOn(node: NodeId, guest: string): Promise<string | undefined>;
 }
 
@@ -63,7 +66,7 @@ export function digestsOf(ledger: Ledger, guest: string): Digests {
 }
 
 export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: PeersDeps): Peers {
-  /** Whether each member's current daemon stores state. */
+  /** Whether each member's current daemon can store guest state other than definitions. */
   const versions = new Map<NodeId, { readonly incarnation: string; readonly stores: boolean }>();
 
   async function until(isDone: () => boolean): Promise<boolean> {
@@ -98,7 +101,8 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
       return undefined;
     },
     async publish(guest, part, text, replaces) {
-      // The text goes first: a record of a text that only a crashed node has would prevent the failover.
+      // The content is sent before its digest is recorded. Otherwise a crash of this node could leave a record whose
+      // content no other node has, which would prevent the failover.
       await Promise.all(
         members().map((member) => rpc().ask(member, STORE_QUESTION, { part, text }, TIMEOUT)),
       );

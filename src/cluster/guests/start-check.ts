@@ -13,7 +13,8 @@ import type { Ledger } from '#src/membership/types.ts';
 import { supersededDisks } from './sync-rules.ts';
 
 /**
- * Returns the definition file with the images that the guest has moved on to; undefined when the file is up to date.
+ * Returns the content of the definition file with its outdated disk images replaced by the current ones. Returns
+ * undefined if the file is up to date.
  */
 export function correctedFile(
   file: string,
@@ -65,8 +66,9 @@ export async function whyDisksOutdated({
 }
 
 /**
- * An operator who switches a disk to an overlay easily leaves the previous `<backingStore>` in place. The guest would
- * then run without the data in the images between the two. Returns why it must not start. Never rejects.
+ * Returns why the guest must not start if a disk's backing chain skips an image. This happens when an operator switches
+ * a disk to an overlay and leaves the previous `<backingStore>` in place. The guest would then run without the data in
+ * the skipped images. Never rejects.
  */
 export async function whyChainIncomplete(
   definition: string,
@@ -90,7 +92,7 @@ export async function whyChainIncomplete(
 function imageToStart({ target, source }: DiskImage, usage: UsageRecord | undefined): ImageToStart {
   const current = usage?.disks.find((disk) => disk.source === source);
   if (current !== undefined) return { target, source, backing: current.backing, usedAt: usage?.since };
-  // Any overlay of an image that the guest has moved on from has later writes.
+  // If the image has since become a backing file of the guest's disk, any overlay of it has newer data.
   const isLeft = usage?.disks.some(({ backing }) => backing.includes(source)) === true;
   return { target, source, backing: [], usedAt: isLeft ? 0 : undefined };
 }

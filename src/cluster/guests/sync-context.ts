@@ -34,16 +34,21 @@ export interface SyncContext extends SyncDeps {
   readonly hasFile: boolean;
   /** The other node that runs the guest according to the ledger. */
   readonly runsOn: NodeId | undefined;
-  /** Whether this node may supply state that the cluster has no record of, although the guest does not run here. */
+  /**
+   * Whether this node may publish guest state that the cluster has no record of, even if the guest is not running here.
+   */
   readonly maySupply: boolean;
 }
 
-/** The largest text, in bytes. It must fit into one message between members. */
+/** The maximum size of a guest's snapshot metadata or firmware state, in bytes. It must fit into one message. */
 const MAX_SIZE = 4 * 1024 * 1024;
-/** Released versions reject larger definitions. */
+/** Earlier releases reject larger definitions. */
 const MAX_DEFINITION_SIZE = 256 * 1024;
 
-/** Makes a local text the cluster's newest, in place of the digest `replaces`. Returns the error, if any. */
+/**
+ * Publishes this node's copy of a guest's definition or other state as the cluster's current version. `replaces` is the
+ * digest of the previous version. Returns the error, if any.
+ */
 export async function publish(
   context: SyncContext,
   part: Part,

@@ -72,10 +72,11 @@ async function isUnsafe(
   superseded: boolean,
 ): Promise<boolean> {
   const disks = diskImages(edited);
-  // The guest has written to other images since this host made the change, for example a snapshot before a crash.
+  // The local change is outdated, because the guest has since written to other images on another node. An example is a
+  // snapshot that was taken here just before a crash.
   if (superseded && differingDisks(disks, diskImages(newest)).length > 0) return true;
   if (context.runsOn === undefined) return false;
-  // A released version would overwrite the edit with its own definition.
+  // If the guest's node runs an earlier release, it would overwrite the edit with its own definition.
   if ((await context.peers.outdated()).includes(context.runsOn)) return true;
   return outdatedDisks(disks, usageRecord(context.ledger(), context.guest)?.disks ?? []).length > 0;
 }
@@ -85,7 +86,7 @@ async function saveLoser(
   loser: string,
   winner: string,
 ): Promise<void> {
-  // With a definition file, nothing but the disk images comes from libvirt's definition.
+  // If the guest has a definition file, only the disk images are taken from libvirt, so only they can conflict.
   if (hasFile && differingDisks(diskImages(loser), diskImages(winner)).length === 0) return;
   await baselines.saveReplaced(guest, 'definition', loser);
 }
@@ -120,7 +121,10 @@ async function apply(
   return { local: after };
 }
 
-/** The disks of a running guest. `booted` holds the images that its definition named, if it has just been started. */
+/**
+ * Returns the disks of a running guest. If the guest has just been started, `booted` lists the images in the definition
+ * that it was started with.
+ */
 export function disksInUse(
   context: SyncContext,
   live: string,
@@ -135,7 +139,7 @@ export function disksInUse(
   return usedDisks(diskImages(live), before ?? recorded);
 }
 
-/** Corrects a persistent definition that names an image which the running guest has moved on from. */
+/** Corrects a persistent definition that still names an image which the running guest no longer writes to. */
 export async function followLiveDisks(
   context: SyncContext,
   local: LocalGuest,
@@ -155,7 +159,7 @@ export async function followLiveDisks(
 
 interface Observation {
   readonly disks: UsageRecord['disks'];
-  /** The time before libvirt was asked, so that it precedes any snapshot which `disks` lacks. */
+  /** The time just before libvirt was queried. Any snapshot that is missing from `disks` was taken later. */
   readonly readAt: Millis;
   readonly hasBooted: boolean;
 }
@@ -180,7 +184,10 @@ export async function recordUsage(
   return context.peers.publishUsage(guest, { ...usage, since: readAt });
 }
 
-/** Records that a block job ended with the guest. The definition on the node that ran it shows the outcome. */
+/**
+ * Records that the guest's block job ended when the guest stopped. The definition on the node that ran the guest shows
+ * whether the job completed.
+ */
 export async function recordJobEnded(
   { guest, ledger, peers }: SyncContext,
   readAt: Millis,
@@ -192,8 +199,8 @@ export async function recordJobEnded(
 }
 
 /**
- * Records the definition of a node that ran the guest last with a released version. Such a node does not record it at a
- * stop, so a snapshot from the last 30 seconds would be missing.
+ * Fetches and records the definition from the node that last ran the guest, if that node runs an earlier release. Such
+ * a node does not record the definition when the guest stops, so a snapshot from the last 30 seconds would be missing.
  */
 export async function adoptFromOutdated(
   { guest, nodeName, ledger, store, peers }: SyncContext,
@@ -202,7 +209,7 @@ export async function adoptFromOutdated(
   const text = (await peers.outdated()).includes(node) ? await peers.definitionOn(node, guest) : undefined;
   const record = guestRecord(ledger(), guest);
   if (text === undefined || checksum(text) === record?.digest) return;
-  // The definition was edited on this node after the stop.
+  // The recorded definition is newer, because it was edited on this node after the guest stopped.
   if (record?.by === nodeName && record.earlier.includes(checksum(text))) return;
   await store.put('definition', text);
   await peers.publish(guest, 'definition', text, record?.digest ?? '');

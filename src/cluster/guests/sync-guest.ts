@@ -31,7 +31,10 @@ export interface SyncResult {
   readonly isPending?: boolean;
 }
 
-/** `booted` holds the images that the definition named, if the guest has just been started. Never rejects. */
+/**
+ * If the guest has just been started, `booted` lists the images in the definition that it was started with. Never
+ * rejects.
+ */
 export async function syncGuest(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
   try {
     return await syncAll(context, booted);
@@ -74,7 +77,7 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
     return { outdated: problem('update its definition', definition.notApplied), problems: [] };
   if (!ranLast && definition.notApplied === undefined) await baselines.update(guest, { ranHere: undefined });
 
-  // The usage record vouches for the recorded definition, so it must not get ahead of it.
+  // The usage record implies that the recorded definition is current, so it is published only after the definition.
   const observation = disks && { disks, readAt, hasBooted: booted !== undefined };
   const isPending =
     ranLast &&
@@ -91,7 +94,8 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
     problem('copy its UEFI variables and TPM state to the other nodes', firmware.notPublished),
     problem('synchronize its snapshot metadata', snapshots),
   ];
-  // Firmware state that was never recorded, for example under a coordinator of a released version, is only a warning.
+  // If firmware state was never recorded, for example because the coordinator runs an earlier release, a failure to
+  // publish it causes only a warning.
   const hasFirmwareRecord = guestRecord(context.ledger(), guest, 'firmware') !== undefined;
   const error = definition.notPublished ?? (hasFirmwareRecord ? firmware.notPublished : undefined);
   const unrecorded = ranLast ? problem(`get its newest state from ${nodeName}`, error) : undefined;
@@ -111,7 +115,8 @@ async function isInTransit(
     return context.purpose === 'poll' && (isMigrating || (isOwner && entry.state === 'starting'));
   if (isMigrating) return context.purpose === 'poll' || !isOwner;
   if (isOwner && (ranHere || entry.state === 'started')) return false;
-  // A second copy has booted from older state. An unmanaged guest, however, may have been migrated manually.
+  // The state of a second copy is not recorded, because it booted from older state. The exception is an unmanaged
+  // guest, which an operator may have migrated here.
   const isSecondCopy = context.runsOn !== undefined || (!isOwner && entry?.state === 'error');
   if (isSecondCopy && !isUnmanaged(context.ledger(), context.service)) return true;
   // A paused copy that a failed migration left behind may have an empty TPM, so its state must not be recorded.

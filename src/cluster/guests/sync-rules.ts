@@ -21,8 +21,8 @@ export interface DefinitionFacts {
 }
 
 /**
- * `publish` makes the local definition the cluster's, and `apply` does the reverse. `overrule` and `yield` do the same
- * when both have changed, and save the definition that loses.
+ * `publish` copies the local definition to the cluster, and `apply` copies the cluster's definition to the local
+ * libvirt. If both have changed, `overrule` publishes and `yield` applies, and the overwritten definition is saved.
  */
 export type DefinitionAction = 'none' | 'publish' | 'apply' | 'overrule' | 'yield';
 
@@ -68,7 +68,7 @@ export function usedDisks(
   });
 }
 
-/** The targets of the disks that name an image which the guest has moved on from. */
+/** Returns the targets (such as vda) of the disks that name an image which the guest no longer writes to. */
 export function outdatedDisks(disks: readonly DiskImage[], used: UsageRecord['disks']): readonly string[] {
   return disks
     .filter(({ target, source }) => {
@@ -78,7 +78,7 @@ export function outdatedDisks(disks: readonly DiskImage[], used: UsageRecord['di
     .map(({ target }) => target);
 }
 
-/** The targets of the disks that both lists have, with different images. */
+/** Returns the targets of the disks that are in both lists but have different images. */
 export function differingDisks(one: readonly DiskImage[], other: readonly DiskImage[]): readonly string[] {
   return one
     .filter((disk) => other.some(({ target, source }) => target === disk.target && source !== disk.source))
@@ -86,8 +86,8 @@ export function differingDisks(one: readonly DiskImage[], other: readonly DiskIm
 }
 
 /**
- * The targets of the disks that must not start as a definition file names them. An image that the guest has never used
- * is an operator's choice. Any other image is replaced by the one in the cluster's definition.
+ * Returns the targets of the disks whose image in the definition file must be replaced by the one in the cluster's
+ * definition. An image that the guest has never used is kept, because an operator must have chosen it.
  */
 export function supersededDisks(
   file: readonly DiskImage[],

@@ -1,6 +1,6 @@
 /**
  * Keeps the state of all guests synchronized with the cluster. libvirt reports no event for a snapshot or for most
- * `--config` changes, but it rewrites its own files for each, so those are polled.
+ * `--config` changes, but it rewrites its own files for each, so those files are polled.
  */
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -17,7 +17,7 @@ export interface SynchronizerDeps extends SyncDeps {
   readonly guests: () => ReadonlyMap<string, KeptGuest>;
   /** Whether this node is in an active view. Without one, its ledger may be outdated. */
   readonly isMember: () => boolean;
-  /** Called after each background round, and without a result when the guest is no longer managed. */
+  /** Called after each background round. It is called without `round` when the guest is no longer managed. */
   readonly polled: (
     guest: string,
     round?: { readonly context: SyncContext; readonly result: SyncResult },
@@ -42,7 +42,7 @@ export interface Synchronizer {
 const POLL: Millis = 1_000;
 /** The longest time between two rounds, for changes that libvirt's files do not show. */
 const REFRESH: Millis = 30_000;
-/** The same for a running guest with firmware state, and after a round that failed. */
+/** The shorter interval that applies to a running guest with firmware state, and after a round that failed. */
 const REFRESH_SOON: Millis = 5_000;
 const RUNNING_STATES = ['started', 'migrating', 'checking', 'stopping'];
 
@@ -107,7 +107,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     return result;
   }
 
-  /** Changes whenever libvirt or the ledger has something new about the guest. */
+  /** Returns a checksum that changes whenever libvirt's files or the ledger's records for the guest change. */
   async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
     const ledger = deps.ledger();
     const entry = serviceEntry(ledger, service);

@@ -1,6 +1,7 @@
 /**
- * Stores the definitions, snapshot metadata and firmware state of guests on every member. The ledger holds the digest
- * of the newest text. The texts are files named by their digest, and a member that lacks one fetches it from another.
+ * Stores the definitions, snapshot metadata and firmware state of guests on every member. Each of these is a text that
+ * is kept in a file named after its digest. The ledger holds only the digest of the current version, and a member that
+ * lacks the file fetches it from another member.
  */
 import { guestRecord, PARTS, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Clock, Files, Log, Millis } from '#src/host/ports.ts';
@@ -27,16 +28,16 @@ export interface TextStore {
   read(digest: string): Promise<string | undefined>;
   /** Returns a text from this node's disk or from another member, or undefined. Never rejects. */
   obtain(digest: string): Promise<string | undefined>;
-  /** Fetches the texts that the ledger names and removes the others. Never rejects. */
+  /** Fetches missing files whose digests are in the ledger, and deletes the files that are not. Never rejects. */
   reconcile(): Promise<void>;
 }
 
-/** A text arrives before its ledger record, so it is kept this long without one. */
+/** How long a file is kept without a ledger record, because the file arrives before its record. */
 const GRACE: Millis = 60_000;
 
 export function createTextStore(deps: TextStoreDeps): TextStore {
   const { files, clock } = deps;
-  // libvirt's hook and released versions read the definitions, so nothing else may be in their directory.
+  // libvirt's hook and earlier releases read the definitions, so nothing else may be in their directory.
   const definitions = `${deps.directory}/definitions`;
   const state = `${deps.directory}/state`;
   const pathOf = (part: Part, digest: string): string =>

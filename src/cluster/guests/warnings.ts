@@ -52,7 +52,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     const definition = await context.store.read(digest);
     const kept = guestsOf(deps.config()).get(guest);
     if (definition === undefined || kept === undefined) return [];
-    // Where other resources provide the guest's paths, they exist only on the node that runs the service.
+    // If other resources of the service provide the guest's paths, those paths exist only where the service runs.
     const findings = await standbyFindings(ports, context.virsh, {
       definition,
       volumes: kept.volumes,
@@ -66,7 +66,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     return findings;
   }
 
-  /** What the guest would lack if it moved to this node. */
+  /** Warns about what the guest would lack if it moved to this node. */
   async function asStandby(context: SyncContext): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
     if (context.runsOn === undefined || !isEligible(deps.config(), context)) return [];
@@ -87,7 +87,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     return [...warnings, condition('guest.password-missing', { guest, node: nodeName, source: usage.by })];
   }
 
-  /** What the guest would leave behind if it moved away from this node. */
+  /** Warns about what the guest would lose if it moved away from this node. */
   async function asOwner(context: SyncContext, { local }: SyncResult): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
     const resource = guestsOf(deps.config()).get(guest)?.resource;

@@ -31,7 +31,7 @@ export interface ClusterHealth {
   onReport(node: NodeId, text: string): void;
   finding(node: NodeId, check: string): HealthFinding | undefined;
   since(node: NodeId, service: ServiceConfig): Millis;
-  /** Why the node accepts no services if it has not reported yet that it is unfenced. */
+  /** The reason why the node accepts no services, if it has not reported successful unfencing yet. */
   unfencing(node: NodeId): string | undefined;
   /** Whether the node is making its first unfence attempt, which is bounded by its devices' timeouts. */
   unfencesNow(node: NodeId): boolean;
@@ -40,7 +40,10 @@ export interface ClusterHealth {
 
 /** Time for all nodes to check an address, measured from the first report of a failure. */
 const ALL_CHECKED_MS: Millis = 5_000;
-/** The same for carrier checks. They are instant, but are repeated after a second and must then be reported. */
+/**
+ * The corresponding time for carrier checks. They are instant, but a failure is reported only after a second check one
+ * second later.
+ */
 const ALL_CARRIERS_CHECKED_MS: Millis = 2_500;
 const NOT_UNFENCED = 'its unfencing has not finished';
 
@@ -54,7 +57,10 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
     records.get(node) ?? healthRecord(ledger, node);
   const bootOf = (node: NodeId): string | undefined =>
     view.members.find(({ id }) => id === node)?.incarnation.boot;
-  /** Waits for the other nodes' results, because the cause may affect them all. watch.ts rechecks immediately there. */
+  /**
+   * Delays acting on a failed check until the other nodes have reported, because the cause may affect them all. Those
+   * nodes repeat the check immediately (watch.ts).
+   */
   function waitForOthers(node: NodeId, check: string): void {
     if (failingSince.has(`${check}@${node}`)) return;
     failingSince.set(`${check}@${node}`, clock.now());

@@ -26,7 +26,7 @@ export interface ClusterReadiness {
   /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
-  /** Whether the node's first report since its boot is still expected, which is worth a limited wait. */
+  /** Whether the node has not reported since it booted, and the time limit for that first report has not passed. */
   isAwaited(node: NodeId): boolean;
   stop(): void;
 }

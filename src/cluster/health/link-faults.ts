@@ -20,7 +20,7 @@ export interface LinkTrouble {
   /** The first pair of nodes that has the fault. */
   readonly self: NodeId;
   readonly peer: NodeId;
-  /** The ends of all pairs that are down. */
+  /** The nodes of all pairs between which the link is down. */
   readonly ends: readonly NodeId[];
   /** Nodes whose interface has no carrier. */
   readonly unplugged: readonly NodeId[];
@@ -100,7 +100,7 @@ function nothingIsDown(link: number, peers: readonly PeerView[]): boolean {
   return true;
 }
 
-/** Describes the peers with which heartbeats get through on that link, but longer packets do not. */
+/** Describes an MTU problem for each peer that heartbeats reach on that link, but longer packets do not. */
 function narrow(link: number, input: LinkFaultInput): readonly string[] {
   const { self, nodeName } = input;
   return livePeers(input).flatMap(({ id, links }) => {
@@ -178,7 +178,10 @@ function describe(pairs: readonly Pair[], link: number, input: LinkFaultInput): 
   return reports.join(', ');
 }
 
-/** Whether every pair with the node is down in both directions, as far as known, and some pair without it is up. */
+/**
+ * Whether only this node is disconnected: as far as known, all its connections are down in both directions, while at
+ * least one connection between other nodes is up.
+ */
 function isAlone(id: NodeId, pairs: readonly Pair[]): boolean {
   const mine = pairs.filter(({ a, b }) => a === id || b === id);
   const others = pairs.filter(({ a, b }) => a !== id && b !== id);

@@ -1,4 +1,6 @@
-/** Reports links that go down or come up, and their faults, once two checks one keepalive apart agree. */
+/**
+ * Reports link state changes and link faults, once two consecutive checks, one keepalive apart, have the same result.
+ */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';

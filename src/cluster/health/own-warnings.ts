@@ -33,7 +33,9 @@ export function createOwnWarnings({
   readonly self: NodeId;
   readonly ledger: () => Ledger;
   readonly find: () => readonly Condition[];
-  /** Warnings that the other nodes derive themselves. Only their start time is recorded. */
+  /**
+   * Warnings that the other nodes detect on their own. They are not published, and only their start time is tracked.
+   */
   readonly findMore: () => readonly Condition[];
 }): OwnWarnings {
   const since = new Map<string, Millis>();

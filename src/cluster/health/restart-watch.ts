@@ -13,7 +13,7 @@ export interface RestartWatch {
 
 /** Starts within this time of each other form a series. The warning lasts this long after the last start. */
 const SERIES_WINDOW: Millis = 10 * 60_000;
-/** Fewer restarts may be deliberate, for example during an upgrade. */
+/** The number of restarts that causes a warning. Fewer may be deliberate, for example during an upgrade. */
 const MIN_RESTARTS = 3;
 
 interface Series {

@@ -1,8 +1,8 @@
 /**
  * Runs the `<health>` checks on this node, each at its own interval, and reports changes to the coordinator.
  *
- * A failed check moves a service only after every node has run that check. Otherwise the service would move to the node
- * that detects the failure last.
+ * A failed check moves a service only after every node has run that check. Otherwise a failure that affects all nodes
+ * would move the service to whichever node detects it last.
  */
 
 import { checkCarrier } from '#src/agents/carrier.ts';

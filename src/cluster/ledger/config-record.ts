@@ -14,12 +14,15 @@ export interface ConfigRecord extends HistoryEntry {
 }
 
 export interface ChangingService {
-  /** `service:web` */
+  /** The service ID, such as `service:web`. */
   readonly service: string;
   readonly what: 'added' | 'removed' | 'changed';
   /** The IDs of resources that the service has yet to release. No other service may start them until then. */
   readonly stops: readonly string[];
-  /** With `removed`: the service is a guest and keeps running. Until its node has released it, it holds `stops`. */
+  /**
+   * Only with `removed`: the service is a guest that keeps running. Its resources (`stops`) stay reserved until its
+   * node has stopped managing it.
+   */
   readonly leave?: true;
 }
 

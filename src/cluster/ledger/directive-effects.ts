@@ -1,4 +1,7 @@
-/** The parts of a record that an operator's directive restricts, and how to add or remove each restriction. */
+/**
+ * Defines the facets of a record, which are the properties that an operator's directive can restrict (such as
+ * `frozen`), and how to add or remove each restriction.
+ */
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -21,7 +24,10 @@ export interface Facet {
   /** The key of the record that counts the directives for this facet. */
   readonly counts: string;
   restricts(value: unknown): boolean;
-  /** Returns the value with or without the restriction. `like` is the newest such value from another side, if any. */
+  /**
+   * Returns the value with the restriction added or removed. `like` is the newest value from any partition that is
+   * already in the requested state, if there is one.
+   */
   made(value: unknown, restricts: boolean, like: unknown): unknown;
 }
 
@@ -51,7 +57,8 @@ const DISABLED: Kind = {
   made(value, disabled, like) {
     const entry = value as ServiceEntry;
     const other = like as ServiceEntry | undefined;
-    // A service running on the other side should keep running, but every node that may run it must stay recorded.
+    // A service that runs in the other partition should keep running, so that partition's entry is used, provided that
+    // it lists every node that may be running the service.
     if (!disabled && other !== undefined && mayRunOn(entry).every((node) => mayRunOn(other).includes(node)))
       return { ...other, frozen: entry.frozen, frozenBy: entry.frozenBy };
     const why = `${entry.why}; ${disabled ? 'disabled' : 'enabled'}${ELSEWHERE}`;
@@ -86,9 +93,10 @@ export function facetsOf(key: string): readonly Facet[] {
 type Counted = Pick<LedgerRecord, 'value'>;
 
 /**
- * Returns the counter changes that result from writing these values. A new restriction adds a directive at `place`, and
- * a removed one lifts all directives in this ledger. `again` is the restriction that an operator is requesting now. It
- * is counted even if it is already active, because another partition may be lifting the earlier directive.
+ * Returns the counter changes that result from writing these values. Adding a restriction counts a new directive at
+ * `place` (see directive-versions.ts), and removing one lifts all directives for it in this ledger. `again` is the
+ * restriction that an operator is requesting now. It is counted even if it is already active, because another partition
+ * may be lifting the earlier directive.
  */
 export function directiveChanges(
   ledger: ReadonlyMap<string, Counted>,
@@ -112,8 +120,8 @@ export function directiveChanges(
 export type Submit = (values: ReadonlyMap<string, unknown>, again?: Restricts) => Promise<boolean>;
 
 /**
- * Adds the changed counters to the values that are written in one view. The result must be called for every write, in
- * order. See {@link directiveChanges} for `place`.
+ * Returns a function that adds the changed counters to the values of a ledger write. It must be called for every write
+ * of the view, in order. See {@link directiveChanges} for `place`.
  */
 export function createDirectiveCounter(
   ledger: Ledger,

@@ -1,8 +1,8 @@
 /**
- * Counters that decide which restrictions remain active when partitions merge. Each directive is numbered at the place
- * where it was issued, and lifting a restriction records the highest numbers known at that point. A merge can therefore
- * identify the directives that the lifting side had not seen. This is an observed-remove flag
- * (https://inria.hal.science/inria-00555588).
+ * Counters that decide which restrictions remain active when partitions merge. Directives are numbered separately for
+ * each place, which identifies the view in which they were issued. Lifting a restriction records the highest numbers
+ * known at that point, so a merge can identify the directives that the lifting partition had not seen. This is an
+ * observed-remove flag (https://inria.hal.science/inria-00555588).
  */
 import type { LedgerRecord, NodeId } from '#src/membership/types.ts';
 
@@ -11,7 +11,7 @@ type Counts = Readonly<Record<string, number>>;
 
 /** Value of the records `words:...`. */
 export interface DirectiveVersions {
-  /** The last directive from each place, unless it has been lifted. */
+  /** The number of the last directive from each place, unless that directive has been lifted. */
   readonly said: Counts;
   /** Directives up to this number are lifted. */
   readonly lifted: Counts;

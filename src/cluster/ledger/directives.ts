@@ -33,7 +33,10 @@ export interface Directives {
   startsBlocked(inPlace?: boolean): string | undefined;
   /** Records an operator's directive. `already` is true if an equivalent directive was active. */
   issue(key: string, record: DirectiveRecord): WriteResult;
-  /** Records the coordinator's amendment to a directive, or its end. Writes nothing if there is no change. */
+  /**
+   * Records a change that the coordinator itself makes to a directive, including lifting it. Writes nothing if there is
+   * no change.
+   */
   update(key: string, record: DirectiveRecord): WriteResult;
 }
 

@@ -26,8 +26,9 @@ export function namedStarts(
 }
 
 /**
- * Returns the confirmations that are valid in this view. No member may have stored an incarnation of the node that was
- * unknown at the confirmation, and no other member may have lost its ledger, unless it was reachable at that time.
+ * Returns the confirmations that are still valid in this view. A confirmation is invalid if a member has stored an
+ * incarnation of the node that was unknown when the operator confirmed. It is also invalid if another member has lost
+ * its ledger, unless that member was already sending heartbeats at the time.
  */
 export function validConfirmations(
   confirmations: ReadonlyMap<NodeId, DownConfirmation>,

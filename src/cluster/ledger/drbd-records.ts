@@ -18,10 +18,13 @@ export interface Divergence {
 export interface CopyRecord {
   /** The boot of the node in which the copy was last inspected. */
   readonly boot: string;
-  /** During that boot, the node established that it has not missed a decision for another copy. */
+  /** Whether the node has established, during that boot, that no operator chose another copy without its knowledge. */
   readonly verified: boolean;
   readonly diverged?: Divergence | undefined;
-  /** Marks of other nodes that no longer apply, because this copy has their data or was chosen over them. */
+  /**
+   * The `since` values of other nodes' Divergence marks that no longer apply, because this copy has their data or was
+   * chosen over them.
+   */
   readonly supersedes?: readonly Millis[] | undefined;
 }
 

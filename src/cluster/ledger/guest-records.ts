@@ -1,16 +1,19 @@
-/** The ledger records of a guest: the digests of its newest state, and the disk images that it used last. */
+/** The ledger records of a guest: the digests of its current state, and the disk images that it used last. */
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
-/** The kinds of state that are stored as texts on every member. See guests/text-store.ts. */
+/** The kinds of guest state that every member stores in files. See guests/text-store.ts. */
 export const PARTS = ['definition', 'snapshots', 'firmware'] as const;
 export type Part = (typeof PARTS)[number];
 
 export interface GuestRecord {
-  /** SHA-256 of the text, in hex. */
+  /** SHA-256 of the stored content, in hex. */
   readonly digest: string;
-  /** Digests of earlier definitions, newest first, for nodes that have no baseline yet and for released versions. */
+  /**
+   * Digests of earlier definitions, newest first. They are needed by nodes that have no baseline yet, and by earlier
+   * releases.
+   */
   readonly earlier: readonly string[];
   /** Wall-clock ms. */
   readonly at: Millis;
@@ -31,7 +34,7 @@ export interface UsedDisk {
 /** What the guest used when it last ran. */
 export interface UsageRecord {
   readonly by: string;
-  /** When it started there or last switched an image (wall-clock ms). */
+  /** When the guest started on that node, or last switched a disk to another image (wall-clock ms). */
   readonly since: Millis;
   readonly disks: readonly UsedDisk[];
   /** The kinds of consoles that had a password. */
@@ -40,7 +43,7 @@ export interface UsageRecord {
   readonly jobDefinition?: string;
 }
 
-/** Released versions know only `guest:`. They pass the other records on unchanged. */
+/** Earlier releases use only the `guest:` records, and pass the others on unchanged. */
 const PREFIXES = {
   definition: 'guest:',
   snapshots: 'guest-snapshots:',
@@ -75,7 +78,7 @@ export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefi
 }
 
 export interface TextReport extends Pick<GuestRecord, 'digest' | 'by'> {
-  /** The digest that this text replaces, or empty for the first one. Released versions omit it. */
+  /** The digest of the version that this one replaces, or empty for the first version. Earlier releases omit it. */
   readonly replaces?: string;
 }
 

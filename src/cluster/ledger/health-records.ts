@@ -20,8 +20,8 @@ export interface HealthRecord {
 }
 
 /**
- * A health problem on a node. `known` is false if the check has not run yet, or if the other nodes have not been asked
- * whether they are healthier. Until it is true, the services on the node keep running.
+ * A health problem on a node. `known` is false if the check has not run yet, or if the other nodes have not had time to
+ * report their own results. Services are not moved off the node until it is true.
  */
 export interface HealthFinding {
   readonly words: string;

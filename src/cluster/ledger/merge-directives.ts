@@ -1,6 +1,6 @@
 /**
- * Merges the ledgers of several sides, before the members' reports are applied. For each record the higher stamp wins,
- * but an operator's restriction remains unless a side that had seen it has lifted it.
+ * Merges the ledgers of several partitions (sides), before the members' reports are applied. For each record the higher
+ * stamp wins, but an operator's restriction remains active unless a side that had seen it has lifted it.
  */
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { compareEpochs, compareStamps, sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
@@ -37,7 +37,7 @@ export function mergeWithDirectives(
   for (const key of [...merged.keys()].filter(isCounts)) {
     const sides = acceptances.map((one) => ({ ...one, missed: missedBy(one, key, acceptances) }));
     const known = sides.map((side) => effectiveCounts(side, key));
-    // If a member has the record without this restriction, cluster.xml alone does not impose it.
+    // A restriction that comes only from cluster.xml is dropped if any member has the record without it.
     const isFree = sides.some(
       ({ ledger, missed }) => missed.length === 0 && isFreeIn(ledger, facets.get(key)),
     );
@@ -64,8 +64,9 @@ function isFreeIn(ledger: Ledger, facet: Facet | undefined): boolean {
 }
 
 /**
- * Returns the members that never stored the holder's change and have formed later views since. Such a change never took
- * effect and was never reported as successful, so it must not undo later directives when the holder returns.
+ * Returns the members that should have stored the last change in `holder`'s ledger, but did not and have formed later
+ * views since. Such a change never took effect and was never reported as successful, so it must not undo later
+ * directives when `holder` rejoins.
  */
 function missedBy(holder: Acceptance, key: string, all: readonly Acceptance[]): readonly Acceptance[] {
   const record = holder.ledger.get(key);
@@ -122,8 +123,9 @@ function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
 }
 
 /**
- * Whether the first side has proof that the second was off after writing its ledger. That ledger then still lists the
- * fenced incarnation or an earlier one, because a node records its new incarnation in the first view that admits it.
+ * Whether the first side has proof that the second was fenced after it last wrote its ledger. In that case the second
+ * side's ledger still lists the fenced incarnation or an earlier one, because a node records its new incarnation only
+ * in the first view that admits it.
  */
 function overrules({ ledger }: MemberLedger, { member, ledger: its }: MemberLedger): boolean {
   const known = nodeRecord(ledger, member.id);

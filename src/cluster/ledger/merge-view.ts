@@ -78,8 +78,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const context = { ...given, config };
   const changes = new Map<string, unknown>();
   for (const [id, record] of nodeChanges(input, context, base)) changes.set(nodeKey(id), record);
-  // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so it must report
-  // its terms again.
+  // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so its watchdog
+  // record is removed until it reports a new one.
   for (const { id } of input.members)
     if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
       changes.set(watchdogKey(id), null);
@@ -174,8 +174,8 @@ function nodeChanges(
     changes.set(id, { standing: 'member', incarnation, since, why: 'joined', ...past });
   }
   if (!context.mayFence) {
-    // A view that may not fence records no node as lost. However, the next view must not trust an old proof that this
-    // view distrusts.
+    // A view that may not fence records no node as lost. If it distrusts an old proof that a node is down, it records
+    // that node as a member again, so that the next view does not trust the proof either.
     for (const id of input.startUp ? lostNodes(input, context, base) : []) {
       const before = nodeRecord(base, id);
       if (before.standing === 'lost' || before.standing === 'held' || before.standing === 'member') continue;
@@ -275,7 +275,10 @@ function silenceOf(id: NodeId, { silence }: MergeContext, base: Ledger): Pick<Fe
   return found === undefined ? {} : { silence: found };
 }
 
-/** Whether and how an operator requested the fence. A continued fence may have been requested on a node now gone. */
+/**
+ * Whether and how an operator requested the fence. A continued fence takes this from its previous record, because the
+ * node that received the request may be gone.
+ */
 function askedFor(id: NodeId, context: MergeContext, base: Ledger): Pick<FenceRecord, 'asked' | 'wish'> {
   const now = context.whyFenced(id);
   if (now !== undefined) return now.wish === undefined ? { asked: false } : { asked: true, wish: now.wish };
@@ -300,7 +303,8 @@ function fencesOver(
   base: Ledger,
 ): readonly (readonly [string, FenceRecord])[] {
   return fenceRecords(base).flatMap(({ id, record }) => {
-    // After a start it is unknown why the node is still off. If it is fenced again, that fence restores its power.
+    // A pending power-on is dropped at startup, because it is unknown why the node is still off. If the node is fenced
+    // again, that fence restores its power.
     const { restore, ...rest } = record;
     const member = members.find((one) => one.id === record.node);
     if (restore !== undefined && (startUp || member !== undefined)) return [[fenceKey(id), rest]];
@@ -329,8 +333,9 @@ function comeback(member: Member, base: Ledger, nodeName: (id: NodeId) => string
 }
 
 /**
- * A service awaiting a restart in place needs no proof about absent nodes, as long as it cannot be running there. If
- * its node has rebooted, another node may have fenced that node and taken the service over, so it is placed normally.
+ * Cancels a pending restart in place if the service's node has rebooted. Such a restart does not wait for absent nodes
+ * to be fenced, on the assumption that the service cannot be running there. After a reboot that may be false, because
+ * another node may have fenced this one and taken over the service.
  */
 function withoutReturn(entry: ServiceEntry, { members }: MergeInput, base: Ledger): ServiceEntry {
   const node = returnsTo(entry);
@@ -350,8 +355,8 @@ function applyReports(
   const reports = input.acceptances.flatMap((acceptance) => reportOf(acceptance, service, entry));
   const running = reports.filter((report) => report.state === 'running').map((report) => report.node);
   const events: ServiceEvent[] = [];
-  // Reports are taken at different times, and a migrating service may have left one node since. A probe of both
-  // decides.
+  // The reports are taken at different times, so both nodes of a migration may report the service as running. That is
+  // not a conflict, and a probe of both nodes determines where it runs.
   const isPair = entry.state === 'migrating' && running.every((node) => mayRunOn(entry).includes(node));
   if (running.length > 1 && !isPair) {
     events.push({ type: 'conflict', nodes: running });

@@ -32,7 +32,10 @@ const RETRY_MS: Millis = 1_000;
 export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
   let sending = false;
   let stopped = false;
-  /** The last report, to limit repeats. An older coordinator may store it in a form that never compares equal. */
+  /**
+   * The last report sent. It is not repeated until the retry delay has passed, because an older coordinator may store
+   * it in a form that never compares equal.
+   */
   let lastSent: string | undefined;
   let cancelRetry: Cancel = () => {};
 

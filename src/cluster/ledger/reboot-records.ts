@@ -59,14 +59,19 @@ export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined
   return isRebootPending(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
 }
 
-/** When the node rejoined after the last reset that its kernel required, if any, in wall-clock ms. */
+/**
+ * When the node rejoined after it was last reset to recover its kernel, in wall-clock ms. Undefined if it never was.
+ */
 export function lastReset(ledger: Ledger, node: NodeId): Millis | undefined {
   const record = ledger.get(rebootKey(node))?.value as DirectiveRecord | null | undefined;
   const isOver = record?.on === false && record.reboot?.told !== undefined;
   return isOver && record.reboot?.reset !== undefined ? record.since : undefined;
 }
 
-/** Why a reboot fails if the node is not a member, by standing. A restarting daemon is waited for. */
+/**
+ * The reason to record for a failed reboot, for each state of a node that is no longer a member. `held` is not listed,
+ * because the reboot stays pending while the node's daemon restarts.
+ */
 const GONE: Readonly<Partial<Record<NodeStanding, string>>> = {
   left: 'it left the cluster before it was drained',
   lost: 'it was lost before it was drained',

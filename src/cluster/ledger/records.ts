@@ -23,7 +23,7 @@ export interface FenceRecord {
   readonly why?: string;
   /** The only known cause is that its heartbeats stopped. Read it with `isSilent`. */
   readonly silent?: boolean;
-  /** The ms since the last heartbeat at that time, by link name. Null for a link that never received one. */
+  /** For each link, the ms since the last heartbeat when the node was lost. Null if the link never received one. */
   readonly silence?: Readonly<Record<string, number | null>>;
   /** The address at which the host responded to ping after the loss. */
   readonly answered?: string;
@@ -55,7 +55,9 @@ export interface FenceRecord {
   readonly helper?: NodeId;
   /** The fence was canceled because the node had rebooted in the meantime. */
   readonly booted?: true;
-  /** No member echoes the node's heartbeats anymore, so it must stop its services or be reset by its watchdog. */
+  /**
+   * The members no longer acknowledge the node's heartbeats, so it must stop its services or be reset by its watchdog.
+   */
   readonly unanswered?: true;
 }
 
@@ -156,7 +158,7 @@ export function serviceEntry(ledger: Ledger, id: string): ServiceEntry | undefin
 
 export const STOPPED_RESPONDING = 'stopped responding';
 
-/** The reason for a fence as it is shown. The record holds the phrase that released daemons match. */
+/** The reason for a fence, for display. The record itself holds an older phrase, because earlier releases match it. */
 export function lossReason({ why = '' }: FenceRecord): string {
   return why === SILENT_LOSS ? STOPPED_RESPONDING : why;
 }

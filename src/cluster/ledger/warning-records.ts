@@ -70,7 +70,10 @@ export function readWarnings(text: string): WarningsRecord | undefined {
   return parseJson(text, read);
 }
 
-/** Compares only the fields that every release stores, so that an older coordinator is not sent the record forever. */
+/**
+ * Compares only the fields that every release stores. Otherwise the record would be resent forever to an older
+ * coordinator, which drops the other fields.
+ */
 export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarning[]): boolean {
   const [first, second] = [a, b].map((all) =>
     JSON.stringify(all.map(({ text, steps, since }) => [text, steps, since])),

@@ -14,14 +14,15 @@ export interface WatchdogTerms {
   /** The node's boot ID. The record does not apply to a later boot. */
   readonly boot: string;
   readonly armed: boolean;
-  /** How long a heartbeat that a majority has echoed entitles the node to feed the watchdog. */
+  /** How long the node may keep feeding the watchdog after sending a heartbeat that a majority has acknowledged. */
   readonly patience: Millis;
   /** The longest time from the last feeding until the reset. */
   readonly timeout: Millis;
-  /** A node that owns anything feeds the watchdog only with a majority. See watchdog-policy.ts. */
+  /** Whether the node needs a majority to feed the watchdog while it runs anything. See watchdog-policy.ts. */
   readonly strict: boolean;
   /**
-   * The node's DRBD devices are up only under that rule, and it takes them down before it announces that it has left.
+   * The `strict` rule also covers the node's DRBD devices, and the node takes them down before it announces that it has
+   * left.
    */
   readonly guardsDisks?: true;
 }
@@ -75,8 +76,8 @@ export function configuredTerms(
 }
 
 /**
- * The driver for Intel chipsets. If the firmware has disabled their interrupt (SMI), some count down twice, and the
- * first expiry only sets a flag. This cannot be detected, and the driver reports a single timeout.
+ * The watchdog driver for Intel chipsets. If the firmware has disabled their interrupt (SMI), some of them count down
+ * twice, and the first expiry only sets a flag. This cannot be detected, and the driver reports a single timeout.
  */
 const MAY_COUNT_TWICE = 'iTCO_wdt';
 
@@ -85,7 +86,10 @@ export function latestReset({ identity, timeout }: Pick<Watchdog, 'identity' | '
   return identity === MAY_COUNT_TWICE ? 2 * timeout : timeout;
 }
 
-/** The time from a majority's last echo until the node has been reset or owns nothing (docs/watchdog.md). */
+/**
+ * The longest time from a majority's last heartbeat acknowledgment until the node has been reset or runs nothing
+ * (docs/watchdog.md).
+ */
 export function resetWithin({ patience, timeout }: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
   return patience + 2 * timeout;
 }
@@ -97,7 +101,9 @@ export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefin
   return terms?.armed === true && terms.strict && terms.boot === boot ? terms : undefined;
 }
 
-/** Whether the node's last boot as a member has promised that its DRBD devices go down with a reset or a leave. */
+/**
+ * Whether the node guaranteed, in its last boot as a member, that its DRBD devices are down once it is reset or leaves.
+ */
 export function guardsDisks(ledger: Ledger, node: NodeId): boolean {
   const terms = watchdogTerms(ledger, node);
   return terms?.guardsDisks === true && terms.boot === nodeRecord(ledger, node).incarnation?.boot;

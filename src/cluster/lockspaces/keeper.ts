@@ -66,14 +66,15 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   const file = createLockspaceNotes(deps.files, `${deps.runDirectory}/lockspaces.json`, deps.boot);
   /** The last event of each lockspace. */
   const events = new Map<string, LockspaceEvent>();
-  /** Withdrawals that are not in the notes yet. */
+  /** Lockspaces from which GFS2 has withdrawn, and which the notes (notes.ts) do not list as withdrawn yet. */
   const unnoted = new Set<string>();
   /**
-   * Lockspaces that the kernel may have started but the notes lack. It silently ignores a second start without a stop.
+   * Lockspaces that the kernel may have started although the notes do not list them. They must be stopped before the
+   * next start, because the kernel silently ignores a second start.
    */
   const halfStarted = new Set<string>();
   let notes: LockspaceNotes = NO_NOTES;
-  /** Whether the earlier daemon's notes have been read, or the lock manager is known not to be Picket's. */
+  /** Whether the earlier daemon's notes have been read, or another program is known to control the lock manager. */
   let isRead = false;
   let hasNoNotes = false;
   let problem: string | undefined;
@@ -115,8 +116,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   /**
-   * While no program holds the lockspaces, the kernel leaves one without an event. On a kernel where a withdrawal
-   * leaves the lockspace, a vanished lockspace must therefore be treated as withdrawn.
+   * Records the lockspaces that have disappeared from the kernel. While no process holds the lockspaces open, the
+   * kernel leaves them without sending an event. On a kernel that also leaves a lockspace when GFS2 withdraws, the two
+   * cases look the same, so the lockspace must be treated as withdrawn.
    */
   async function noteVanished(found: ReadonlyMap<string, unknown>): Promise<void> {
     for (const name of Object.keys(notes.started)) {
@@ -211,7 +213,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   /**
-   * Handles a timed-out event. A leave needs no consent, as the node holds no locks. A withdrawal stays in the notes.
+   * Handles a join or leave that has timed out. A join is refused. A leave proceeds without the coordinator, because
+   * the node holds no locks. A withdrawal stays in the notes.
    */
   async function giveUp(event: LockspaceEvent): Promise<void> {
     const { lockspace, joins } = event;
@@ -221,7 +224,10 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     await settle(lockspace, 'refused');
   }
 
-  /** Writes the note first, because a joined node that is mistaken for a joining one loses its locks on other nodes. */
+  /**
+   * Answers the kernel's pending join or leave. The note is written first: if a node that has joined were later
+   * mistaken for one that is still joining, the other nodes would discard its locks.
+   */
   async function settle(lockspace: string, how: Answering['how']): Promise<void> {
     const event = events.get(lockspace);
     // An unmount may have timed out, and a new mount may have begun before the command for the unmount arrives.
@@ -232,8 +238,9 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   /**
-   * The next daemon repeats an answer that may have been lost, because a mount would otherwise wait forever. A
-   * duplicate answer also ends the next wait, which is harmless, because that is an unmount and needs no consent.
+   * Sends the answer to the kernel. The next daemon repeats an answer that may have been lost, because a mount would
+   * otherwise wait forever. A duplicate answer also ends the kernel's next wait. That is harmless, because the next
+   * wait is for an unmount, which may proceed without the coordinator.
    */
   async function answerKernel({ lockspace, how }: Answering): Promise<void> {
     await lockManager.settle(lockspace, how);
@@ -247,8 +254,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
     const replaying = new Set<string>();
     for (const name of found.keys()) if (await lockManager.replaysOnLeave(name)) replaying.add(name);
     return [...new Set([...found.keys(), ...withdrawn()])].flatMap((name): readonly Lockspace[] => {
-      // A withdrawal hides a new mount, since no journal is replayed for a member that is removed and added in one
-      // start.
+      // A withdrawn lockspace is reported as withdrawn even if it is being mounted again, because no journal is
+      // replayed for a member that is removed and added in the same start.
       const phase = phaseOf(name);
       if (phase === 'joining' || phase === 'withdrawn')
         return [{ name, phase, round: undefined, members: [], stopped: false }];

@@ -1,7 +1,7 @@
 /**
  * Records the lockspace configuration that this node has given its kernel, for the next daemon. Like the kernel's
- * state, the notes last for one boot. They are written so that a crash can cause an extra start, but never a missing
- * one.
+ * state, the notes last for one boot. They are written so that a crash can cause a lockspace to be started once too
+ * often, but never to be left stopped.
  */
 import { parseJson } from '#src/host/json.ts';
 import type { Files } from '#src/host/ports.ts';
@@ -17,7 +17,10 @@ export interface LockspaceNotes {
   readonly withdrawn: readonly string[];
   /** The answer to an event that may not have reached the kernel. */
   readonly answering?: Answering | undefined;
-  /** A daemon was about to learn whether the lockspaces are stopped. That information is available only once. */
+  /**
+   * Set while a daemon checks whether the lockspaces are stopped. That can be determined only once, so a daemon that
+   * finds this flag set treats them as stopped.
+   */
   readonly taking?: boolean;
 }
 

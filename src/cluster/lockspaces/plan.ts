@@ -97,7 +97,8 @@ function planOne(
   const before = sorted([...new Set(started.flatMap((one) => one.members))]);
   const silent = [...seen].flatMap(([node, lockspaces]) => (lockspaces === undefined ? [node] : []));
   const unclear = new Set([...absent, ...silent]);
-  // If it is new or stopped everywhere, any node may have it: one may have joined in a start that did not arrive here.
+  // If the lockspace is new or stopped on all members, any unreachable node may have it, because that node may have
+  // joined in a start that no member received.
   const mayBeAnywhere = started.every(({ stopped }) => stopped);
   const holders = mayBeAnywhere ? [...unclear] : before.filter((node) => unclear.has(node));
   const waitsFor = sorted([...new Set([...holders, ...evicted, ...needFence])]);

@@ -94,7 +94,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
       return here.length === 0 ? undefined : { epoch, step: 'stop', lockspaces: here, boots };
     });
     if (isOver) return true;
-    // A stop can take a long time, and the records it was based on may have been invalidated since.
+    // A stop can take a long time, and the view may have lost the right to decide in the meantime.
     if (isUnanswered(stopped) || !deps.mayDecide()) return false;
     count += 1;
     const started = await start(
@@ -102,7 +102,7 @@ export function createLockspaceRounds(deps: LockspaceRoundsDeps): LockspaceRound
       (plan, node) => [...plan.members, ...plan.left].includes(node) && !plan.withdrawn.includes(node),
     );
     if (isUnanswered(started) || isOver) return isDue;
-    // A withdrawn node is the only record of its dirty journal, so it is released last.
+    // Only the withdrawn node records that its journal is dirty, so it leaves last, after the others have started.
     const isWithdrawn = due.some((plan) => plan.withdrawn.length > 0);
     if (isWithdrawn && isUnanswered(await start(due, (plan, node) => plan.withdrawn.includes(node))))
       return isDue;

@@ -11,9 +11,9 @@ import type { LockspacePlan } from './plan.ts';
 /** The coordinator also sends this to the other members, in JSON. */
 export interface ShownLockspaces {
   readonly lockspaces: readonly LockspaceStatus[];
-  /** The conditions as text, for released members. */
+  /** The conditions as text, for members that run an earlier release. */
   readonly waits: readonly Wait[];
-  /** Absent if there are none, and from a released coordinator. */
+  /** Absent if there are none, or if the coordinator runs an earlier release. */
   readonly conditions?: readonly Condition[];
 }
 

@@ -2,8 +2,8 @@
  * Connects everything on a node that depends on quorum: the verdict and the witness, forming a new view when the
  * verdict changes, the handling of local services without quorum, and the ping targets of a two-node cluster.
  *
- * A node that is fenced by its watchdog keeps its DRBD devices up only while a majority responds. A Secondary that
- * outlasted its fence would stay UpToDate next to a peer that has continued.
+ * A node that is fenced by its watchdog keeps its DRBD devices up only while a majority responds. Otherwise a Secondary
+ * could still be UpToDate after the node is recorded as fenced, although its peer has continued to write.
  */
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
@@ -63,7 +63,7 @@ export interface QuorumController
   viewChanged(): void;
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
-  /** When leaving, takes down the devices that must not be up without the watchdog. False if any is still up. */
+  /** Called when leaving. Takes down the devices that need the watchdog's protection. False if any is still up. */
   letGo(): Promise<boolean>;
   readonly watchdog: WatchdogController | undefined;
   witness(): WitnessStatus | undefined;
@@ -137,8 +137,9 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     });
 
   /**
-   * Whether DRBD devices may be up only under the watchdog. After the timeout, the peer's DRBD treats this node as off.
-   * A copy that stayed up would remain UpToDate, and could later be promoted without the peer's newer writes.
+   * Whether DRBD devices may be up only while the watchdog protects them. After the timeout, the peer's DRBD treats
+   * this node as off. A copy that stayed up would remain UpToDate, and could later be promoted without the peer's newer
+   * writes.
    */
   function guardsDisks(): boolean {
     return watchdog?.guardsDisks() === true;
@@ -207,7 +208,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       if (!guardsDisks()) return undefined;
       if (hasLeft) return 'this node has left the cluster';
       if (membership().state !== 'joining') return forbidsStart();
-      return 'a node that is fenced by its watchdog brings it up only after joining the cluster';
+      return 'a node that is fenced by its watchdog brings up its DRBD devices only after joining the cluster';
     },
     async letGo() {
       if (!guardsDisks()) return true;

@@ -90,8 +90,8 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   function lost(): void {
     const { quorum, heartbeat } = deps.config();
     since = clock.now();
-    // The grace period is also the delay until the next check, so it is never 0. A daemon that has just started also
-    // gets initdead.
+    // The grace period is also the delay until the next check, so it is never 0. A daemon that has just started waits
+    // for initdead in addition.
     const grace = Math.max(quorum.noQuorumGrace, heartbeat.keepalive);
     deadline = since + grace + (wasQuorate ? 0 : heartbeat.initdead);
     timer();
@@ -122,8 +122,9 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
       timer = clock.after(RETRY_MS, apply);
       return;
     }
-    // A member that dies or hangs during a view change delays it for longer than the deadtime. A node that is not cut
-    // off keeps its services during that time, and the grace period starts only when it loses its peers.
+    // A member that dies or hangs during a view change delays the change for longer than the deadtime. A node that can
+    // still reach enough peers keeps its services during that time, and its grace period starts only when it loses
+    // them.
     if (!applied && deps.agreeing?.() === true) {
       lost();
       return;
@@ -168,7 +169,8 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
         }),
       );
       if (ended) return;
-      // With quorum the coordinator decides again, and the services it starts here may need those still running.
+      // Quorum has returned, so the coordinator is in charge again. Services that it starts here may depend on those
+      // that have not been stopped yet.
       if (since === undefined) break;
     }
     if (stopped.length > 0) {

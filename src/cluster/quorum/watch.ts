@@ -78,8 +78,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   /**
-   * Whether the view was formed with quorum. Missing nodes stay members in the ledger only if it was not. A member
-   * that cannot reach the witness relies on this, because its coordinator forms a new view when it loses the vote.
+   * Whether the view was formed with quorum. Only a view without quorum leaves missing nodes recorded as members. A
+   * member that cannot reach the witness can rely on this, because its coordinator forms a new view when it loses the
+   * witness's vote.
    */
   function wasQuorate(members: readonly NodeId[]): boolean {
     const { ledger } = deps.membership().agreement;

@@ -45,7 +45,7 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
   readonly boot: string;
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
-  /** When this node sent the last heartbeat that a majority has echoed. See watchdog-policy.ts. */
+  /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
   readonly supportedAt: () => Millis | undefined;
   /** See FeedingInput. */
   readonly owns: () => boolean;
@@ -71,8 +71,8 @@ export interface WatchdogController {
   guardsDisks(): boolean;
   feedsBmc(): boolean;
   /**
-   * Feeds the watchdog now, if allowed. Returns the last time (monotonic) at which the BMC showed this node as stalled,
-   * by the rule in fencing/bmc-watchdog.ts, or -Infinity if it never did.
+   * Feeds the watchdog now, if allowed. Returns the last time (monotonic ms) at which a peer reading the BMC's timer
+   * could have concluded that this node had stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
    */
   feedBeforeFence(): Millis;
   /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
@@ -86,7 +86,10 @@ export interface WatchdogController {
   stop(): void;
 }
 
-/** The delay before retrying a failed open. By then a driver may be loaded, or another program may have closed it. */
+/**
+ * The delay before retrying a failed open. By then a driver may be loaded, or another program may have closed the
+ * device.
+ */
 const REOPEN_MS: Millis = 15_000;
 /** The minimum number of feedings per timeout. */
 const FEEDINGS = 5;
@@ -197,7 +200,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   }
 
   /**
-   * Records a gap in feeding that is long or may become long. An expired timer shows nothing, so the gap ends there.
+   * Records a gap in feeding that is long or may become long. The gap is counted only until the timer expires, because
+   * a peer can conclude nothing from an expired timer.
    */
   function noteUnfed(): void {
     const now = clock.now();

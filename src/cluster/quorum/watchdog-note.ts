@@ -8,7 +8,8 @@ export interface WatchdogNote
   extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
   readonly device: string;
   /**
-   * Whether a majority has echoed this node since the last open. If so, one more open is allowed without a majority.
+   * Whether a majority has acknowledged this node's heartbeats since the watchdog was last opened. If so, it may be
+   * opened once more without a majority.
    */
   readonly heard: boolean;
 }

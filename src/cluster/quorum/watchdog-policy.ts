@@ -1,9 +1,10 @@
 /**
  * Decides whether a node may feed its watchdog.
  *
- * Other nodes rely on this rule when they treat a node as reset (`<method name="self">`). A node that owns anything
- * feeds only while a majority has echoed a heartbeat that is less than `patience` old. Any two majorities overlap, so
- * a majority that has not echoed the node for that long can be sure that it has stopped feeding.
+ * Other nodes rely on this rule when they treat a node as reset (`<method name="self">`). A node that runs anything
+ * feeds its watchdog only while a majority has acknowledged (echoed) one of its heartbeats that is less than `patience`
+ * old. Any two majorities overlap, so a majority that has acknowledged none of its heartbeats for that long can be sure
+ * that it has stopped feeding.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
@@ -15,12 +16,16 @@ export interface FeedingInput {
   /** deadtime + no_quorum_grace. */
   readonly patience: Millis;
   /**
-   * Whether a service may be running, a shared file system is mounted, or a disk that must not outlast a fence is up.
+   * Whether a service may be running, a shared file system is mounted, or a disk is up that must be down once this node
+   * is treated as fenced.
    */
   readonly owns: boolean;
-  /** Whether feeding requires a majority. False if no node relies on the watchdog and the policy keeps services. */
+  /**
+   * Whether feeding requires a majority. False if no other node relies on this watchdog and `no_quorum_policy` keeps
+   * services running.
+   */
   readonly strict: boolean;
-  /** When this node sent the last heartbeat that a majority has echoed (monotonic), if any. */
+  /** When this node sent the last heartbeat that a majority has acknowledged (monotonic ms), if any. */
   readonly supportedAt: Millis | undefined;
   /** Whether local services must stop because quorum is lost. */
   readonly mustStop: boolean;
@@ -40,7 +45,7 @@ export function judgeFeeding(input: FeedingInput): Feeding {
   };
 }
 
-/** Whether a majority has echoed this node recently enough. */
+/** Whether a majority has acknowledged one of this node's heartbeats recently enough. */
 export function isFresh(now: Millis, patience: Millis, supportedAt: Millis | undefined): boolean {
   return supportedAt !== undefined && now - supportedAt < patience;
 }
@@ -58,8 +63,8 @@ export interface Support {
 }
 
 /**
- * Returns when this node sent the last heartbeat that a majority has echoed. In a two-node cluster without a witness, a
- * single node is never a majority, so a quorate view is accepted instead.
+ * Returns when this node sent the last heartbeat that a majority has acknowledged. In a two-node cluster without a
+ * witness, a single node is never a majority, so a quorate view is accepted instead.
  */
 export function supportOf({ votes, self, now, peers, witnessed, quorate }: Support): Millis | undefined {
   if (votes.twoNode) return quorate ? now : undefined;

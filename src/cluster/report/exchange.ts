@@ -34,7 +34,7 @@ const KEPT_MS: Millis = 60_000;
 /** Longer than the maximum collection time. */
 const GATHER_TIMEOUT: Millis = 150_000;
 const PIECE_TIMEOUT: Millis = 5_000;
-/** A reply is lost when the view ends, and the next view forms within seconds. */
+/** Requests are retried because a reply is lost when the view ends. The next view forms within seconds. */
 const TRIES = 6;
 const PAUSE_MS: Millis = 2_000;
 

@@ -26,7 +26,7 @@ export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & {
 
 export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
   const where = entry.state === 'error' ? 'any node' : suspects(entry, nodes).join(' or ');
-  // The same stop would fail in the same way.
+  // The operator must fix the cause first, or the stop would fail again in the same way.
   const first = entry.state === 'failed' ? 'fix the cause, ' : '';
   return advise`${first}${cleanedOn(id, where, suspects(entry, nodes))}`;
 }
@@ -35,7 +35,7 @@ export function disableWhenClean(id: string, entry: ServiceEntry, nodes: Nodes):
   return disableCleaned(id, suspects(entry, nodes));
 }
 
-/** Refutes an operator's claim that the service is stopped everywhere, based on a probe of all members. */
+/** Returns a refusal if the probes of all members do not confirm that the service is stopped everywhere. */
 export function copiesFound(id: string, { running, unclear }: Copies, nodes: Nodes): Advice | undefined {
   const named = (ids: readonly number[]): readonly string[] =>
     nodes.filter((node) => ids.includes(node.id)).map(({ name }) => name);
@@ -53,7 +53,8 @@ export function copiesFound(id: string, { running, unclear }: Copies, nodes: Nod
 }
 
 function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice {
-  // The agents stop the service most reliably. This is not a step, because it may fail again and need an operator.
+  // `picket test stop` uses the agents, which is the most reliable way to stop the service. It appears only in the text
+  // and not as a Step, because it may fail again and need an operator.
   const stop = commandLine(picket('test', 'stop', id));
   return joined(
     [

@@ -7,9 +7,9 @@
  * command for that service. This state ends with the view. The next coordinator resumes from the ledger and the
  * reports.
  *
- * Two DRBD Primaries are detected, not remembered. After a migration, the node without the guest still uses the disk
- * and may therefore run the service. Every coordinator stops it there before anything starts or migrates, even after a
- * crash.
+ * The ledger does not record that a migration has left DRBD Primary on two nodes. Instead, the node without the guest
+ * reports that it may be running the service, because it still uses the disk. Every coordinator stops the service there
+ * before anything starts or migrates, even after a crash.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -49,7 +49,10 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
   readonly perform: Perform;
   /** Records for status why a migration has not finished. */
   readonly reportMigrationProgress: (service: string, text: string) => void;
-  /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
+  /**
+   * Why starts are blocked, if they are. `inPlace` asks about a restart on the same node, which is allowed despite a
+   * cluster lock or lost nodes.
+   */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** See MovingDeps. */
   readonly missed: () => string | undefined;
@@ -62,7 +65,10 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
   /** Whether the service can be moved without Picket, as a guest can. If so, all members are probed before a start. */
   readonly canMoveExternally: (service: ServiceConfig) => boolean;
   readonly mustLend: (service: ServiceConfig) => boolean;
-  /** The doubts from the members' reports. Each must be resolved before its service may start (S3). */
+  /**
+   * The services that members may be running without owning them, according to their reports. Each such doubt must be
+   * resolved before the service may start (S3).
+   */
   readonly doubts: readonly Doubt[];
   /** Since when each node has been a member, wall-clock ms. */
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
@@ -177,7 +183,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     const maintenance = deps.maintenance();
     const result = stepOrHold(entry, event, { now: clock.wall(), service, nodeName, maintenance });
     const restriction = result.refusal === undefined ? RESTRICTS[event.type] : undefined;
-    // The command has probed all members, or the operator has vouched for those with an unclear result.
+    // The doubts are resolved: the disable command has probed all members, and the operator has verified any that gave
+    // an unclear result.
     if (event.type === 'disable' && result.accepted && needsCleanup(entry)) runner.dropDoubts(id);
     if (event.type !== 'copy-paused') haltSecondCopies(id, result.entry);
     if (result.entry === entry && restriction === undefined) return result;
@@ -197,7 +204,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   }
 
   /**
-   * Any event for a guest in `error` may mean that it runs twice. This does not wait for the ledger, nor for a thaw.
+   * Pauses second copies of a guest in `error`, because any event in that state may mean that it runs twice. This is
+   * done immediately, before the ledger is stored and even if the guest is frozen.
    */
   function haltSecondCopies(id: string, { state, owner }: ServiceEntry): void {
     if (state !== 'error' || halting.has(id) || !is(id, deps.canMoveExternally)) return;

@@ -53,7 +53,7 @@ export function stuckOn(node: NodeId, ledger: Ledger, { services, nodes }: Known
 
 export interface Leaver {
   readonly node: NodeId;
-  /** `this node`, or its name. */
+  /** `this node`, or the node's name. */
   readonly name: string;
   /** When the leave was requested, wall-clock ms. */
   readonly since: Millis;

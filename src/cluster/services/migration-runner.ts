@@ -19,7 +19,10 @@ export type Perform = (
   target?: NodeId,
 ) => Promise<Performed>;
 
-/** Repeats a command that was refused or whose reply was lost, up to `attempts` times in total and while `current`. */
+/**
+ * Repeats a command that was refused or whose reply was lost, up to `attempts` times in total and only while `current`
+ * returns true.
+ */
 export function withRetries(
   { perform, clock }: { readonly perform: Perform; readonly clock: Clock },
   attempts: number,
@@ -51,7 +54,10 @@ export interface Way {
 }
 
 export interface MigrationRunner {
-  /** Undefined if the outcome cannot be determined in this view, or is no longer needed (`current`). Never rejects. */
+  /**
+   * Runs the migration and returns its outcome. Undefined if the outcome cannot be determined in this view, or
+   * `current` returns false. Never rejects.
+   */
   migrate(service: string, way: Way, current: () => boolean): Promise<ServiceEvent | undefined>;
   /** Determines the outcome of a migration that may still be in progress, without starting one. */
   judge(service: string, way: Way, current: () => boolean): Promise<ServiceEvent | undefined>;
@@ -61,7 +67,10 @@ export interface MigrationRunner {
 const REPORT_AFTER_MS: Millis = 1_000;
 /** The delay between two probes of both nodes. */
 const RETRY_MS: Millis = 500;
-/** The most that one round of probes adds to the elapsed time. On a loaded host, one round could use up the timeout. */
+/**
+ * Each round of probes counts toward the timeout for at most this long. On a loaded host, a single round could
+ * otherwise use up the whole timeout.
+ */
 const MAX_ROUND_MS: Millis = 6_000;
 /** The delay after a leftover copy could not be stopped. */
 const STOP_RETRY_MS: Millis = 5_000;
@@ -88,7 +97,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     if (deps.mustLend(service)) {
       const lent = await perform(node, service, 'lend');
       const reason = `${nodeName(node)} cannot share its disks: ${lent.reason}`;
-      // An earlier version does not support this command, and would be asked forever if the failure were blameless.
+      // An earlier release does not support this command. The failure is not `blameless`, or it would be retried
+      // forever.
       if (!isDone(lent)) return { reason, begun: false, blameless: false };
     }
     const message = `waiting for ${nodeName(to)} to confirm that it can take the service`;
@@ -131,13 +141,14 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     const end = (outcome: MigrationOutcome, message: string): ServiceEvent => {
       return { type: 'migrated', node, to, outcome, reason: message };
     };
-    // A node that is no longer a member is fenced or rejoins in another view. Either settles the outcome.
+    // If either node is no longer a member, it will be fenced or will rejoin, and that determines the outcome.
     while (current() && members.has(node) && members.has(to)) {
       let wait: Millis | string = RETRY_MS;
       const here = await probe(node, service);
       // Nothing was sent, so there is no need to wait for the target, which may be unresponsive.
       if (!begun && here?.state === 'running' && current()) return end(stayed, reason);
-      // A guest that was not resumed is reported as `may-run`, and would be destroyed as a leftover copy.
+      // The guest is resumed first. While paused it is reported as `may-run`, and would be destroyed as a leftover
+      // copy.
       if (current()) await acceptOnTarget(withRetries(deps, Infinity, current), service, to, here);
       const there = here && current() ? await probe(to, service) : undefined;
       if (!current()) return undefined;

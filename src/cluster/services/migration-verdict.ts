@@ -10,8 +10,8 @@ export interface MigrationProbes {
   readonly source: LocalState;
   readonly target: LocalState;
   /**
-   * The source reports a migration in progress that cannot be hurried (MonitorResult.migrating). The same report from
-   * the target is ignored, because a copy whose source has died may stay in that state forever.
+   * The source reports a migration that is still in progress and must be waited for (MonitorResult.migrating). The same
+   * report from the target is ignored, because a copy whose source has died may stay in that state forever.
    */
   readonly migrating: boolean;
   /** The previous probe already found the service running on the target. */

@@ -53,7 +53,7 @@ export interface OrderExecutor {
   mayRestartResources(service: string): boolean;
   /** Why this node cannot trust its own state enough to start anything. Undefined if it can. */
   doubts(): string | undefined;
-  /** Reports to the coordinator if the local parts that are down differ from the ledger. */
+  /** Reports to the coordinator if the resources that are down here differ from those listed in the ledger. */
   partsChanged(): void;
 }
 
@@ -219,9 +219,11 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (here && !adopted.has(id)) local.adopt(id, entry.partial);
     if (here) adopted.add(id);
     else adopted.delete(id);
-    // The migration's target is gone. libvirt may take minutes to detect that, and nothing is monitored until then.
+    // A migration that the ledger no longer records is aborted, because its target is gone. libvirt may take minutes to
+    // detect that, and the service is not monitored until then.
     if (entry.state !== 'migrating') local.breakOff(id);
-    // Services that this node does not own are not monitored, so a report could show one as running after it is gone.
+    // A service that this node does not own is released. It is not monitored here, so a report could otherwise still
+    // show it as running after it has stopped.
     if (!mayRunOn(entry).includes(self)) local.release(id);
   }
 

@@ -3,7 +3,10 @@ import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-/** The command to resend for an entry in transition, as the original may be lost. A migration is only probed. */
+/**
+ * The command to resend for a service in transition, because the original may have been lost. A migration is not
+ * restarted, only probed for its outcome.
+ */
 export function pendingOrder(entry: ServiceEntry): Order | undefined {
   const { owner: node, migration } = entry;
   if (node === 0) return undefined;
@@ -27,7 +30,7 @@ export interface PlainOrder {
   readonly node: number;
 }
 
-/** `operation` differs from the command's type if the command itself got no reply. */
+/** `operation` is what was actually executed. It is a probe if the original command got no reply. */
 export function readOutcome(
   order: PlainOrder,
   operation: PlainOrder['type'],

@@ -1,7 +1,8 @@
 /**
  * Sends the commands that result from the services' entries to the members, and determines their outcome. A reply is
  * accepted only while its command is the latest for that service. A stop waits for the service's dependents on that
- * node. A start waits until no other member may be running the service, which placement skips for a restart in place.
+ * node. A start waits until no other member may be running the service. That is checked here because a restart in place
+ * skips placement.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -43,7 +44,7 @@ export interface OrderRunner {
   /** Executes the command. Must be called only after all members have stored its entry. */
   carryOut(service: string, order: Order, number: number): void;
   begin(): void;
-  /** Adds a doubt that arose during the view, and starts resolving it. */
+  /** Records that a member may be running a service that it does not own, and starts probing it. */
   doubt(doubt: Doubt): void;
   /** Stops the resources that a migrated service has left on the member, once `stored` has resolved. */
   leftOn(rest: Doubt, stored: Promise<unknown>): void;
@@ -192,7 +193,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     current: () => boolean,
   ): Promise<ServiceEvent | undefined> {
     let operation = order.type;
-    // A node outside the view accepts no commands. Its fence or the next view settles the outcome.
+    // A node outside the view accepts no commands. The outcome is then determined when it is fenced or rejoins.
     while (deps.members.has(order.node)) {
       const performed = await deps.perform(order.node, id, operation);
       if (!current()) return undefined;
@@ -347,7 +348,7 @@ export async function findMovedExternally(
   async function probeOn(member: NodeId): Promise<void> {
     while (!over.signal.aborted && current()) {
       const probe = await perform(member, service, 'probe');
-      // A member that has not probed proves nothing, however long that takes.
+      // A member that did not run the probe is asked again without a time limit, because its silence proves nothing.
       if (probe.kind === 'done' && (probe.state !== 'may-run' || clock.now() >= end)) {
         // With `active`, the guest's process exists there, although its libvirt does not respond.
         if (probe.state === 'running' || probe.active) resolve(member);

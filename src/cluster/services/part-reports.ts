@@ -1,6 +1,6 @@
 /**
- * Reports to the coordinator which parts of the local services are down, until the ledger matches. The report therefore
- * survives a lost message, a view change, and the exit of either daemon.
+ * Reports to the coordinator which resources of the local services are down, and repeats the report until the ledger
+ * matches. The report therefore survives a lost message, a view change, and the exit of either daemon.
  */
 
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';

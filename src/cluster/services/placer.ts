@@ -60,7 +60,10 @@ export interface NodeFacts {
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly index: () => ServiceIndex;
-  /** Why starts are blocked, if they are. `inPlace` means on the last node, which a lock and lost nodes allow. */
+  /**
+   * Why starts are blocked, if they are. `inPlace` asks about a restart on the same node, which is allowed despite a
+   * cluster lock or lost nodes.
+   */
   readonly startsBlocked: (inPlace?: boolean) => string | undefined;
   /** Why this service cannot start yet: a member may still be running it, or a new configuration holds it back. */
   readonly doubtAbout: (service: string) => string | undefined;
@@ -188,7 +191,10 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return hasConstraints || index().isRelated(service);
   }
 
-  /** Why the service cannot migrate now. While it is in doubt, it could be stopped on the migration's target. */
+  /**
+   * Why the service cannot migrate now. While another member may be running it, the cleanup there could stop the
+   * migrated guest.
+   */
   function whyNotLive(id: string): string | undefined {
     if (deps.isChanging(id)) return 'the new cluster.xml must be applied to the service first';
     return deps.doubtAbout(id);

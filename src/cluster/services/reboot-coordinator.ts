@@ -28,7 +28,10 @@ export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'conf
 export interface RebootCoordinator {
   /** Instructs the nodes that are ready to reboot. Must be called after any change. */
   check(): void;
-  /** Why a reboot is refused, treating other rebooting nodes as gone. `stop` allows stopping unmovable services. */
+  /**
+   * Why the reboot is refused, assuming that all other rebooting nodes are offline. `stop` allows stopping services
+   * that cannot move.
+   */
   objection(node: NodeId, stop: boolean): string | undefined;
   /** Whether the node has been instructed to reboot, after which it is too late to cancel. */
   isGoing(node: NodeId): boolean;
@@ -57,7 +60,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     );
   }
 
-  /** Why services would stop without this node and the nodes that are `gone` by then. */
+  /** Why the cluster could not keep running services without this node and the nodes for which `gone` is true. */
   function lapse(node: NodeId, stop: boolean, gone: (other: NodeId) => boolean): string | undefined {
     const others = view.members.map(({ id }) => id).filter((id) => id !== node);
     const going = others.filter((id) => deps.leaving().has(id) || gone(id));
@@ -94,7 +97,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (!isRebootPending(record)) return undefined;
     const { reboot } = record;
     const isInstructed = sameEpoch(reboot.told, view.epoch);
-    // A leaving node is about to be gone, or will report that it stays.
+    // A node that is leaving will either be gone soon or report that it could not leave.
     if (deps.leaving().has(node)) return isInstructed ? undefined : clock.now() + RECHECK_MS;
     const end = deadlineOf(reboot, isInstructed ? LEAVE_TIMEOUT_MS : reboot.patience);
     const isLate = clock.now() >= end;

@@ -18,7 +18,9 @@ export interface RebootExecutorDeps {
   readonly membership: () => Pick<Membership, 'agreement' | 'stallCheck'>;
   /** Whether this node is already leaving for another reason. */
   readonly leaving: () => boolean;
-  /** Leaves the cluster and reboots the host, or later reports that it stays. Absent if reboots are unsupported. */
+  /**
+   * Leaves the cluster and reboots the host. A failure to leave is reported later. Absent if reboots are unsupported.
+   */
   readonly reboot: (() => void) | undefined;
   /** Records why this host is not rebooted. Resolves when that has succeeded or failed. Never rejects. */
   readonly refuse: (why: string) => Promise<void>;

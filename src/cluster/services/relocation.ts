@@ -254,8 +254,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
   }
 
   /**
-   * Whether another service of the group would pull this one back in an endless loop. That is either a failed service,
-   * which cannot move, or an earlier service that prefers `from`.
+   * Whether another service in the keep_together group would cause this one to move back, in an endless loop. That can
+   * be a failed service, which cannot move, or a service that starts earlier and prefers `from`.
    */
   function isHeldBack(service: ServiceConfig, from: NodeId, to: NodeId): boolean {
     const { domains } = deps.config();

@@ -1,6 +1,7 @@
 /**
  * Resets a drained host that cannot recover in any other way. Another member fences it, because a host cannot release
- * what its own kernel holds. The trigger is the `reboot:ID` directive (directive-records.ts), unless it is read late.
+ * what its own kernel holds. The reset is triggered by the `reboot:ID` directive (directive-records.ts), but only in
+ * the view that issued the instruction.
  */
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';

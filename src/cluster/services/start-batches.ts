@@ -1,7 +1,7 @@
 /**
  * Batches the results of starts while many more are in progress. Each ledger change is stored in full and notifies
- * every part of the node. Doing that for each start of a takeover would take longer than the starts, which share the
- * thread.
+ * every part of the node. Doing that for each start of a takeover would take longer than the starts themselves, which
+ * run on the same thread.
  */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -11,7 +11,7 @@ export interface StartBatches {
   take<T>(start: Promise<T>, mayWait: (result: T) => boolean): Promise<T>;
 }
 
-/** More starts than a node runs concurrently. */
+/** Batching begins above this number of starts, which is more than a node runs concurrently. */
 const MANY = 16;
 const BATCH_MS: Millis = 250;
 const HEAD_START_MS = { few: 10, many: 1_000 } as const;

@@ -1,6 +1,6 @@
 /**
- * Probes this node for services that it does not own, one service at a time, and reports a finding to the coordinator.
- * A report only raises a doubt: the coordinator probes again through the order queue before it acts (order-runner.ts).
+ * Probes this node for services that it does not own, one service at a time, and reports any that it finds to the
+ * coordinator. The coordinator does not act on the report alone, but probes the service again first (order-runner.ts).
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';

@@ -253,7 +253,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
   };
 }
 
-/** The reason for a node's standing and, if the node is offline, how it rejoins. */
+/** The reason for a node's membership state and, if the node is offline, how it can rejoin. */
 function offlineReason(
   { id, name, addresses }: NodeConfig,
   input: StatusInput,

@@ -79,7 +79,9 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Condition[
   return waits;
 }
 
-/** Directives that block nothing now and are easily forgotten: frozen services, and standby nodes that are drained. */
+/**
+ * Warns about directives that block nothing now and are easily forgotten: frozen services and drained standby nodes.
+ */
 export function restrictionWarnings(input: DirectiveStatusInput): readonly Condition[] {
   const { config, ledger } = input;
   const frozen = config.services.flatMap(({ id }) => {

@@ -60,7 +60,10 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
   return fenced('yes', why.join('; '));
 }
 
-/** The fence that kept failing until an operator confirmed the node down, for as long as the node is offline. */
+/**
+ * Returns the node's last fence if it kept failing until an operator confirmed the node down, and the node is still
+ * offline.
+ */
 function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   if (nodeRecord(ledger, id).standing !== 'fenced') return undefined;
   const last = lastFenceOf(ledger, id)?.record;

@@ -69,7 +69,8 @@ export function flappingWait(
   const nodeName = (one: number): string => nameOfNode(nodes, one);
   const seconds = Math.max(0, Math.round((now - last) / 1000));
   const text = flappingText(entry, series, nodeName, members, `${seconds} s`);
-  // A running service has no deadline, because it has also started before each earlier failure.
+  // A service that is running has no deadline. Its start does not show that it has recovered, because it also started
+  // before each earlier failure.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
   // Naming the target keeps the command correct even if the service has already moved there automatically.
   const untried = members.filter(

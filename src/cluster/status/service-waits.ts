@@ -93,7 +93,7 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
   ];
 }
 
-/** The services that are waiting for a reason that only the coordinator has. */
+/** On a member that is not the coordinator, lists the waiting services whose reason only the coordinator can report. */
 function undecided(input: ServiceWaitsInput): readonly Condition[] {
   const { elsewhere, now, config } = input;
   if (elsewhere === undefined) return [];
@@ -111,7 +111,7 @@ function undecided(input: ServiceWaitsInput): readonly Condition[] {
   return [condition('service.undecided', { node: elsewhere, ids: waiting.map(({ id }) => id), since })];
 }
 
-/** `no such program (on n1 and n2)`; undefined when no start has failed. */
+/** Summarizes the failed starts, as in `no such program (on n1 and n2)`. Undefined when no start has failed. */
 function failedStarts(
   { failedOn, since }: ServiceEntry,
   { nodes }: Pick<ClusterConfig, 'nodes'>,

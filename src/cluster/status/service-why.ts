@@ -1,4 +1,7 @@
-/** The reason for a service's state in the table of services. If an operator stopped it, this adds who, and how to start it. */
+/**
+ * The reason that the service table shows for a service's state. If an operator stopped the service, it names the
+ * operator and the command that starts it again.
+ */
 
 import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -10,7 +13,10 @@ import type { Ledger } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-/** The command that enables a disabled service is not a step, because the service is in the state that the operator chose. */
+/**
+ * The command that enables a disabled service appears only in the text and not as a Step, because an operator chose
+ * that state.
+ */
 export function serviceWhy(
   id: string,
   entry: ServiceEntry,
@@ -33,7 +39,7 @@ export function serviceWhy(
   return whyOf(id, entry, config.nodes);
 }
 
-/** `disabled by root`; undefined unless the entry records the operator's stop or disable command. */
+/** Returns a phrase such as `disabled by root`, if the entry records an operator's stop or disable command. */
 export function turnedOff({ state, held, told }: ServiceEntry): string | undefined {
   if (told === undefined) return undefined;
   if (state === 'disabled' && told.verb === 'disable') return `disabled${byWhom(told)}`;

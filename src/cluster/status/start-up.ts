@@ -104,7 +104,8 @@ function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
   const limit = loopLimit(config);
   if (limit === 0 || known < limit)
     return condition('view.joining', { nodes, since, isSlow: now - since >= USUAL_MS });
-  // Only the other nodes have recorded the latest fence of this one, so they decide whether it was one too many.
+  // Only the other nodes have a record of this node's latest fence, so only they can determine if it exceeded the
+  // limit.
   return condition('fence.loop-suspected', {
     node: namesOf([self], input),
     nodes,

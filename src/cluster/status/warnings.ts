@@ -36,7 +36,7 @@ function relayed(
   const found = isCode(code) ? { ...classify(code), ...stored } : legacyStored(stored, peer, names);
   // The commands are for the peer, unless they name another node.
   const onPeer = (steps: readonly Step[]): readonly Step[] => steps.map((step) => ({ on: peer, ...step }));
-  // The title is rendered from `node`, so the parts are only usable if the warning is about the peer itself.
+  // The title is rendered from `node`, so the cause and the remedies are used only if the warning is about the peer.
   const parts = isCode(code) &&
     (found.node ?? peer) === peer && {
       ...(cause !== undefined && { cause }),

@@ -53,7 +53,7 @@ export function whyNotOnPreferredNode(
   return { because: [`${prefers}, but ${stays}`], next: [move] };
 }
 
-/** A released coordinator sends only the full reasons. */
+/** The short form of a node's reasons. A coordinator that runs an earlier release sends only the full reasons. */
 export function summariesOf({ summaries, reasons }: Explanation['nodes'][number]): readonly string[] {
   return summaries ?? reasons.map(legacy.withoutCommands);
 }

@@ -111,7 +111,7 @@ function member(
     .map((link) => `${link.name} is down: ${link.reason}`);
   const fencing = shown?.fencing?.armed === 'no' ? [`it cannot be fenced: ${shown.fencing.why}`] : [];
   const standby = standbyDirective(ledger, id);
-  // The answer explains the standby itself.
+  // The standby warning is omitted, because the standby is explained below.
   const others = advised
     .filter((warning) => !hasCode(warning, 'node.standby'))
     .map(({ text, steps }) => ({ text, steps }));

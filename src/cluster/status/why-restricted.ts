@@ -21,7 +21,7 @@ export interface Restriction {
   readonly end: Advice;
 }
 
-/** `starts`: whether the service needs to start or move, which a lock prevents. */
+/** `starts` is whether the service needs to start or move. Only then does a cluster lock affect it. */
 export function restrictions(
   id: string,
   { frozen, frozenBy }: ServiceEntry,

@@ -97,7 +97,7 @@ function flapping({ service: { id }, entry, explained, input }: Case, series: Fl
 /** A failed stop or a duplicate copy, which requires an operator. */
 function stuck({ service: { id }, entry, input }: Case, where: string): Finding {
   const { nodes } = input.config;
-  // For any other state, whyOf omits the remedy, which belongs in `next`.
+  // The state is passed as `stopped` so that whyOf omits the remedy, which belongs in `next`.
   const why = whyOf(id, { ...entry, state: 'stopped' }, nodes).text;
   const cleanup = cleanUp(id, entry, nodes);
   const other = nodes.find((node) => node.id !== entry.owner && isMember(node.id, input));

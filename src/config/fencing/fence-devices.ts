@@ -167,7 +167,7 @@ export function readFenceDaemon(
   return { fencing, cleanStart };
 }
 
-/** For fenced, -1 means forever, but only on its command line. In cluster.conf it never had an effect. */
+/** fenced accepted -1 (wait forever) only on its command line. In cluster.conf, that value never had an effect. */
 function readPostDelay(attributes: Attributes, name: string, wayOut: string): Millis {
   if (attributes.text(name) !== '-1') return attributes.duration(name, 0);
   attributes.warning(name, `${name}="-1" is ignored, as it was by fenced`, wayOut);

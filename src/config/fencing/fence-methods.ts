@@ -172,7 +172,7 @@ function readDevice(
   return found;
 }
 
-/** `<device>` attributes come last so that they win: given two synonyms (`port`, `plug`), agents use the last. */
+/** `<device>` attributes come last, because agents use the last of two synonyms such as `port` and `plug`. */
 function merge(
   template: Readonly<Record<string, string>>,
   own: Readonly<Record<string, string>>,
@@ -181,7 +181,7 @@ function merge(
   return { ...Object.fromEntries(others), ...own };
 }
 
-/** Rejects one BMC for two nodes, as in a copied block, because fencing would power off the wrong node. */
+/** Rejects a BMC that two nodes share (usually a copy-and-paste error), because the wrong node would be fenced. */
 function refuseSharedController(
   element: XmlElement,
   node: string,

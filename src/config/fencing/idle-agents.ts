@@ -59,13 +59,13 @@ const IDLE_AGENTS: Readonly<Record<string, IdleAgent>> = {
   fence_xvmd: { does: 'is a daemon, not an agent', wayOut: 'use fence_xvm' },
 };
 
-/** Looks up an agent, with or without the distribution's path. Returns undefined if it may be able to fence. */
+/** Looks up an agent by its name or standard path. Returns undefined if the agent may be able to fence. */
 export function idleAgent(agent: string): IdleAgent | undefined {
   const name = programOf(agent);
   return Object.hasOwn(IDLE_AGENTS, name) ? IDLE_AGENTS[name] : undefined;
 }
 
-/** Strips the distribution's path. A program in any other directory is a custom one, regardless of its name. */
+/** Strips a standard directory such as /usr/sbin. A program elsewhere is treated as custom, whatever its name. */
 export function programOf(agent: string): string {
   return agent.replace(/^\/(?:usr\/)?s?bin\//, '');
 }

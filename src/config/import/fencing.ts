@@ -51,7 +51,7 @@ interface Draft {
   readonly devices: Map<string, XmlText>;
   readonly methods: Map<string, XmlText[]>;
   readonly secrets: SecretFile[];
-  /** Device names by their values, because a line may be repeated for each host that can reach the device. */
+  /** Device names, keyed by their settings, because ha.cf may repeat a device for each host that can reach it. */
   readonly seen: Map<string, string>;
   /** The node that each BMC belongs to, by BMC address. */
   readonly controllers: Map<string, string>;
@@ -211,7 +211,7 @@ function convertDevice(
   }
 }
 
-/** Adds a BMC. One BMC for two nodes, as in a copied line, is rejected because it would fence the wrong node. */
+/** Adds a BMC. A BMC that two nodes share is rejected, because the wrong node would be fenced. */
 function convertController(
   plugin: Plugin,
   device: ConvertedDevice,

@@ -35,7 +35,7 @@ export function valuesOf(args: readonly string[]): readonly string[] {
   return args.flatMap((each) => each.split(',').filter((value) => value !== ''));
 }
 
-/** Tokenizes logical lines, which a trailing backslash continues. The place is that of the first physical line. */
+/** Tokenizes logical lines, where a trailing backslash continues a line. `place` is the first physical line. */
 export function readGroups({
   file,
   text,

@@ -26,7 +26,7 @@ export interface HaCf {
   readonly file: string;
   readonly cluster: string | undefined;
   readonly nodes: readonly Given<string>[];
-  /** False if a node may be missing. That is already reported, so unknown nodes elsewhere are not reported again. */
+  /** False if an error may have left `nodes` incomplete. Unknown node names are then not reported as further errors. */
   readonly hasAllNodes: boolean;
   readonly times: Readonly<Partial<Record<(typeof TIMES)[number], Given<Millis>>>>;
   readonly port: number | undefined;

@@ -135,8 +135,8 @@ export function isScript(word: string): boolean {
 }
 
 /**
- * Finds Heartbeat's own script with that name. A name in different case matches only if it has arguments or uppercase
- * letters, because init scripts have neither. For example, `xinetd` is not `Xinetd`.
+ * Finds Heartbeat's own script with that name. Case is ignored only if the entry has arguments or uppercase letters,
+ * because an init script has neither. For example, `xinetd` is the init script, not Heartbeat's `Xinetd`.
  */
 function ownScript(written: string, values: readonly string[]): string | undefined {
   const name = OWN.get(written.toLowerCase());

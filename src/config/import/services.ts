@@ -153,7 +153,7 @@ function toLeaf(
   return { type, name: type, attributes: { name, agent, ...rest } };
 }
 
-/** Names a service after its last program, otherwise its storage, otherwise its first address. */
+/** Names a service after its last program or, failing that, its storage or its first address. */
 function serviceName({ resources }: Line): string {
   const useful = resources.filter(({ name }) => !MINOR.test(name));
   const last = useful.findLast(({ type }) => type === 'script' || type === 'systemd');

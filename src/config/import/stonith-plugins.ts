@@ -20,8 +20,8 @@ export interface Plugin {
   /** The number of required parameters. */
   readonly required: number;
   /**
-   * The nodes that a device controls. `first`: the hosts in its first parameter, each with its own device. `all`: every
-   * connected node, identified by its outlet.
+   * The nodes that a device controls. With `first`, these are the hosts listed in its first parameter. With `all`, the
+   * device is a power switch that controls every node, each through its own outlet.
    */
   readonly switches: 'first' | 'all';
   /** Whether outlets are identified by name or only by number. */

@@ -29,7 +29,7 @@ interface Insert extends Part {
 }
 
 /**
- * `activeText` is the active text with the real values, if there is one. A value that really is `***` there is kept.
+ * `activeText` is the active cluster.xml with the real values, if any. A value that is literally `***` there is kept.
  * For `secret`, see secretAttributes. `file` is used only in problem messages.
  */
 export function unmask(

@@ -1,4 +1,4 @@
-/** Decodes a text file, regardless of the program that saved it. No other module handles encodings. */
+/** Decodes a text file in any common encoding. No other module handles encodings. */
 
 const UTF16 = { little: 'utf-16le', big: 'utf-16be' } as const;
 /** The maximum length of `<?xml ...?>` that is examined. */

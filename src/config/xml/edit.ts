@@ -26,7 +26,7 @@ export function editCluster(
   const body = text.slice(bom.length);
   const places = elementPlaces(body);
   const version = versionEdit(body, places);
-  if (version === undefined) return { problem: 'its <cluster> has no config_version="NUMBER"' };
+  if (version === undefined) return { problem: 'the <cluster> element has no config_version="NUMBER"' };
   const found = edits(body, places);
   if ('problem' in found) return found;
   const all = [version, ...found].toSorted((one, other) => one.at - other.at);

@@ -13,7 +13,7 @@ import type { XmlElement } from './element.ts';
 import { createLocator, type Position } from './positions.ts';
 import { createTagStack, type TagStack } from './tags.ts';
 
-/** A garbage file would cause one problem per character, so report one per line, for at most this many lines. */
+/** A corrupt file would cause one error per character, so only one per line is reported, for up to this many lines. */
 const GARBAGE_LIMIT = 20;
 
 const FIRST = new RegExp(`[^\\s${ODD_BLANKS}]`);
@@ -35,7 +35,7 @@ interface SyntaxError {
   readonly garbage: boolean;
 }
 
-/** Parser errors that tag pairing, attribute reading and slips/ report with better messages. */
+/** Parser errors that are ignored here, because tags.ts and slips/ report them with better messages. */
 const ELSEWHERE =
   /^(unexpected close tag|unmatched closing tag|unclosed tag|duplicate attribute|unquoted attribute value|documents may contain only one root)/;
 
@@ -85,7 +85,10 @@ interface Parsed {
 /** Thrown when further parsing cannot produce useful messages. */
 class StopParsing extends Error {}
 
-/** Without `slips`, stops at the first error. With `slips`, reports them and parses the repaired text. */
+/**
+ * Without `slips`, parsing stops at the first error. With `slips` (the result of findSyntaxErrors), those errors are
+ * reported and the repaired text is parsed.
+ */
 function parse(
   given: string,
   locate: (index: number) => Position,

@@ -35,7 +35,7 @@ export interface TagStack {
   close(name: string, end: number): void;
   text(content: string, end: number): void;
   end(): void;
-  /** Notes that neither the elements nor later messages can be trusted. */
+  /** Marks the tree as unreliable, and suppresses further errors because they would be misleading. */
   spoil(): void;
   lost(): boolean;
   broken(): boolean;
@@ -88,7 +88,7 @@ export function createTagStack(
       : top?.children.findLast((child) => child.name === name && selfClosing.has(child));
     if (before !== undefined) {
       const message = `<${name} .../> is self-closing, but </${name}> on line ${place.at.line} closes it again`;
-      fail(before, message, `remove the / here, or </${name}> there`);
+      fail(before, message, `remove either the / from this tag, or the </${name}>`);
     } else if (top === undefined || isEndOf(top.name, end))
       fail(place, `</${name}> has no matching start tag`, 'remove it');
     else {
@@ -104,7 +104,7 @@ export function createTagStack(
     if (inner.attributes.size + inner.children.length > 0) return false;
     fail(
       inner,
-      `<${inner.name}> is opened again inside the one on line ${outer.at.line}`,
+      `<${inner.name}> is opened again, but the <${outer.name}> on line ${outer.at.line} is not closed`,
       `write </${inner.name}>`,
     );
     return true;

@@ -126,7 +126,7 @@ function checkValue(
 ): void {
   const place: Place = { at, path: element.path };
   const shown = isSecretName(name) ? '' : `, not "${value}"`;
-  // An administrator's own script may accept what the agents' library refuses.
+  // The fence-agents library rejects an invalid value, but a custom script may accept it, so that is only a warning.
   const refused = agent.startsWith('/') ? problems.warning : problems.error;
   const normalized = value.trim().toLowerCase();
   const whenEmpty = normalized === '' ? 'remove it' : undefined;
@@ -196,7 +196,7 @@ function missing(attributes: Readonly<Record<string, string>>, names: ParameterN
   const given = (parameter: string): boolean => (givenValue(attributes, names, parameter) ?? '') !== '';
   const needed = names.current.filter(({ name, required }) => required && !ALWAYS_GIVEN.has(name));
   const absent = needed.map(({ name }) => name).filter((name) => !given(name));
-  // The agents' library can use the plug as the address, so its metadata marks neither as required.
+  // The fence-agents library can use `plug` as the address, so the metadata marks neither `ip` nor `plug` as required.
   if (names.parameter('port_as_ip') !== undefined && !absent.includes('ip')) {
     if (!given('ip') && !(given('port_as_ip') && given('plug'))) absent.unshift('ip');
   }

@@ -1,4 +1,4 @@
-/** Calls fence devices through their drivers: a single action, the periodic check, and the test of a device. */
+/** Calls fence devices through their drivers, for single actions, periodic checks and device tests. */
 
 import type { FenceDevice } from '#src/config/model.ts';
 import {

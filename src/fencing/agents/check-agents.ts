@@ -27,7 +27,7 @@ export function isSafeToQuery(agent: string): boolean {
   return agent.slice(agent.lastIndexOf('/') + 1).startsWith('fence_');
 }
 
-/** Takes at most 16 s for every four agents and every four devices. Rejects only if `exists` does. */
+/** Takes up to 16 s per batch of four agents or four devices. Rejects only if `ports.exists` rejects. */
 export async function checkAgents(
   uses: readonly DeviceUse[],
   ports: AgentCheckPorts,
@@ -44,7 +44,8 @@ export async function checkAgents(
     const description = described.get(device.agent);
     return description?.kind === 'described' && description.metadata.actions.has('validate-all');
   };
-  // Other agents might treat an unknown action as a reboot, so they must declare `validate-all` first.
+  // An agent without the fence-agents library might treat an unknown action as a reboot, so it is validated only
+  // after its metadata has declared `validate-all`.
   const isSafe = ({ device }: DeviceUse): boolean => usesLibrary(device.agent);
   const [early] = await Promise.all([validateAll(uses.filter(isSafe), ports), describing]);
   const late = await validateAll(
@@ -144,7 +145,8 @@ type Validation = { readonly kind: 'taken' } | { readonly kind: 'refused'; reado
 
 /**
  * Has the agents validate their attributes concurrently, and returns the results by `keyOf`, omitting missing agents.
- * This is more accurate than the metadata, which requires a plug for every DRAC although only a chassis has one.
+ * Validation is more accurate than the metadata. For example, the metadata requires a plug for every DRAC, although
+ * only the DRAC of a blade chassis needs one.
  */
 async function validateAll(
   uses: readonly DeviceUse[],

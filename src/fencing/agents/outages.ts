@@ -8,15 +8,21 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 
 /** How long a device must keep reporting "off" after an outage. */
 export const STABLE_FOR: Millis = 30_000;
-/** A failure this soon after an accepted power-off is its effect: a BMC may share the host's network port. */
+/**
+ * A failure this soon after an accepted power-off is attributed to the power-off and is not an outage, because a BMC
+ * may share the host's network port.
+ */
 const CAUSED_WITHIN: Millis = 60_000;
 /**
- * An agent that fails a command this quickly has probably reached its device. The reading that follows shows whether it
- * has.
+ * An agent that fails a power-off command this quickly has probably reached its device, so the failure is not recorded
+ * as an outage. The next status reading shows whether the device is reachable.
  */
 const PROMPT: Millis = 2_000;
 
-/** `trusted`: an "off" is accepted. `failed`: it is not. `settling`: the device has not reported "off" long enough. */
+/**
+ * Whether an "off" from the device is accepted. It is accepted if the device is `trusted`. After an outage, the device
+ * is `failed` until it reports "off", and then `settling` until it has done so for STABLE_FOR.
+ */
 export type Trust = 'trusted' | 'failed' | 'settling';
 
 export interface Outages {
@@ -25,7 +31,7 @@ export interface Outages {
   trust(): Trust;
 }
 
-/** The clock identifies the daemon: the simulator runs many of them in one process. */
+/** Outages per daemon. The key is the daemon's clock, because the simulator runs many daemons in one process. */
 const daemons = new WeakMap<Clock, Map<string, Outages>>();
 
 export function outagesOf(clock: Clock, { agent, attributes }: FenceDevice, node: string): Outages {
@@ -40,7 +46,7 @@ function createOutages(clock: Clock): Outages {
   let hasFailed = false;
   /** Times of the first and the last reading in the current unbroken series of "off". */
   let off: { readonly first: Millis; readonly last: Millis } | undefined;
-  /** When the device, while it was trusted, accepted a power-off that it has not reported as done yet. */
+  /** When the device, while still trusted, accepted a power-off command. Reset once the device reports "off". */
   let acceptedAt: Millis = -Infinity;
   const isTrusted = (): boolean => !hasFailed || (off !== undefined && off.last - off.first >= STABLE_FOR);
 

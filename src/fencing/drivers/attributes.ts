@@ -1,4 +1,4 @@
-/** How the programs of fence-agents read attributes. The dropped names come from the RHEL 5 and 6 manuals. */
+/** How fence-agents reads attributes. The obsolete attribute names are taken from the RHEL 5 and 6 manuals. */
 import { programOf } from '#src/config/fencing/idle-agents.ts';
 
 const SNMP = { udpport: 'ipport' };
@@ -42,7 +42,7 @@ export function withCurrentNames(
   return Object.fromEntries(renamed);
 }
 
-/** Whether an external agent is assumed to use the fence-agents library. An administrator's own program is not. */
+/** Whether an external agent is assumed to use the fence-agents library. One given as an absolute path is not. */
 export function readsByLibrary(agent: string): boolean {
   return !programOf(agent).startsWith('/');
 }

@@ -44,7 +44,7 @@ export interface FenceDriver {
   ) => Promise<BmcTimer | string>;
 }
 
-/** A driver that implements a protocol. Its additional capabilities also serve external agents with that protocol. */
+/** A driver that implements a protocol itself. Its optional features also work for devices with a compatible agent. */
 export interface BuiltInDriver extends FenceDriver {
   /** The value of `agent` in cluster.xml that selects this driver. */
   readonly agent: string;
@@ -121,7 +121,7 @@ export type AgentFailure =
   | 'cancelled';
 
 export type Answer =
-  /** Any action except status succeeded. `text` is standard output. `readOff`: the agent then read "off". */
+  /** An action other than status succeeded. `text` is its output. `readOff` is set if the device then read "off". */
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
   /** The power state that status returned. */
   | { readonly kind: 'power'; readonly on: boolean }

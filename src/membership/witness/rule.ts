@@ -1,11 +1,12 @@
 /**
  * Decides which view gets the witness's vote.
  *
- * One view holds the vote. A newer view gets it only if its proposer or the requesting node is a member of the holding
- * view, or if the lease has expired without contact from any such member. Merely listing those members in the new view
- * is not enough, because they may be disconnected from its proposer and fencing it. A node uses its grant for at most
- * half a lease, so two partitions never count the vote simultaneously. Safety does not depend on this, because lost
- * nodes are fenced regardless.
+ * One view at a time holds the vote. A newer view gets the vote if its proposer or the requesting node is a member of
+ * the view that holds it, or if no member of that view has contacted the witness for a whole lease. It is not enough
+ * that the new view lists those members, because they may be disconnected from its proposer and about to fence it.
+ *
+ * A node uses a granted vote for at most half a lease, so two partitions never count the vote simultaneously. Safety
+ * does not depend on this, because lost nodes are fenced regardless.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';

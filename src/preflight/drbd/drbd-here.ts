@@ -87,7 +87,7 @@ function undefinedResources(
   definitions: readonly DrbdDefinition[],
 ): readonly ResourceComplaint[] {
   const defined = definitions.map(({ name }) => name);
-  // Guest names are often numbered, so a resource that is already in use is not a useful suggestion.
+  // Resource names often differ only in a number, so those that cluster.xml already uses are not suggested.
   const free = defined.filter((name) => !names.includes(name));
   return names
     .filter((name) => !defined.includes(name))
@@ -140,7 +140,7 @@ function multipathComplaints(settings: string): readonly Complaint[] {
     warning(
       'multipathd opens DRBD devices on this host, which prevents DRBD from becoming Secondary',
       isBackIn
-        ? 'remove them from blacklist_exceptions in /etc/multipath.conf, then run multipathd reconfigure'
+        ? 'remove the DRBD devices from blacklist_exceptions in /etc/multipath.conf, then run multipathd reconfigure'
         : 'add blacklist { devnode "^drbd" } to /etc/multipath.conf, then run multipathd reconfigure',
     ),
   ];

@@ -44,7 +44,7 @@ export function isScanned(names: readonly string[], settings: LvmSettings): bool
   return verdicts.includes(undefined) ? undefined : true;
 }
 
-/** One accepted name is enough. A device that matches no pattern is also accepted. */
+/** LVM scans a device if the filter accepts any of its names, or if no pattern matches. */
 function passes(names: readonly string[], filter: readonly string[]): boolean | undefined {
   const verdicts = names.map((name) => {
     for (const pattern of filter) {
@@ -66,7 +66,8 @@ export function devicesIn(text: string): readonly string[] {
 }
 
 /**
- * The patterns come from other programs' settings. Many quantifiers or a repeated group could take exponential time.
+ * The patterns come from other programs' settings, so their complexity is limited. A pattern with many quantifiers or a
+ * repeated group could take exponential time.
  */
 const MOST_REPEATS = 3;
 const LONGEST = 1_000;

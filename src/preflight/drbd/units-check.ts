@@ -9,7 +9,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   'heartbeat.service': 'Heartbeat promotes DRBD and starts services independently of Picket',
   'rgmanager.service': 'rgmanager starts services independently of Picket',
   'pacemaker.service': 'Pacemaker promotes DRBD, starts guests and fences nodes independently of Picket',
-  'corosync.service': 'another cluster manager may be using it',
+  'corosync.service': 'another cluster manager may be using Corosync',
   'drbd-reactor.service': 'its promoter plugin promotes nodes independently of Picket',
 };
 const DRBD = 'drbd.service';
@@ -32,7 +32,7 @@ export function unitComplaints(
     const isOn = isActive(states.get(unit));
     if (!isOn && !isEnabled(states.get(unit))) return;
     const name = unit.replace(/\.service$/, '');
-    // The first command is not a step, because the operator must read what it stops.
+    // The command for a running unit is only a hint, so that the operator reads the warning before running it.
     const remedy = isOn
       ? { hint: `systemctl disable --now ${name}, which also stops everything it manages` }
       : systemctl(['disable', name]);

@@ -17,7 +17,7 @@ export interface DrbdUse {
   /** Name of this host's node. */
   readonly here: string;
   readonly deadtime: Millis;
-  /** The start timeout. If the peer is missing, a start takes as long as DRBD's handler. */
+  /** The start timeout. If the peer is missing, a start lasts until DRBD's fence-peer handler returns. */
   readonly startTimeout: Millis;
 }
 

@@ -18,7 +18,7 @@ type Unavailable =
   /** libvirt did not respond. */
   | { readonly kind: 'silent'; readonly why: string };
 
-/** The local libvirt of a guest. `attributes` are those of its resource. Never rejects. */
+/** Returns the virsh client for a guest's local libvirt. `attributes` are those of its resource. Never rejects. */
 export async function libvirtOf(
   ports: GuestPorts,
   attributes: Readonly<Record<string, string>>,
@@ -35,7 +35,10 @@ export interface LocalGuest {
   readonly live: string | undefined;
 }
 
-/** Reads the persistent and the live definition so that no snapshot or pivot falls between them. Never rejects. */
+/**
+ * Reads the persistent and the live definition. It retries if a snapshot or a disk pivot changes the definition between
+ * the two reads. Never rejects.
+ */
 export async function readGuest(virsh: Virsh, guest: string): Promise<LocalGuest | Unavailable> {
   for (let attempt = 0; attempt < 3; attempt += 1) {
     const before = await dump(virsh, guest, '--inactive');
@@ -78,7 +81,7 @@ async function dump(virsh: Virsh, guest: string, ...options: readonly string[]):
   return { kind: 'silent', why: answer.message };
 }
 
-/** Whether the guest is running on this host. An incoming migration copy is not. Never rejects. */
+/** Whether the guest is running on this host. The paused target of a migration is not. Never rejects. */
 export async function runsHere(virsh: Virsh, guest: string): Promise<boolean> {
   const answer = await virsh(['domstate', '--domain', guest]);
   return answer.kind === 'done' && answer.state?.state === 'running';

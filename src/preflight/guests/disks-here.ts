@@ -55,7 +55,7 @@ export async function disksHere(
 /** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
 function isOn(volume: string, path: string): boolean {
   if (path === volume) return true;
-  // A second dash is part of another group's name.
+  // Device mapper doubles the dashes in a name, so a second dash means a different group with a longer name.
   return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
 }
 
@@ -120,7 +120,7 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
   if (SHARED.includes(type)) return [{ ...disk, identity: `${type} ${from} ${source}` }, []];
   const text = `disk ${target}: ${source} is on a local file system (${type} at ${mounted})`;
   const fix =
-    'move it to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';
+    'move the disk to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';
   return [disk, [error(text, fix)]];
 }
 

@@ -11,7 +11,7 @@ type Runner = Pick<Commands, 'run'>;
 
 const TIMEOUT: Millis = 10_000;
 
-/** Whether the path is in libvirt's own state directories. Files elsewhere belong to storage that an operator chose. */
+/** Whether the path is in libvirt's own state directories. Any other path is on storage that an operator manages. */
 export function isLibvirtState(path: string): boolean {
   return /^\/var\/lib\/libvirt\/(?:qemu|swtpm)\/[^\t\n]+$/.test(path) && !path.includes('/../');
 }
@@ -31,7 +31,7 @@ const IS_LOCAL = `is_local() {
   case $(echo "$mount" | tail -n 1) in ${SHARED.map((type) => `"${type} "*`).join('|')}|*" /dev/drbd"*) return 1 ;; esac
 }`;
 
-/** Dot files are locks, and swtpm writes TMP* files before it renames them. */
+/** Skips dot files, which are locks, and TMP* files, which swtpm has not finished writing. */
 const READ = `${IS_LOCAL}
 for path; do
   [ -e "$path" ] && is_local "$path" || continue
@@ -51,7 +51,10 @@ export async function readFirmware(commands: Runner, paths: readonly string[]): 
   return /^failed$/m.test(text) ? new Error('a file could not be read') : text;
 }
 
-/** libvirt changes the owner of the TPM files at each start, but that of the NVRAM only with `dynamic_ownership`. */
+/**
+ * Each file gets the owner of its directory. libvirt corrects the owner of the TPM files at each start, but that of the
+ * NVRAM file only with `dynamic_ownership`.
+ */
 const WRITE = `${IS_LOCAL}
 set -e
 while IFS='\t' read -r file data; do

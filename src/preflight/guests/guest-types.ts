@@ -12,7 +12,7 @@ export interface HostGuest {
   readonly autostart: boolean;
   /** Whether the guest disappears from libvirt when it stops. */
   readonly transient: boolean;
-  /** The definition without secrets; for a transient guest, that of the running one. */
+  /** The persistent definition without secrets, or the live definition of a transient guest. */
   readonly definition: string;
   /** The `<cpu>` element of the running guest; empty if the guest is off. */
   readonly runningCpu: string;
@@ -64,7 +64,7 @@ export interface PeerReach {
   readonly uri: string;
   /** Why the connection failed; empty if it succeeded. */
   readonly why: string;
-  /** Absent from released versions. */
+  /** Absent in replies from older daemons. */
   readonly timedOut?: boolean;
 }
 
@@ -86,7 +86,7 @@ export interface Finding {
   readonly text: string;
   /** The suggested remedy. */
   readonly fix: string;
-  /** Commands that replace `fix`, or none. Set on findings about the host, except in released versions. */
+  /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
   readonly steps?: readonly Step[];
 }
 

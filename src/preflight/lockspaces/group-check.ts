@@ -11,7 +11,8 @@ export interface VolumeGroup {
 }
 
 /** LVM needs both daemons to create the new locks, and refuses while a volume is active. */
-const CONDITION = 'while picket and lvmlockd are running and its volumes are inactive on all nodes';
+const CONDITION =
+  'while picket and lvmlockd are running and the volumes of the group are inactive on all nodes';
 
 /** Parses the output of `vgs --noheadings -o vg_name,vg_lock_type,vg_lock_args`. */
 export function readGroups(output: string): readonly VolumeGroup[] {
@@ -30,7 +31,7 @@ export function lockFindings(
   const found = (message: string, hint: string): readonly Finding[] => [
     { wanted, severity: 'error', message, hint: `${hint}, ${CONDITION}` },
   ];
-  // The first start enables locking.
+  // A group without locking is fine, because the first start of the resource enables it.
   if (lockType === '' || lockType === 'none') return [];
   const change = `vgchange --lock-type none --lock-opt force ${name} && vgchange --lock-type dlm ${name}`;
   if (lockType !== 'dlm')

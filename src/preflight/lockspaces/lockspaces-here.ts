@@ -30,13 +30,13 @@ const LONGEST_NAME = 30;
 
 type States = ReadonlyMap<string, UnitProperties>;
 
-/** In the order in which they are stopped. */
+/** Daemons that would compete with Picket for control of DLM, in the order in which they must be stopped. */
 const LEADERS = ['dlm', 'corosync'];
 const LVMLOCKD = 'lvmlockd.service';
 
 const LOCK_UNITS: readonly string[] = [...LEADERS.map(unitOf), LVMLOCKD];
 
-/** Checks the required lockspaces. things-here.ts checks the volume groups themselves. Never rejects. */
+/** Checks the required lockspaces. requirements-check.ts checks the volume groups themselves. Never rejects. */
 export async function lockspaceFindings(
   ports: AskPorts,
   all: readonly Wanted[],
@@ -81,8 +81,8 @@ async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Find
   const output = await runAsRoot(ports, 'tunegfs2', ['-l', device]);
   if (output === undefined) return [];
   if (output.code !== 0) return emptyFindings(used, output.stderr);
-  // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. tunegfs2 would have failed on
-  // one.
+  // gfs2_edit opens the device for writing, which must not happen on a DRBD Secondary. This line is not reached on a
+  // Secondary, because tunegfs2 fails there.
   const journals = await askAsRoot(ports, 'gfs2_edit', ['-p', 'journals', device]);
   return [...tableFindings(used, output.stdout), ...journalFindings(used, journals ?? '')];
 }
@@ -135,8 +135,8 @@ function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
   });
   if (found.length === 0) return [];
   const why = found.includes('dlm')
-    ? "dlm_controld controls the kernel's lock manager, so Picket cannot"
-    : 'software that uses it may also try to control the lock manager';
+    ? "dlm_controld controls the kernel's lock manager, so Picket cannot control it"
+    : 'software that uses Corosync may also try to control the lock manager';
   return [
     {
       wanted,

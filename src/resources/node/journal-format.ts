@@ -10,7 +10,7 @@ export interface NotedOperation {
   readonly at: Millis;
   /** For a start, the id of the configuration in use (LocalDeps.configId). */
   readonly config?: string;
-  /** The known process groups. The list may be incomplete; the others are found by their mark. */
+  /** The known process groups. The list may be incomplete; the rest are found by the mark in their environment. */
   readonly groups: readonly ProcessId[];
 }
 
@@ -24,7 +24,7 @@ export interface Journal {
   readonly begun: readonly string[];
   /** The configuration with which each service was started. Older versions do not write it. */
   readonly configs?: Readonly<Record<string, string>>;
-  /** Services in `begun` that were started by a version without this list, which recorded less detail. */
+  /** Services in `begun` that were started by an older Picket version, which recorded less detail. */
   readonly unnoted?: readonly string[];
   readonly operations: readonly NotedOperation[];
 }

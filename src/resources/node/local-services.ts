@@ -64,7 +64,10 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     configId: () => configId,
     scheduleRecovery: ({ id }) => void order(id, 'mend'),
   });
-  /** By service. A configuration check misses this host if it is offline, or if all nodes start with the same file. */
+  /**
+   * Conflicts between this host and each service. They are checked here as well, because the check of a new
+   * configuration skips this host if it is offline, and does not run if all nodes start with the same file.
+   */
   const objections = new Map<string, readonly HostObjection[]>();
   let sequence = 0;
   let closed = false;
@@ -121,7 +124,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   }
 
   async function execute(service: Local, order: Order): Promise<void> {
-    // A migrated guest stays paused until it is located, so that must not wait behind other migrations.
+    // A migrated guest stays paused until `locate` has found it, so `locate` must not wait behind other migrations.
     const release = order.kind === 'locate' ? () => {} : await slots.acquire(order.kind === 'stop');
     const problem = await order.noted;
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.

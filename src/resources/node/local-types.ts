@@ -23,8 +23,8 @@ export interface Degraded {
 
 export interface LocalServices {
   /**
-   * Starts the resources sequentially in startOrder, up to the first failure. A start that was refused before it did
-   * anything needs no stop. Never rejects.
+   * Starts the resources sequentially in startOrder, up to the first failure. If the start is refused before any agent
+   * has run, the service does not have to be stopped afterwards. Never rejects.
    */
   start(serviceId: string): Promise<TreeResult>;
   /**
@@ -102,9 +102,9 @@ export interface LocalServices {
   close(): Promise<void>;
 }
 
-/** The start prerequisites of all services on this node, whether or not they run here. See Agent.groundwork. */
+/** The start prerequisites of all services on this node, whether or not they run here. See Agent.prerequisites. */
 export interface ServicePrerequisites {
-  /** Returns the obstacles for each service that has prerequisites. The map is empty until all have been checked. */
+  /** Returns, per service with prerequisites, what prevents a start or a move. Empty until all have been checked. */
   unready(): ReadonlyMap<string, Unready>;
   /** Returns the resources of a type and whether each is fully ready. */
   known(type: string): readonly KnownPrerequisite[];
@@ -215,7 +215,7 @@ export interface LocalDeps {
   readonly runsOn?: (service: string) => 'this-node' | 'another-node' | undefined;
   /** Returns the reason why no prerequisite may be brought up now. By default there is none. */
   readonly forbidsPrerequisites?: () => string | undefined;
-  /** Called when the obstacles to running a service on this node change. See LocalServices.groundwork. */
+  /** Called when the obstacles to running a service on this node change. See LocalServices.prerequisites. */
   readonly prerequisitesChanged?: () => void;
   /** See Operation.coordinatorResumes. Defaults to true. */
   readonly coordinatorResumes?: () => boolean;

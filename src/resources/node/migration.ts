@@ -54,7 +54,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
   ): Promise<TreeResult> {
     if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
     const found = await deps.probeService(service, order);
-    // Leftovers of an earlier migration could disappear or start running.
+    // Refuse if anything is left from an earlier migration, because it could still disappear or start running.
     if (found.state !== 'stopped')
       return treeFailure(found.reason || `the service is already ${found.state} on the target`);
     const config = deps.startsAs(service, order);

@@ -27,7 +27,7 @@ export interface OperationJournal {
   begun(service: string): boolean;
   /** Whether the service may have been started by a version that recorded less detail. See Journal. */
   unnoted(service: string): boolean;
-  /** Returns the configuration with which each such service was last started, if it was recorded. */
+  /** Returns the configuration ID with which each started service was last started, if it was recorded. */
   configs(): ReadonlyMap<string, string>;
   /** Returns the error of the most recent write, if it failed. */
   problem(): string | undefined;

@@ -162,7 +162,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const groups: ProcessId[] = [];
     const job = work(service, order, groups);
     let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
-    // The cleanup can take as long as a stop, and the first resource may only start in the view that requested it (S3).
+    // Stopping stray resources can be slow, so the view may have ended by now. The first resource may only be
+    // started in the view that requested the start (S3).
     if (result.ok && !isRepeated && order.outlivedView) {
       Object.assign(service, { phase, active });
       journal.done(order.id, undefined);
@@ -181,7 +182,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
 
   /**
    * Returns the configuration for a start. If it changed while the start was queued, the old one is used, because
-   * another service may still hold a resource that the new one adds. Applying the change starts that resource later.
+   * another service may still hold a resource that the new one adds. That resource is started later, when the change
+   * is applied.
    */
   function startsAs({ id }: Local, order: Order): ServiceConfig | undefined {
     const now = configured(id);
@@ -278,7 +280,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
       return begun ? treeFailure('the service was started here but is no longer configured') : { ok: true };
     }
     const foreign = startOrder(config).some(({ type }) => registry.find(type) === undefined);
-    // Such a service can never start here, so the missing agent has nothing to stop.
+    // A service with an unknown resource type cannot have started here, so there is nothing to stop.
     if (foreign && !begun) return { ok: true };
     return stopTree(trees, config, work(service, order));
   }
@@ -343,9 +345,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
     if (isGone && asStarted) journal.gone(service.id);
     for (const name of found) subtrees.found.add(name);
     if (service.phase === 'stuck') return result.active ? { ...result, partlyRuns: true } : result;
-    // A unit that Picket did not start may have opened its files before the storage was mounted. It is reported as
-    // `may-run`, so that it is stopped instead of adopted, unless it is a second copy, which an operator has to
-    // resolve.
+    // A unit that Picket did not start may have opened its files before the storage was mounted. It is therefore
+    // reported as `may-run`, so that it is stopped instead of adopted. The exception is a second copy of a service
+    // that runs elsewhere, which an operator has to resolve.
     const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;
     return isForeign && runner.unitsOf(startOrder(config)).length > 0
       ? { state: 'may-run', reason: 'started outside Picket' }

@@ -35,7 +35,7 @@ export interface Order {
   readonly kind: OrderKind;
   /** The id of the configuration when the command was issued, as recorded in the journal. */
   readonly config: string | undefined;
-  /** The service in that configuration, the only version known not to conflict with another service's resources. */
+  /** The service as defined in that configuration. A later definition may need a resource that is still in use. */
   readonly service: ServiceConfig | undefined;
   /** Set for a `migrate`, and for the `locate` that follows it on the source. */
   readonly progressed: Progress | undefined;
@@ -120,8 +120,8 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
         if (current !== undefined && STARTS.has(current.kind)) current.cancel.abort('canceled by a stop');
       }
       const last = outstanding();
-      // A running probe may have read a stale state, and a running change may apply an old configuration. Only a start
-      // or a stop can be joined after it has begun.
+      // A running probe may have read a stale state, and a running change may apply an old configuration. A duplicate
+      // is therefore merged with a running command only if that command is a start or a stop.
       const same = last?.kind === kind && (kind === 'start' || kind === 'stop' || last.state === 'queued');
       if (last !== undefined && same) return last.promise;
       const order = make();

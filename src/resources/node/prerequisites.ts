@@ -1,6 +1,6 @@
 /**
- * Maintains the start prerequisites of all services on this node (Agent.groundwork), whether or not they run here, and
- * tracks which are missing. Unless `forbids` prevents it, a disk is connected even before the node is a member.
+ * Maintains the start prerequisites of all services on this node (Agent.prerequisites), whether or not they run here,
+ * and tracks which are missing. Unless `forbids` prevents it, a disk is connected even before the node is a member.
  */
 
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
@@ -54,7 +54,7 @@ interface Prerequisite {
   readySince: Millis | undefined;
   /** True until a check finds the resource down, and again from the beginning of each `restore`. */
   mayBeUp: boolean;
-  /** Set from a successful `takeDown` until the next `restore`, because a check that began earlier would find it up. */
+  /** Set from a successful `takeDown` until the next `restore`, to ignore a stale check that finds the resource up. */
   takenDown: Promise<void> | undefined;
   /** Why the resource could not be prepared; otherwise empty. */
   problem: string;

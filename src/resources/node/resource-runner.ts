@@ -101,7 +101,7 @@ interface Untouched {
   stopped(service: string, resource: string, result: OperationResult): void;
   /** Records a monitor result, because the resource may have been started outside Picket. */
   monitored(service: string, resource: string, check: MonitorResult): void;
-  /** Whether a stop with this result had nothing to stop, considering only Picket's own starts. */
+  /** Whether this failed stop had nothing to stop, because Picket has not started the resource since it was down. */
   explains(service: string, resource: string, result: OperationResult): boolean;
 }
 
@@ -175,7 +175,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     }
   }
 
-  /** Operations that start and stop nothing need no mark. Succeeds if the agent has nothing to do. */
+  /** Runs an operation that starts and stops nothing, so its processes are not marked. A missing operation succeeds. */
   function unmarked(
     service: string,
     resource: ResourceConfig,
@@ -335,7 +335,7 @@ function seconds(duration: Millis): string {
  * treated as untouched unless it was proven stopped and has not been found running since (S7).
  */
 function createUntouched(): Untouched {
-  /** Resources known to be stopped, by service and resource, with the refusal of any later start. */
+  /** Resources known to be stopped, by service and resource. The value is the reason if a later start was refused. */
   const down = new Map<string, Refusal>();
   const key = (service: string, resource: string): string => `${service} ${resource}`;
   return {

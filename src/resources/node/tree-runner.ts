@@ -60,9 +60,9 @@ export async function startAll(
 }
 
 /**
- * Stops those of the resources (in start order) that may be active already. Their start would succeed without doing
- * anything, and they would keep the files that they opened before the storage was mounted. A guest that needs nothing
- * but shared disks is not stopped, because it may have been migrated here, and it is adopted.
+ * Stops any of the given resources (listed in start order) that may already be active. Starting them would succeed
+ * without doing anything, and they would keep using files that they opened before the storage was mounted. A guest that
+ * needs nothing but shared disks is adopted instead of stopped, because it may have been migrated here.
  */
 export async function stopStrays(
   deps: TreeDeps,
@@ -140,8 +140,8 @@ async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work
 }
 
 /**
- * Verifies that a resource that refuses its stop is still down, because it may have been started manually since Picket
- * last checked. This must be a probe, the only call that an agent with a missing file answers.
+ * Verifies that a resource whose agent refused the stop is still down, because it may have been started manually since
+ * Picket last checked. This must be a probe, because an agent that lacks a required file refuses all other calls.
  */
 async function isDown(deps: TreeDeps, resource: ResourceConfig, work: Work): Promise<boolean> {
   const monitored = await monitorResource(deps, work.service, resource, work.cancel, { probe: true });
@@ -188,7 +188,7 @@ function failed(
   return { ok: false, reason: describeFailure(resource, op, reason), dropped: false };
 }
 
-/** `op` is omitted if the operation is that of the whole service, which the coordinator names itself. */
+/** `op` is omitted when the whole service is started or stopped, because the coordinator's message already names it. */
 function describeFailure(resource: ResourceConfig, op: 'start' | 'stop' | undefined, reason: string): string {
   return op === undefined ? `${resource.id}: ${reason}` : `${resource.id} failed to ${op}: ${reason}`;
 }

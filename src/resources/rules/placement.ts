@@ -110,8 +110,8 @@ export function best(ranks: readonly NodeRank[]): number {
 }
 
 /**
- * Returns a node that is about to become eligible and that the failover domain prefers over all eligible ones. Such a
- * wait ends automatically, so it is worthwhile. Returns undefined if there is no such node or no eligible node.
+ * Returns a node that is worth waiting for, because it will soon become eligible and the failover domain prefers it
+ * over all eligible nodes. Returns undefined if there is no such node or no eligible node.
  */
 export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   const [first] = ranks;
@@ -151,7 +151,7 @@ export function explainTogether(ranks: readonly NodeRank[]): string {
 const NONE: readonly Objection[] = [];
 const ALONE: Surroundings = { objections: [], company: 0, strands: 0 };
 
-/** Rates one node. `reasons` is computed on demand: a thousand services are ranked for each one that is explained. */
+/** Rates one node. `reasons` is computed on demand, because most rankings are never shown to an operator. */
 function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: PlacementInput): NodeRank {
   const { entry, now } = input;
   const preference = preferenceOf(node.id, domain);

@@ -1,6 +1,6 @@
 /**
  * The placement constraints that involve other services or the node's health: `exclusive`, `depend`, `keep_apart`,
- * `keep_together` and `needs`. In an objection, `words` is the message and `kind` identifies the rule.
+ * `keep_together` and `needs`. Each violated constraint produces an objection, whose `kind` identifies the rule.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

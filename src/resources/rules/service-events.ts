@@ -106,7 +106,8 @@ type OperatorRequest =
 /** A command to a member. It is executed once every member of the view has stored the corresponding entry. */
 export interface Order {
   /**
-   * `judge`, which also ends a `migrate`, finds whether `node` or `to` runs the service. `stop` with `to` stops both.
+   * `judge` determines whether `node` or `to` runs the service, and is also the last step of a `migrate`. If `to` is
+   * set, `stop` applies to both nodes.
    */
   readonly type: 'start' | 'stop' | 'probe' | 'migrate' | 'judge';
   readonly node: number;

@@ -22,7 +22,7 @@ const released = [
   { guard: 'proven', target: 'stopped', actions: [set(update.released)] },
 ] as const;
 
-/** An operator must intervene. `error` outlasts a fence, which would not stop a copy outside the cluster. */
+/** An operator must intervene. `error` is not cleared by a fence, which would not stop a copy outside the cluster. */
 const stopFailed = [
   { guard: 'ranAway', target: 'error', actions: [set(update.stopFailed)] },
   { guard: 'ofOwner', target: 'failed', actions: [set(update.stopFailed)] },
@@ -189,7 +189,7 @@ export const serviceMachine = serviceSetup.createMachine({
         ],
       },
     },
-    /** The owner and the target may both run the service: only probes of both decide. */
+    /** Either the owner or the target may be running the service. Only probing both nodes shows which one is. */
     migrating: {
       on: {
         migrated: [
@@ -211,8 +211,8 @@ export const serviceMachine = serviceSetup.createMachine({
           target: 'checking',
           actions: [set(update.oneLeft), order('probe')],
         },
-        // The source only reports `stopped` after a reboot, and cannot receive the service. The same report from the
-        // target proves nothing, because the service may still arrive.
+        // The source reports `stopped` only after a reboot, and the service cannot migrate back to it. The same report
+        // from the target proves nothing, because the service may still arrive.
         reported: {
           guard: 'sourceStopped',
           target: 'checking',

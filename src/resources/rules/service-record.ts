@@ -30,7 +30,7 @@ export function byOperator(command: string): Pick<ServiceEntry, 'why' | 'cause'>
   return { why, cause: { of: why, command } };
 }
 
-/** The reason for display. An operator's command is stored in a terse form that released daemons match. */
+/** The reason for display. An operator's command is stored in a terse form, because older daemons match that text. */
 export function reasonOf({ why, cause }: Pick<ServiceEntry, 'why' | 'cause'>): string {
   return cause?.of === why && cause.command !== undefined ? `${cause.command} requested by an operator` : why;
 }
@@ -59,13 +59,16 @@ export function mayRunOn({ owner, migration }: ServiceEntry): readonly number[] 
 
 const NOWHERE: readonly number[] = [];
 
-/** A released coordinator keeps the field after the error has ended, so the times must match. */
+/**
+ * Returns the nodes whose copy was paused during the current error. A coordinator with an older version keeps `paused`
+ * after the error has ended, so the field applies only if its time matches the entry's.
+ */
 export function pausedOn({ paused, since }: Pick<ServiceEntry, 'paused' | 'since'>): readonly number[] {
   return paused?.since === since ? paused.nodes : NOWHERE;
 }
 
 /**
- * Whether the service must not run on the node, and no start, stop or migration is in progress that may change that.
+ * Whether the service is not supposed to run on the node, and no start, stop or migration in progress may change that.
  */
 export function isSettledWithout(entry: ServiceEntry, node: number): boolean {
   if (entry.state === 'error' || mayRunOn(entry).includes(node)) return false;

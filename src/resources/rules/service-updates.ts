@@ -32,7 +32,7 @@ export function withOperator(entry: Context, event: ServiceEvent, now: Millis): 
   return { ...entry, told: { ...request, verb: event.type } };
 }
 
-/** Keeps the `cause` that describes the new reason. A reason that a released version wrote stays without one. */
+/** Keeps `cause` only if it describes the new reason. An unchanged reason from an older version gets no `cause`. */
 export function withCause(before: Context, after: Context): Context {
   const of = after.stoppedFor ?? after.why;
   const plain = of === (before.stoppedFor ?? before.why) ? undefined : { of };
@@ -152,9 +152,9 @@ export function fallenBack(entry: Context, event: EventOf<'migrated'>): Patch {
 }
 
 /**
- * Neither node runs the service. It is recovered as after any failure, except that a restart in place requires that the
- * owner was the only node to run it (S3), and it may have run on the target. It is therefore placed normally, and may
- * return to the old node.
+ * Neither node runs the service after a migration. It is recovered as after any failure, but not restarted in place.
+ * That would require that only the owner ever ran it (S3), and it may have run on the target. The service therefore
+ * goes through normal placement, which may choose the old node again.
  */
 export function diedInMigration(entry: Context, event: EventOf<'migrated'>): Patch {
   const choice = chooseRecovery(event.by.service, entry.restarts, event.by.now);

@@ -1,7 +1,7 @@
 /**
- * A prelude for some random scenarios with DRBD: an operator discards the newer copy, and its node returns. Random
- * faults rarely produce this sequence, so it runs first, and the scenario's other faults then hit the resulting split
- * brain.
+ * Starts some random scenarios with DRBD with a fixed sequence: an operator discards the newer copy, and the node with
+ * that copy returns. Random faults rarely produce this sequence, so it runs first, and the scenario's other faults then
+ * hit the resulting split brain.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned, Simulation } from '#src/sim/action.ts';

@@ -36,7 +36,7 @@ const cutApart: Invent = (dice, cluster) => {
   ];
 };
 
-/** A node dies while its peer's daemon restarts. The window is short, but every upgrade opens it on each node. */
+/** A node dies while its peer's daemon restarts. The restart is short, but happens on each node in every upgrade. */
 const diesDuringRestart: Invent = (dice, cluster) => {
   const [restarts, dies] = pair(dice, cluster);
   const way = dice.pick(['restart-daemon', 'kill-daemon'] as const);

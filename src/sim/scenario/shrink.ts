@@ -15,7 +15,7 @@ export interface ShrinkOptions {
   mayGoOn(): boolean;
 }
 
-/** An invalid candidate is treated as passing and never causes a rejection. */
+/** Returns the smallest failing scenario that was found. An invalid candidate is treated as passing. */
 export async function shrink(simulation: Simulation, options: ShrinkOptions): Promise<Simulation> {
   const breaks = async (candidate: Simulation): Promise<boolean> =>
     options.mayGoOn() && isSimulation(candidate) && (await options.breaks(candidate));

@@ -26,7 +26,7 @@ export interface SimulationOptions {
 const POLL_MS: Millis = 1_000;
 /** Service states that require an operator. */
 const GIVEN_UP: ReadonlySet<string> = new Set(['failed', 'error']);
-/** Node standings that block nothing. */
+/** Node states that do not block any service. */
 const RESTING: ReadonlySet<string> = new Set(['member', 'fenced', 'left']);
 /** The cluster has settled when nothing has changed for this long plus the longest configured delay. */
 const SETTLE_MS: Millis = 60_000;

@@ -34,7 +34,7 @@ export function clusterFindings(status: StatusDocument, all: readonly StatusDocu
   ];
 }
 
-/** Each condition once, with the status of the first member that reports it. */
+/** Returns each distinct condition, paired with the status document of the first member that reports it. */
 function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition, StatusDocument])[] {
   const isTyped = all.every(({ conditions }) => conditions !== undefined);
   const seen = new Set<string>();
@@ -53,7 +53,7 @@ function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition
   });
 }
 
-/** Whether another check of doctor reports the condition, usually in more detail. */
+/** Whether another `picket doctor` check already reports the condition, usually in more detail. */
 function hasOwnFinding(
   one: Condition,
   reporter: StatusDocument,
@@ -68,7 +68,7 @@ function hasOwnFinding(
   return one.link !== undefined || hasCode(one, 'service.frozen', 'service.flapping', 'node.standby');
 }
 
-/** Lost nodes are skipped, because their wait has more detail. */
+/** Reports a node that is not a member. Lost nodes are skipped, because the wait for their fence has more detail. */
 function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[] {
   const { name, local, standing, peer, since } = node;
   if (local || view === null || view.members.includes(name) || standing === 'lost' || standing === 'held')
@@ -88,7 +88,7 @@ function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[]
   return [{ area: 'daemon', severity: 'error', nodes: [name], text, since, steps }];
 }
 
-/** Reports a missing quorum, or a missing view that no wait explains. */
+/** Reports a loss of quorum, or that this node has no membership view and no wait explains why. */
 function quorumFindings({ view, waits, node, nodes }: StatusDocument): readonly Finding[] {
   if (view?.quorate === true || (view === null && waits.length > 0)) return [];
   const text =
@@ -119,7 +119,7 @@ function isRebootPending({ reboot }: NodeStatus): boolean {
   return reboot?.failed === null;
 }
 
-/** A drained standby node has no wait, but it still cannot accept services. */
+/** Reports a standby node. Once it is drained, no wait mentions it, but it still cannot accept services. */
 function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Finding[] {
   const { name, standby: directive } = node;
   if (
@@ -139,13 +139,13 @@ function waitFindings(wait: Condition, status: StatusDocument): readonly Finding
   const { text: what, area, since = at, until = null, ends = [], steps } = wait;
   const isComplete = view !== null && nodes.every(({ standing }) => standing === 'member');
   if (isComplete && steps.length === 0 && (until !== null || at - since < TRANSIENT_MS)) return [];
-  // A wait that an operator has caused is intended until it has lasted long enough to be forgotten.
+  // A wait that an operator caused is only a warning, until it has lasted so long that it was probably forgotten.
   const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
   const lines = steps.map(commandLine);
   const rebooting = nodes.find(
     (one) => isRebootPending(one) && lines.includes(commandLine(picket('online', one.name))),
   );
-  // The commands of this wait would cancel the reboot, or fence the node before it is drained.
+  // The suggested commands are not shown, because they would cancel the reboot or fence the node before it is drained.
   if (rebooting !== undefined) {
     const { name } = rebooting;
     return [{ area: 'services', severity, nodes: [name], text: what, since, steps: [picket('why', name)] }];

@@ -57,7 +57,10 @@ export function sorted(findings: readonly Finding[]): readonly Finding[] {
     .toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** A host's finding also covers the same finding for its guests, but not for another host, which may need another command. */
+/**
+ * Whether `other` repeats `one`, as when a host's problem is also reported for its guests. The same finding on another
+ * host is not a repetition, because that host may need a different command.
+ */
 function covers(one: Finding, other: Finding): boolean {
   const isSame = one.severity === other.severity && one.text === other.text;
   return isSame && other.nodes.every((node) => one.nodes.includes(node));
@@ -72,7 +75,10 @@ function merged(all: readonly Finding[]): Finding {
   return { ...first, nodes, steps, ...(times.length > 0 && { since: Math.min(...times) }) };
 }
 
-/** A problem of a host, with its commands. Without commands, the hint is part of the text and `otherwise` is proposed. */
+/**
+ * Converts a host's problem to a finding. If the problem has no commands, its hint is appended to the text and
+ * `otherwise` is suggested instead.
+ */
 export function withRemedy(
   node: string,
   { message, hint = '', steps = [] }: Pick<ConfigProblem, 'message' | 'hint' | 'steps'>,

@@ -24,14 +24,14 @@ function unavailable(node: string, problem: string): Finding {
   return { area: 'guests', severity: 'error', nodes: [node], text: problem, steps };
 }
 
-/** `guest` is any guest that `picket doctor` can show the finding for. */
+/** `guest` is the name of any guest, for the suggested `picket doctor GUEST` command that shows the details. */
 function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
   const { severity, text: message, fix: hint, steps = legacyFixSteps(hint) } = finding;
   const details = guest === '' ? picket('guest', 'list') : picket('doctor', guest);
   return { area: 'guests', severity, ...withRemedy(node, { message, hint, steps }, details) };
 }
 
-/** One finding for each guest and node. `picket doctor GUEST` shows the others, with their remedies. */
+/** Reports only the worst finding for each guest and node. `picket doctor GUEST` shows all, with their remedies. */
 function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
   const steps = [picket('doctor', name)];
   const summarize = (all: readonly GuestFinding[], about: readonly string[]): readonly Finding[] => {

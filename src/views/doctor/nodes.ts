@@ -50,7 +50,7 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
   });
 }
 
-/** The cluster checks report a node that is not a member. */
+/** Reports a node that sent no diagnostics. Non-members are skipped, because the cluster checks report them. */
 function withoutReport({
   node,
   problem,
@@ -115,7 +115,7 @@ function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode
     ({ node: other, look: diagnostics }) =>
       other !== node && diagnostics?.key.problem === '' && diagnostics.key.foreign.length === 0,
   )?.node;
-  // If a reload would disconnect nodes, it is refused with the reason and the remedy.
+  // `picket reload` is safe to suggest: if it would disconnect nodes, it is refused with the reason and the remedy.
   const copy =
     good === undefined ? asStep('picket reload', node) : asStep(['scp', `${good}:${path}`, path], node);
   if (problem !== '') return [keyFinding(node, { ...legacyKeyProblem(problem), ...key }, copy)];

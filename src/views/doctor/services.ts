@@ -64,7 +64,7 @@ function findingsFor(service: ServiceStatus, status: StatusDocument): readonly F
   return found;
 }
 
-/** The command that `picket status` suggests, unless that would only take the service down. */
+/** Returns the command that `picket status` suggests for a flapping service, but never `picket disable`. */
 function flappingRemedy({ id, owner, only }: ServiceStatus, status: StatusDocument): Step {
   const wait = waitsOf(status).find(({ service }) => service === id);
   if (wait !== undefined)

@@ -19,7 +19,7 @@ export interface Verdict {
   readonly reasons: readonly string[];
 }
 
-/** The most reasons or names that are listed; the rest are counted. */
+/** The maximum number of reasons or names to list. Any others are only counted. */
 const SHOWN = 4;
 
 export function check(status: StatusDocument): Verdict {

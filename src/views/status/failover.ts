@@ -14,14 +14,14 @@ import { clockTime } from '../times.ts';
 const SHOWN_FOR: Millis = 86_400_000;
 /** An operator who was paged for the failover may still be investigating during this time. */
 const FRESH_FOR: Millis = 3_600_000;
-/** The most services that are named for each node; the rest are counted. */
+/** The maximum number of services to name for each node. Any others are only counted. */
 const NAMED = 5;
 const TENTH: Millis = 100;
 const TENTHS_PER_MINUTE = 600;
 /** Longer durations are easier to read in minutes. */
 const MINUTES_FROM = 2 * TENTHS_PER_MINUTE;
 
-/** Whether the node of the last failover has not rejoined. A node that has since left cleanly must have rejoined first. */
+/** Whether the node that failed in the last failover is still out. If it has since left cleanly, it had rejoined. */
 export function isAway({ lastFailover, view, nodes }: StatusDocument): boolean {
   if (lastFailover === undefined || view === null || view.members.includes(lastFailover.node)) return false;
   return nodes.find(({ name }) => name === lastFailover.node)?.standing !== 'left';

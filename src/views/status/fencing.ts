@@ -52,7 +52,7 @@ export function toBeFenced({ nodes, view, node }: StatusDocument): readonly Node
   });
 }
 
-/** One row for each node that cannot be fenced now. It does not repeat a warning about the device. */
+/** One row for each node that cannot be fenced now. The reason is omitted if a warning above already shows it. */
 export function unarmed(status: StatusDocument, palette: Palette): Rows {
   const warned = new Set(
     conditionsOf(status).flatMap((one) => (hasCode(one, 'fence.device-failed') ? [one.node] : [])),

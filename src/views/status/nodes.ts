@@ -23,7 +23,7 @@ function isHealthy(node: NodeStatus): boolean {
   );
 }
 
-/** A sentence for each node. It omits the reasons for links that a warning on the same screen explains. */
+/** Returns one sentence for each node. Link problems that a warning already explains are shown without a reason. */
 export function nodeSentences(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
   const explained = conditionsOf(status).flatMap(({ link }) => link ?? []);
   // A link has two ends, so "all links up" on one member would contradict a link that is down on another.
@@ -105,7 +105,7 @@ function nameText({ name, local }: NodeStatus): string {
   return local ? `${name} (this node)` : name;
 }
 
-/** The state of a node while this node has no view. No node is a member then, and the stored state may be outdated. */
+/** Describes a node while the local node has no membership view, in which case the stored state may be outdated. */
 function stateWithoutView(
   { local, standing, peer }: NodeStatus,
   { state, viewEnded }: StatusDocument,
@@ -115,7 +115,7 @@ function stateWithoutView(
   return peer === 'up' || peer === 'late' ? `${peer}, ${known}` : known;
 }
 
-/** The standing in the ledger, plus the detector's state if it differs, as for a member that is late. */
+/** The node's state in the ledger, plus the failure detector's state if it differs, as in `member, late`. */
 function nodeState(node: NodeStatus): string {
   const state = standingText(node);
   return node.standby === undefined ? state : `${state}, standby`;
@@ -147,7 +147,7 @@ function nodeWhy(node: NodeStatus): string {
   return [...reasons(node), ...linkReasons(node)].join('; ');
 }
 
-/** The reason without the daemon's advice on rejoining, which the redundancy line shows. */
+/** Why the node is offline, without the advice on rejoining, which the header of `picket status` already shows. */
 export function offlineReason({ why, summary, steps = [] }: NodeStatus): string {
   return summary ?? legacy.offlineReason(why, steps);
 }

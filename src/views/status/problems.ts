@@ -14,9 +14,9 @@ import { clockTime, since } from '../times.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, stuckText } from './services.ts';
 
-/** The most problems that are shown without `--all`, so that the tables below still fit on the screen. */
+/** The maximum number of problems to show without `--all`, so that the tables below still fit on the screen. */
 const MAX_PROBLEMS = 8;
-/** The most services that are named in addition to the first one with the same problem. */
+/** The maximum number of additional services to name when several have the same problem. */
 const MAX_NAMES = 4;
 /** Severities in display order, with their colors. */
 const COLORS = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'heading' } as const;
@@ -76,7 +76,7 @@ function problemLines(
   return [...columns([heading], width, 0), ...columns(rows, width, 2)];
 }
 function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Problem {
-  // A released daemon sends no summary, and includes the remedy in `why`.
+  // An older daemon sends no summary, and includes the remedy in `why`.
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
   const stop = picket('test', 'stop', id);
@@ -97,7 +97,7 @@ function conditionProblem({ first, others }: ProblemGroup<Condition>, status: St
   const { at } = status;
   const until = first.until ?? at;
   const { reportedBy } = first;
-  // A released daemon provides the complete text but not its parts, also in the warnings that it stores in the ledger.
+  // An older daemon provides only the complete text, not its parts. The same applies to its warnings in the ledger.
   const hasFacts =
     status.conditions !== undefined &&
     (reportedBy === undefined || (first.cause ?? first.ends) !== undefined);
@@ -136,7 +136,7 @@ export function sameFailures(status: StatusDocument): readonly ProblemGroup<Serv
   );
 }
 
-/** Groups the waits that have the same cause and the same endings. */
+/** Groups the waits that have the same cause and end in the same ways. */
 export function sameWaits(status: StatusDocument): readonly ProblemGroup<Condition>[] {
   return groupByCause(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
 }
@@ -149,7 +149,7 @@ function inOrder(status: StatusDocument): readonly Condition[] {
   return [...listed.filter((wait) => !isMoving(wait)), ...listed.filter(isMoving)];
 }
 
-/** The ways in which a condition ends, each with its label. */
+/** The events and remedies that end a condition, each with its label: `Until:`, `Fix:` or `Or:`. */
 export function labeledEndings({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
   const firstFix = ends.findIndex(({ manual }) => manual === true);
   return ends.map(({ text, steps }, index) => ({
@@ -164,8 +164,8 @@ export function untilTitle(one: Condition): string {
   return one.retries === true ? 'retry at' : 'deadline at';
 }
 /**
- * The warnings that add information. This omits a fence device that a wait already names as its cause, and warnings
- * whose commands already appear in the redundancy line or in `suggested`.
+ * Returns the warnings that are not redundant. It omits a warning about a fence device that a wait already names as
+ * its cause, and warnings whose commands already appear in the redundancy line or in `suggested`.
  */
 export function newWarnings(status: StatusDocument, suggested: readonly Step[] = []): readonly Condition[] {
   const listed = waitsOf(status);
@@ -174,7 +174,7 @@ export function newWarnings(status: StatusDocument, suggested: readonly Step[] =
     const { node, device, cause, steps } = warning;
     if (listed.some((wait) => haveSameSteps(wait.steps, steps))) return false;
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
-    // The warning about a distrusted device has a remedy that the wait lacks.
+    // If the device reported a live node as off, the warning is kept because it has a remedy that the wait lacks.
     if (!hasCode(warning, 'fence.device-failed') || cause === undefined || warning.distrusted) return true;
     const namesDevice = (wait: Condition): boolean =>
       wait.device === undefined ? legacy.namesFault(wait, cause) : wait.device === device;

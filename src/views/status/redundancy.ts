@@ -10,7 +10,7 @@ import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 
-/** One line if nodes are offline or the next failure would leave no node; otherwise undefined. */
+/** Returns one line if nodes are offline or no node is left to fail over to, and undefined otherwise. */
 export function redundancy(status: StatusDocument): Advice | undefined {
   const { view, nodes, at } = status;
   if (view === null || nodes.length < 2) return undefined;
@@ -26,7 +26,7 @@ export function redundancy(status: StatusDocument): Advice | undefined {
       return `${name} offline since ${since(offlineSince(node, status), at)}`;
     return `${name} in standby${standby.who === '' ? '' : ` (requested${by(standby.who)})`} since ${since(standby.since, at)}`;
   });
-  // A node that is alive but cannot join has its own warning with the remedy.
+  // A node that is alive but cannot join is skipped, because a separate warning shows its remedy.
   const remedies = missing
     .filter(
       ({ name }) =>
@@ -55,13 +55,13 @@ function ownFault(
   { lastFailover }: StatusDocument,
 ): Advice | undefined {
   const isOffline = standing === 'fenced' && peer !== 'up' && peer !== 'late' && lastFailover?.node === name;
-  // The system's error code is the only part of the cause that is matched. `hostError` always appends it.
+  // Only the errno code is matched, not the wording. `hostError` always appends the code to its message.
   if (!isOffline || lastFailover.why?.includes('ENOSPC') !== true) return undefined;
   const showStatus = { ...picket('status'), on: name };
   return advise`; its disk was full, and picketd cannot start until space is freed. For details, run on ${name}: ${showStatus}`;
 }
 
-/** The remedy; empty if Picket reports another wait first, such as a fence, a restart, a reboot or a different key. */
+/** The remedy for an unavailable node. Empty if its fence, restart, reboot or key problem is reported separately. */
 function remedyFor({ name, standing, peer, reboot }: NodeStatus, isOffline: boolean): Advice {
   if (reboot?.failed === null) return advise``;
   if (!isOffline) return advise`; to end the standby, run: ${picket('online', name)}`;

@@ -12,7 +12,7 @@ import { since } from '../times.ts';
 
 /** With more services than this, only those that need attention are listed. */
 const FEW = 8;
-/** The most services that are listed in that case. */
+/** The maximum number of services to list in that case. */
 const LISTED = 8;
 
 export function serviceRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
@@ -86,7 +86,7 @@ function rowsOf(
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
     .map(({ service, orphaned, urgency, explained }): readonly Cell[] => {
-      // The ledger entry of a service on a lost node predates the loss.
+      // The ledger entry of a service on a lost node predates the loss, so the node's own details are shown instead.
       const lost =
         orphaned && service.state === 'started'
           ? status.nodes.find(({ name }) => name === service.owner)
@@ -159,7 +159,7 @@ function urgencyOf(service: ServiceStatus): Urgency {
     case 'disabled':
       return 2;
     case 'unknown':
-      // Without a view, all services are unknown. With a view, this state was set by a newer version.
+      // Without a membership view, every service is `unknown`. Otherwise a newer version of Picket set the state.
       return service.lastKnown === undefined ? 0 : 1;
     default:
       return 1;

@@ -53,7 +53,7 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
   return mapTexts(view, oneLine);
 }
 
-/** If the list of troubles covers all reasons, this summarizes the services instead. */
+/** The reasons shown next to the verdict. If the problem list below covers them all, only counts are shown. */
 function reasonsOf(status: StatusDocument, troubles: readonly Trouble[]): readonly string[] {
   const reasons = headlines(status);
   if (reasons.length > 0) return reasons;
@@ -85,7 +85,7 @@ function nodesOf(status: StatusDocument): readonly NodeView[] {
       local: node.local,
       tone: state?.tone ?? 'plain',
       state: state?.text ?? '',
-      // Without a view, the time belongs to a standing that may be outdated.
+      // Without a membership view, the node's stored state may be outdated, so its time is not shown.
       since: status.view === null ? '' : (since?.text ?? ''),
       why: why?.text ?? '',
       // The links of a node that left cleanly are still reported as up for one more deadtime.
@@ -147,12 +147,12 @@ function nodeOf({ owner, lastKnown, lastOwner, state }: ServiceStatus): string {
   return place ?? '';
 }
 
-/** Without a view, an unfinished fence has been abandoned, for example because this node lost the fence race. */
+/** The fences to show. Without a view, unfinished ones were abandoned, for example after losing a fence race. */
 function standingFences({ fences, view }: StatusDocument): readonly FenceStatus[] {
   return view === null ? fences.filter(({ ended }) => ended !== null) : fences;
 }
 
-/** The daemon reports the phases of the last failover. Earlier ones are derived from its events and fences in the same way. */
+/** The daemon reports the phases of the last failover only. Earlier ones are computed here from events and fences. */
 function failoversOf(status: StatusDocument, events: readonly ClusterEvent[]): readonly FailoverView[] {
   const last = status.lastFailover;
   const earlier = standingFences(status)

@@ -25,7 +25,7 @@ import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { richTextOf } from './rich-text.ts';
 
-/** The most services that are named in addition to the first one with the same problem. */
+/** The maximum number of additional services to name when several have the same problem. */
 const NAMED = 6;
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
@@ -69,7 +69,8 @@ function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
 }
 
 function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Trouble {
-  // This command is not a step, because an operator must read its output, but it should be just as easy to copy.
+  // The daemon does not list this command as a step, because an operator must read its output. It is added here so
+  // that it can be copied with a click.
   const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
   const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
   return {

@@ -157,7 +157,7 @@ test.each<[string, string, string]>([
   [
     'is configured to scan DRBD',
     MULTIPATH.replace('property "', 'devnode "^drbd|'),
-    'remove them from blacklist_exceptions',
+    'remove the DRBD devices from blacklist_exceptions',
   ],
   ['prints something else', 'error receiving packet\n', ''],
 ])('a multipathd that %s', async (_, settings, hint) => {

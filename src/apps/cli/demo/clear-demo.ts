@@ -1,4 +1,7 @@
-/** Kills all demo nodes and removes the directory given as the argument. The guard runs this when the demo exits. */
+/**
+ * Kills all demo nodes and removes the directory given as the argument. The cleanup process that cluster.ts starts runs
+ * this program when the demo exits.
+ */
 import { readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { createClock } from '#src/host/clock.ts';

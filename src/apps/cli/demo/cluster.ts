@@ -1,6 +1,6 @@
 /**
- * A cluster of daemons in a temporary directory, for the demo and the benchmarks. A guard process cleans up however
- * the owner exits. It requires only Node.js, and does not need root.
+ * A cluster of daemons in a temporary directory, for the demo and the benchmarks. A separate process cleans up when the
+ * calling program exits, even if it crashes. The cluster requires only Node.js, and does not need root.
  */
 import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -96,7 +96,7 @@ export async function prepareCluster(
 export interface Addresses {
   /** UDP for heartbeats and TCP for sessions, on every address. */
   readonly port: number;
-  /** IP addresses per link (outer) and node (inner). */
+  /** The IP addresses, indexed as `ips[link][node]`. */
   readonly ips: readonly (readonly string[])[];
 }
 

@@ -94,7 +94,10 @@ export function narrator(paint: Palette, nodes: readonly string[], width: number
   };
 }
 
-/** Identifies an event. All nodes use the same message for it, but `peer.*` events are specific to their reporter. */
+/**
+ * Returns a key for detecting duplicates. All nodes report an event with the same message, except that a `peer.*` event
+ * is specific to the node that reports it.
+ */
 function identity({ event, by }: Seen): string {
   const own = event.name.startsWith('peer.') ? by : '';
   return [event.name, own, event.message].join('|');

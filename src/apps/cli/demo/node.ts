@@ -12,9 +12,9 @@ export interface LocalNode {
   readonly socket: string;
   /** Boots the node with an empty runtime directory and a new boot ID. Calls `ended` when the daemon exits. */
   start(ended?: (how: string) => void): void;
-  /** Simulates a power loss by killing all of the node's processes. Resolves with the preceding wall-clock time. */
+  /** Simulates a power loss by killing all of the node's processes. Resolves with the wall-clock time of the kill. */
   kill(): Promise<number>;
-  /** Whether the node was powered on since the last `start`, as by a `reboot` fence, and must now be booted. */
+  /** Whether the node must be booted because it was powered on since the last `start`, for example by a fence. */
   switchedOn(): boolean;
   /** The daemon's process id while it runs. */
   pid(): number | undefined;

@@ -49,7 +49,7 @@ export function observe(clock: Clock): Observer {
           for (const listener of listeners) listener(seen);
         });
       } catch {
-        // The node is down or still starting. The wait for its events reports the failure.
+        // The node is down or still starting. If it never comes up, `until` times out and reports the failure.
       }
       if (!connected) await pause(clock, RETRY_MS, ending.signal);
     }

@@ -1,4 +1,4 @@
-/** The demo's times since the power loss. They are derived from the events, so they always match the output. */
+/** The failover times of the demo, measured from the power loss. They are derived from the printed events. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { DEADTIME_MS, NODES } from './demo-cluster.ts';
 import type { Seen } from './observer.ts';

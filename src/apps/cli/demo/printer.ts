@@ -11,9 +11,9 @@ export interface DemoPrinter {
   note(name: string, at: Millis, message: string): void;
   /** Prints plain text, wrapped. */
   print(text: string): void;
-  /** Begins an act, with times relative to `since` (wall-clock ms). */
+  /** Begins a part of the demo, with times relative to `since` (wall-clock ms). */
   open(act: Act, since: Millis): void;
-  /** Finishes the act, and resolves when all of its events are printed. */
+  /** Finishes the current part, and resolves when all of its events are printed. */
   close(): Promise<void>;
   /** Prints all delayed events immediately. */
   flush(): void;
@@ -29,7 +29,7 @@ export interface Stage {
   readonly nodes: readonly string[];
 }
 
-/** The delay of an event, which is longer than its delivery from any daemon. */
+/** How long an event is held before it is printed, so that earlier events from other daemons can still arrive. */
 const HOLD_MS: Millis = 200;
 /** Prose is wrapped at this width for readability. */
 const LONGEST_LINE = 100;

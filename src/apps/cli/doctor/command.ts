@@ -38,7 +38,7 @@ export async function doctorCommand(
 }
 
 export interface Examination {
-  /** The sorted findings. `well` may still include areas that have errors. */
+  /** The sorted findings. The list of healthy areas (`well`) may still include areas with errors; see wellOf. */
   readonly report: Report;
   readonly guests: GuestsResult | ControlError;
   readonly collected: DoctorResult | ControlError;
@@ -72,7 +72,7 @@ export async function examine(
   return { report: { findings: sorted(findings), well }, guests, collected };
 }
 
-/** `more` holds the JSON fields from the time when `picket doctor` checked only guests. */
+/** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */
 function printReport(found: Report, now: Millis, json: boolean, more: object): number {
   const { findings } = found;
   const report = { findings, well: wellOf(found) };

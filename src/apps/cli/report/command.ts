@@ -82,7 +82,10 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   }
 }
 
-/** Writes this host's part for the daemon. It is compressed because it stays in memory until it is fetched. */
+/**
+ * Writes this host's part of the report to a file for the daemon. It is compressed because the daemon keeps it in
+ * memory until the requesting node has fetched it.
+ */
 async function writePart(
   ports: ReportPorts,
   client: ControlClient,
@@ -143,7 +146,8 @@ async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPa
       : explain(error);
     return { problem: `the local picketd cannot request its data: ${why}` };
   });
-  if (!('problem' in data)) return (await workshop.unpack(data)) ?? { node, why: 'it sent invalid data' };
+  if (!('problem' in data))
+    return (await workshop.unpack(data)) ?? { node, why: 'the node sent invalid data' };
   // This host's data can be collected without the daemon.
   return isHere ? gatherHere(ports, client, span, { ...options, node }) : { node, why: data.problem };
 }
@@ -202,7 +206,7 @@ async function fetchPart(
 ): Promise<Uint8Array | { readonly problem: string }> {
   const begun = await client.report.ask(node, span);
   if (!('pieces' in begun))
-    return { problem: 'problem' in begun ? begun.problem : 'it sent an unexpected response' };
+    return { problem: 'problem' in begun ? begun.problem : 'the node sent an unexpected response' };
   const data: Buffer[] = [];
   while (data.length < begun.pieces) {
     const answer = await client.report.ask(node, { part: begun.part, piece: data.length });

@@ -1,4 +1,7 @@
-/** Changes an existing cluster.xml: shows the diff, confirms, and pushes it, or copies it if picketd is down. */
+/**
+ * Changes an existing cluster.xml: shows the diff, asks for confirmation, and pushes the new version. If picketd is
+ * down, the file is copied to the hosts instead.
+ */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';

@@ -75,7 +75,7 @@ function otherFiles(node: string, reach: string | undefined, paths: readonly str
 
 /**
  * Tests each node's fence devices from all other hosts, or from this host if no other is available. No node is fenced.
- * An unresponsive host does not cause a rejection.
+ * A host that does not respond is reported as a failed test.
  */
 export async function testFences({ config, hosts }: Plan, picket: string): Promise<readonly FencePath[]> {
   const able = hosts.filter(({ shell, inventory }) => shell !== undefined && inventory?.picket !== 'missing');

@@ -71,7 +71,7 @@ export async function joinHost(
         `the host at ${reach} is named ${name}, not ${given.name}. A node name must match its host name`,
       );
     asker?.print(`  Connected to ${name}.`);
-    // An address without a name only locates the host, and does not select a heartbeat network.
+    // An address given without a name is only used to reach the host. It does not select a heartbeat network.
     return { name, reach, ips: given.name === undefined ? [] : ips, ...found };
   }
   if (ips.length === 0 && UNKNOWN.test(found.why))
@@ -142,7 +142,7 @@ async function chooseNetworks(
   );
 }
 
-/** Finds a router that both nodes can reach. A node that detects it is isolated lets its peer fence first. */
+/** Finds a router that both nodes can ping. A node that cannot reach the router lets its peer fence first. */
 async function gatherPing(
   { ping }: InitOptions,
   hosts: readonly SetupHost[],

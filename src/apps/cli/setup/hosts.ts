@@ -23,7 +23,7 @@ export type Reached =
 /** Opens a root shell on the given host, or on this host if none is given. */
 export type OpenShell = (reach?: string) => Shell;
 
-/** The operator may need time to find a password. */
+/** The login timeout is long because the operator may have to look up a password. */
 const LOGIN: Millis = 180_000;
 
 /** Logs in and inspects the host. */

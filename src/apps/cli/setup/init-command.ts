@@ -63,7 +63,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const fences = await testFences(plan, picket);
   if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
   const started = await startAll(options, plan, ports);
-  // Only a running cluster records a fence test. Without a second test, its status would ask for one.
+  // Only a running cluster records a fence test, so the test is repeated. Otherwise `picket status` would ask for one.
   const isTogether = started.nodes.length === plan.config.nodes.length;
   if (started.areNew && isTogether && fences.every(({ ok }) => ok)) await testFences(plan, picket);
   const succeeded =

@@ -109,7 +109,7 @@ async function withDevice(parts: ServiceParts, shell: Shell): Promise<ServicePar
   return { ...parts, fileSystem: { ...fileSystem, device } };
 }
 
-/** A service address must be on a local network and unused. A duplicate address makes both hosts hard to reach. */
+/** Rejects an address that is not on a local network or is already in use by another host. */
 async function refuseAddress(address: string, shell: Shell): Promise<void> {
   const ip = address.replace(/\/.*/, '');
   const route = await shell.run(`${PATH_LINE}ip route get ${ip} 2>&1`, PING_WITHIN);
@@ -164,7 +164,7 @@ function unitsOf(unit: string): readonly string[] {
   return /^postgresql@/.test(unit) ? ['postgresql.service', `${unit}.service`] : [`${unit}.service`];
 }
 
-// The unit is disabled on all nodes, so that only Picket starts it.
+// Finds the nodes on which the unit is enabled or running. It must be disabled there, so that only Picket starts it.
 
 async function surveyUnit(
   unit: string,

@@ -54,7 +54,7 @@ export async function gatherParts(
 ): Promise<ServiceParts> {
   const isAsked = (part: ServicePart): boolean => kind.needs === part || kind.offers.includes(part);
   const missing: string[] = [];
-  /** Returns the option's value or prompts for it. Only the part that the kind needs is required. */
+  /** Returns the option's value or prompts for it. All parts except `kind.needs` are optional. */
   async function find<T>(
     part: ServicePart,
     given: T | undefined,

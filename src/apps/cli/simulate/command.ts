@@ -116,7 +116,10 @@ async function readGiven(given: readonly string[], client: ControlClient): Promi
   );
 }
 
-/** Each argument is an event, unless all are single words that form one event. Commas also separate events. */
+/**
+ * Splits the arguments into events. Normally each argument is one event, but unquoted words such as `power off n2` are
+ * joined into a single event. Commas also separate events.
+ */
 function eventsOf(given: readonly string[]): readonly string[] {
   const isOne = given.length > 1 && given.every((text) => !text.trim().includes(' '));
   const texts = isOne ? [given.join(' ')] : given;

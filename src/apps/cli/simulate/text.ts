@@ -60,7 +60,7 @@ interface Group {
   last: Millis;
 }
 
-/** Services that arrive on the same node at about the same time share one row. */
+/** Services that start on the same node at about the same time share one row. */
 function timelineRows(
   timeline: readonly TimelineEntry[],
   { palette }: OutputStyle,

@@ -1,6 +1,6 @@
 /**
- * Only the coordinator has the reasons why services are waiting. This module adds them to the status of another node, so
- * that every node reports the same.
+ * Only the coordinator has the reasons why services are waiting. This module fetches them and adds them to the status
+ * of any other node, so that `picket status` shows the same reasons everywhere.
  */
 
 import type { ControlClient } from '#src/api/client.ts';

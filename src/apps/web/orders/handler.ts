@@ -37,7 +37,7 @@ interface IssuedCommand extends Omit<OrderView, 'text'> {
 
 /** How long the result of a command is shown. */
 const SHOWN: Millis = 5 * 60_000;
-/** No operator runs more commands than this concurrently. */
+/** The limit on concurrent commands, which is well above what an operator needs. */
 const MAX_RUNNING = 20;
 
 /** `changed` is called when a command starts and when it finishes. */

@@ -8,7 +8,7 @@ import { draw, h } from './dom.js';
 const eventsByFailover = new Map();
 
 /**
- * `areEarlier`: the latest is shown separately.
+ * `areEarlier` is true if the latest failover is shown separately and is not in this list.
  * @param {readonly FailoverView[]} failovers
  * @param {boolean} areEarlier
  */

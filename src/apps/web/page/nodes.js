@@ -4,7 +4,7 @@ import { h } from './dom.js';
 /** @import { NodeView, PageView, ServiceView } from '../../../views/web/model.ts' */
 /** @import { Open } from './page.js' */
 
-/** A shorter reason fits on one row with other services. */
+/** A service whose reason is shorter than this can share a row with other services. */
 const SHORT = 20;
 
 /** @param {PageView} view @param {Open} open */

@@ -10,7 +10,7 @@ import { richTextPart } from './rich-text.js';
 export function createPanel(sender) {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('panel'));
   let name = '';
-  /** The state that the page shows for it. The details are reloaded only when this changes. */
+  /** The last known state of the selected service or node. The details are reloaded only when it changes. */
   let known = '';
 
   dialog.addEventListener('click', (event) => {

@@ -35,7 +35,7 @@ export function readComment(notes: Notes, at: number): number | undefined {
   notes.slip(
     at + 4 + dashes.index,
     'a comment contains "--"',
-    'XML allows it only at the end of a comment; use - or = instead',
+    'XML allows a double dash only at the end of a comment; use - or = instead',
   );
   notes.blank(at + 4, end);
   return end + 3;

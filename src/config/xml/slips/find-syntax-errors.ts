@@ -20,7 +20,7 @@ const DOCTYPE =
 const CONFLICT = '<<<<<<<';
 const DASHES = new RegExp(`<[ !]*[-${ODD_DASHES}]`, 'y');
 
-/** With `paired`, assumes that all tags are paired after the repairs, so that text between tags is not a broken tag. */
+/** With `paired`, every tag is assumed to have its end tag, so stray text is not reported as a tag without its `<`. */
 export function findSyntaxErrors(text: string, paired: boolean, lineOf: (index: number) => number): Slips {
   const { notes, result } = createNotes(text, lineOf);
   let at: number | undefined = 0;

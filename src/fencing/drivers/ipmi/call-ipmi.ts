@@ -103,7 +103,10 @@ interface Unopened {
   readonly suites: readonly string[];
 }
 
-/** Tries each suite until one opens a session. `reportedV15`: the BMC has just claimed to support only IPMI 1.5. */
+/**
+ * Tries each cipher suite until one opens a session. `reportedV15` is set on the retry after the BMC has claimed to
+ * support only IPMI 1.5.
+ */
 async function throughSuites(
   call: Task,
   suites: readonly string[],
@@ -130,8 +133,8 @@ async function throughSuites(
         unopened.push(suite);
         break;
       case 'silent':
-        // Only every second timeout is remembered, so that a permanently dead BMC does not keep delaying the next
-        // method.
+        // A recorded timeout makes the next call wait longer. Clear the record once that longer wait has also timed
+        // out, so that a dead BMC does not delay the next fence method every time.
         if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
         else learned.silentAt[kindOf(call)] = startedAt;
         learned.slow = false;
@@ -140,7 +143,7 @@ async function throughSuites(
         learned.suite = suite;
         return retryAfterStall(call, suite, startedAt);
       case 'only-old':
-        // The BMC may have come back between the first two requests, in which case it now responds to both.
+        // A BMC that was restarting may have missed the IPMI 2.0 request and answered only the next one, so retry once.
         if (!reportedV15 && left() > 0) return throughSuites(call, suites, listening, true);
         return failed('refused', run.refusal);
       case 'refused':

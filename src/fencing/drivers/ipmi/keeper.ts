@@ -23,7 +23,7 @@ export interface Keeper {
   take(): Live | undefined;
   /** Keeps the session if it is needed, and closes it otherwise. */
   keep(live: Live): void;
-  /** Called when the power command is sent. The kept sessions serve the readings, and no more are opened in advance. */
+  /** Called when the power command is sent. The sessions already open are used for the readings; no more are opened. */
   ordered(): void;
   closeAll(): void;
 }

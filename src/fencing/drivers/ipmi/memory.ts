@@ -21,7 +21,10 @@ export interface Learned {
   foreign: boolean;
 }
 
-/** Keys a store by the daemon's Datagrams, so that daemons in one process (tests, the simulator) share nothing. */
+/**
+ * Creates a store with separate entries for each daemon, which is identified by its Datagrams port. Tests and the
+ * simulator run several daemons in one process.
+ */
 export function perDaemon<T>(fresh: () => T): (datagrams: Datagrams, key: string) => T {
   const stores = new WeakMap<Datagrams, Map<string, T>>();
   return (datagrams, key) => {

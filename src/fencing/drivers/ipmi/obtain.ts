@@ -24,7 +24,10 @@ import { ATTENTIVE, firstResponseTimeout, quick, responseTimeout } from './timeo
 
 export type Obtained = Live | NotOpened | Failed;
 
-/** A login has five round trips, so a response is overdue after a quarter of its duration, but no sooner than this. */
+/**
+ * The minimum time before a response in a kept session is overdue. The usual limit is a quarter of the duration of the
+ * login, which takes five round trips.
+ */
 const OVERDUE_AFTER: Millis = 5;
 
 /** `within` is the timeout of each response. The caller must close the session or return it to the keeper. */

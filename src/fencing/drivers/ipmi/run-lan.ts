@@ -53,7 +53,8 @@ function withoutSession(call: Call, result: NotOpened): Run | Foreign {
   const reason = whyNot(call, result);
   if (result.kind === 'unsent') return failed('silent', reason);
   if (result.kind !== 'foreign') return hindered(result.kind, reason);
-  // ipmitool verifies less than this client, so no datagram may divert a BMC that this client has already used.
+  // ipmitool verifies responses less strictly. Once the built-in client has worked with this BMC, an unexpected
+  // (possibly forged) datagram must not cause a fallback to ipmitool.
   return call.learned.spoken === undefined ? { kind: 'foreign', reason } : hindered('no-session');
 }
 

@@ -19,7 +19,7 @@ export type SessionFailure =
   | 'suite'
   /** The BMC responds but ignores the login, as some do for an unknown suite or user. */
   | 'no-session'
-  /** The BMC did not advertise IPMI 2.0, or it came back just before the retry without IPMI 2.0. */
+  /** The BMC did not advertise IPMI 2.0, or it was restarting and answered only the IPMI 1.5 request that followed. */
   | 'only-old'
   /** Any other refusal of the session, or an error before the login. */
   | 'refused'

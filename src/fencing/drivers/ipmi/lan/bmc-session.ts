@@ -11,7 +11,10 @@ import type { Framing } from './rmcp.ts';
 export interface BmcSession {
   /** Repeats the request until the BMC responds, so it must be idempotent. */
   ask(request: Request, wait: Wait): Promise<Response | undefined>;
-  /** For power commands. Each call of the result sends once, under the same number, so a late response is accepted. */
+  /**
+   * Prepares a power command, which is never repeated automatically. Each call of the returned function sends it once,
+   * always with the same request number, so that a late response to an earlier copy is accepted.
+   */
   order(request: Request): (wait: Wait) => Promise<Response | undefined>;
   /** Sends Close Session before returning, and repeats it in the background if the BMC does not respond. */
   close(): void;

@@ -83,7 +83,7 @@ export async function openLink(
       },
       end: () => settle(undefined),
     };
-    // Adding up the intervals instead of reading the clock keeps a stall of this process from timing out the BMC.
+    // The intervals are added up instead of reading the clock, so that a stall of this process causes no timeout.
     const round = (left: Millis): void => {
       if (left <= 0 || cancel?.aborted === true) {
         settle(undefined);

@@ -56,7 +56,7 @@ async function authenticate(login: Login, credentials: Credentials): Promise<Ope
   if (!wantsV20) return loginOld(login, capabilities, settings.auth);
   const cipherSuite = CIPHER_SUITES.get(suite);
   if (cipherSuite === undefined) return { kind: 'suite' };
-  // Capabilities are unauthenticated, so they cannot downgrade a BMC that has already used IPMI 2.0.
+  // The capabilities are not authenticated, so never fall back to IPMI 1.5 for a BMC that has already used IPMI 2.0.
   if (capabilities.v20 || spoken === 'lanplus')
     return loginV20(
       login,
