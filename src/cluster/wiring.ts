@@ -181,7 +181,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       quorum.useKeys(keys);
     },
   });
-  const operators = createNodeCommands({ ...shared, self: id, forward, ports });
+  const operators = createNodeCommands({ ...shared, self: id, forward, ports, fenceTimes });
   const directives = createDirectiveCommands({
     ...shared,
     self,

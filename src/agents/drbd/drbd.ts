@@ -47,7 +47,7 @@ export function createDrbdAgent(): Agent {
     return watch;
   }
 
-  /** Returns a problem instead of timing out, because a monitor timeout would stop everything that uses the device. */
+  /** Returns a problem instead of timing out, because a configured monitor timeout would stop everything that uses the device. */
   async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['query']> {
     const { ports, timeout } = operation;
     const done = new AbortController();

@@ -11,6 +11,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
+import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import { type SignOfLife, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import {
@@ -43,6 +44,7 @@ export interface NodeCommandsDeps
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
   readonly ports: AgentPorts;
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
+  readonly fenceTimes: Pick<FenceTimes, 'of'>;
 }
 
 /** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
@@ -213,14 +215,20 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
-    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded))
+    const renew = isInherited(node);
+    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew)
       return recordedAsDown(node, recorded.why);
     const why = confirmationReason(command);
-    const committed = coordinator.fences.confirmDown(node.id, why);
+    const committed = coordinator.fences.confirmDown(node.id, why, renew);
     if (committed === undefined)
       return result('INVAL', `${node.name} is not lost: there is nothing to confirm`);
     if (await committed) return recordedAsDown(node, why);
     return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
+  }
+
+  /** A lone node keeps the fence that its previous daemon recorded, but DRBD needs a newer proof. */
+  function isInherited({ id }: NodeConfig): boolean {
+    return votesOf(deps.config()).twoNode && deps.fenceTimes.of(id) === -Infinity;
   }
 
   function signOfLifeOf(node: NodeConfig): SignOfLife | undefined {
@@ -260,7 +268,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
     const record = nodeRecord(ledger, node.id);
-    const isGone = deps.coordinator() !== undefined && mayBeConfirmed(record);
+    const isGone = deps.coordinator() !== undefined && (mayBeConfirmed(record) || isInherited(node));
     // Only the hosts of lost nodes are pinged continuously.
     const isUnwatched = isGone && record.standing !== 'lost';
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;

@@ -75,8 +75,11 @@ export interface FenceController {
   /** The time since the node was confirmed off in this view, if it was. */
   offFor(node: NodeId): Millis | undefined;
   job(node: NodeId): FenceJob | undefined;
-  /** Records an operator's confirm-down and resolves with whether it was stored. Undefined if it does not apply. */
-  confirmDown(node: NodeId, why: string): Promise<boolean> | undefined;
+  /**
+   * Records an operator's confirm-down and resolves with whether it was stored. Undefined if it does not apply.
+   * With `renew`, the confirmation replaces an earlier fence.
+   */
+  confirmDown(node: NodeId, why: string, renew?: boolean): Promise<boolean> | undefined;
   /** Records that the node's watchdog must have reset it. Resolves with false if the node is no longer lost. */
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
   /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceRecord for `unanswered`. */
@@ -402,8 +405,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       return at === undefined ? undefined : deps.clock.now() - at;
     },
     job: (node) => runs.get(node)?.job,
-    confirmDown(node, why) {
-      if (!mayBeConfirmed(recordOf(node))) return proofs.get(node);
+    confirmDown(node, why, renew = false) {
+      const record = recordOf(node);
+      if (!mayBeConfirmed(record) && !(renew && record.standing === 'fenced')) return proofs.get(node);
       const run = runs.get(node);
       void run?.job?.cancel();
       return prove(node, run, { method: 'operator', evidence: why }, why);
