@@ -88,7 +88,7 @@ export function createTagStack(
       : top?.children.findLast((child) => child.name === name && selfClosing.has(child));
     if (before !== undefined) {
       const message = `<${name} .../> is self-closing, but </${name}> on line ${place.at.line} closes it again`;
-      fail(before, message, `remove either the / from this tag, or the </${name}>`);
+      fail(before, message, `remove the / from this tag, or remove </${name}>`);
     } else if (top === undefined || isEndOf(top.name, end))
       fail(place, `</${name}> has no matching start tag`, 'remove it');
     else {
