@@ -34,6 +34,9 @@ const CUTS: readonly Cut[] = [
   { first: 'n2', by: 900 },
 ];
 
+/** Picket assumes 5 s. On a machine that runs all tests, the simulated BMC takes up to 3 s longer than configured. */
+const SLOW_BMC_S = thorough ? 4 : 2;
+
 const at = <T>(list: readonly T[], index: number): T => list[index % list.length] as T;
 
 /** `late` is the power-off delay of both BMCs, in seconds, in the first round, before Picket has measured one. */
@@ -91,7 +94,7 @@ test.skipIf(missing).concurrent.each([
     delay: 'computed',
     fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
     rounds: thorough ? 20 : 6,
-    late: 4,
+    late: SLOW_BMC_S,
   },
   {
     ...IPMILAN,
@@ -143,7 +146,7 @@ test
           'fence.shot',
         ]);
         await duel.together();
-        const survivors = await runRounds(duel, thorough ? 20 : 2, 4);
+        const survivors = await runRounds(duel, thorough ? 20 : 2, SLOW_BMC_S);
         // A node that stalls on a loaded machine yields, so two rounds may have the same survivor.
         if (thorough) expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
       } catch (error) {

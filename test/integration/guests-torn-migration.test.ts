@@ -109,11 +109,10 @@ describe('a post-copy migration', () => {
     async (phase) => {
       const { hosts } = fixture;
       await hosts.guest('g1').ticks();
-      // The reply to Finish ends the post-copy phase, so a cut that is armed during that phase could miss it.
-      const early = phase === 'finish-reply' ? await cutMigrationAt(hosts.lab, phase) : undefined;
       void migrate(await hosts.control('n1'), 'n2');
       await reaches(hosts, 'n2', /^running \(post-copy\)/);
-      const cut = early ?? (await cutMigrationAt(hosts.lab, phase));
+      // A cut that is armed earlier would match the Finish call of the aborted pre-copy attempt.
+      const cut = await cutMigrationAt(hosts.lab, phase);
       await onlyCopy(hosts);
       expect(await cut.happened()).toBe(true);
       // A guest that lost part of its memory has to boot again.
