@@ -57,6 +57,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
   let timer: Cancel = () => {};
   let stopWatch: () => void = () => {};
   let inProgress: Promise<void> | undefined;
+  let isQueued = false;
 
   async function begin(): Promise<void> {
     const { monitors } = await runner.timing(service, resource);
@@ -112,8 +113,10 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
   async function execute(monitor: Monitor): Promise<void> {
     const { depth, timeout } = monitor;
     const { signal } = over;
+    isQueued = true;
     // Monitors that keep timing out wait behind all others, so that they do not hide a real failure.
     const release = await deps.slots.acquire(!unknown.has(depth));
+    isQueued = false;
     if (!signal.aborted) {
       const check = { service, depth, timeout, probe: false, periodic: true };
       const result = await runner.monitor(resource, check, signal);
@@ -164,7 +167,8 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     over.abort('over');
     timer();
     stopWatch();
-    await inProgress;
+    // A queued monitor will not run, and its slot may be held by hung monitors for minutes.
+    if (!isQueued) await inProgress;
   }
 
   void begin();

@@ -5,7 +5,7 @@ import type { ResourceConfig } from '#src/config/model.ts';
 import type { ResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
 import { type Watched, watchResource } from '#src/resources/node/resource-watch.ts';
-import { createSlots } from '#src/resources/node/slots.ts';
+import { createSlots, type Slots } from '#src/resources/node/slots.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { resource } from '#test/resources/service-samples.ts';
 
@@ -25,7 +25,11 @@ const TIMING: AgentTiming = {
 async function probes(
   seconds: number,
   from: Partial<Watched> = {},
-  options: { readonly timing?: AgentTiming; readonly result?: (check: number) => MonitorResult } = {},
+  options: {
+    readonly timing?: AgentTiming;
+    readonly result?: (check: number) => MonitorResult;
+    readonly slots?: Slots;
+  } = {},
 ) {
   const timeline = createTimeline();
   const clock = createClock(timeline, 0, { over: false });
@@ -45,7 +49,7 @@ async function probes(
     },
   } as unknown as ResourceRunner;
   const watch = watchResource(
-    { clock, runner, slots: createSlots(() => 4) },
+    { clock, runner, slots: options.slots ?? createSlots(() => 4) },
     {
       service: 'service:web',
       resource: resource('ip:a'),
@@ -68,6 +72,21 @@ async function probes(
 it('the deepest monitor that is due runs, and replaces the shallower ones', async () => {
   const { seen } = await probes(65);
   expect(seen).toEqual(['10:0/5', '20:0/5', '30:10/6', '40:0/5', '50:0/5', '60:20/7']);
+});
+
+it('a monitor that is queued behind hung monitors does not delay a stop', async () => {
+  const slots = createSlots(() => 1);
+  const release = await slots.acquire();
+  const { seen, watch, run } = await probes(15, {}, { slots });
+  let ended = false;
+  void watch.end().then(() => {
+    ended = true;
+  });
+  await run(16);
+  expect(ended).toBe(true);
+  release();
+  await run(60);
+  expect(seen).toEqual([]);
 });
 
 it('every depth uses its configured interval and timeout', async () => {
