@@ -73,23 +73,23 @@ function network(dice: Dice, nodes: readonly string[]): readonly Step[] {
   const kind = dice.below(10);
   if (kind < 4) {
     const cut = `${dice.pick(['cut', 'cut', 'deafen', 'mute'])} ${node} ${links(dice)}`;
-    return lasting(dice, cut, `mend ${cut}`);
+    return lasting(dice, cut, `repair ${cut}`);
   }
   if (kind < 5) {
     const part = `part ${node} ${other} ${links(dice)}`;
-    return lasting(dice, part, `mend ${part}`);
+    return lasting(dice, part, `repair ${part}`);
   }
   if (kind < 7) {
     const cut = `cut ${node} ${links(dice)}`;
     let at = dice.between(0, LONGEST_S);
     return Array.from({ length: 2 * (2 + dice.below(4)) }, (_, index) => {
       at += dice.between(0.1, 1.5);
-      return { at, what: index % 2 === 0 ? cut : `mend ${cut}` };
+      return { at, what: index % 2 === 0 ? cut : `repair ${cut}` };
     });
   }
   if (kind < 8) {
     const narrow = `narrow ${node} ${dice.pick([600, 1_000, 1_400])} ${links(dice)}`;
-    return lasting(dice, narrow, `mend ${narrow}`);
+    return lasting(dice, narrow, `repair ${narrow}`);
   }
   return lasting(dice, `unplug ${node}${dice.chance(0.5) ? ' bmc' : ''}`, `plug ${node}`);
 }
