@@ -34,7 +34,7 @@ const EXHAUSTIVE = [
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(bmc|duel|return|methods)|membership-3|guest-guard|guests-(migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
+  /(fencing-(bmc|duel|methods)|guest-guard|guests-(migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -12,7 +12,9 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guest-agent',
   'guest-stalls',
   'guests-drbd-discarded',
+  'membership-3',
   'membership-5',
+  'fencing-return',
   'guest-migration',
   'guests-behind',
   'at-3am-lost',
@@ -24,6 +26,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
 export const LONG_TESTS: readonly string[] = [
   'fencing-bmc',
   'fencing-duel',
+  'guests-migration',
   'guests-source-dies',
   'guests-torn-migration',
   'simulate',

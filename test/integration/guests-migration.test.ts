@@ -5,6 +5,7 @@ import type { CommandResult } from '#src/api/types/commands.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
+import { thorough } from '#test/thorough.ts';
 
 const missing = await libvirtMissing();
 let hosts: GuestHosts;
@@ -38,10 +39,11 @@ async function neverInterrupted(name: string): Promise<void> {
   expect(await hosts.boots(name)).toBe(1);
 }
 
-test.skipIf(missing)('a guest migrates back and forth twenty times', { timeout: 240_000 }, async () => {
+test.skipIf(missing)('a guest migrates back and forth repeatedly', { timeout: 240_000 }, async () => {
   await hosts.guest('g1').ticks();
   const places = ['n1'];
-  for (let round = 0; round < 20; round++) {
+  const rounds = thorough ? 20 : 6;
+  for (let round = 0; round < rounds; round++) {
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
     expect((await hosts.libvirt.virsh(to, 'domstate', 'g1')).stdout.trim()).toBe('running');
@@ -52,7 +54,7 @@ test.skipIf(missing)('a guest migrates back and forth twenty times', { timeout: 
   expect(hosts.watch.places('g1')).toEqual(places);
   await neverInterrupted('g1');
   const [counts] = [(await hosts.guest('g1').console()).filter(({ word }) => word === 'TICK').length];
-  expect(counts).toBeGreaterThan(20);
+  expect(counts).toBeGreaterThan(rounds);
 });
 
 /** Resolves when its copy waits for its memory on n2. */
