@@ -158,7 +158,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'paused-and-not-fenceable',
+    scenario: 'refusals-after-a-failed-request',
   },
   {
     name: 'no-quorum',
