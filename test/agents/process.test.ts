@@ -227,7 +227,7 @@ describe('stop', () => {
   });
 
   it('fails if the state of the program cannot be determined', async () => {
-    writeFileSync(fixture.path('run'), 'a file where a folder should be');
+    writeFileSync(fixture.path('run'), 'a file in place of a directory');
     const operation = running({});
     expect(await agent.stop(operation)).toMatchObject({ ok: false });
     expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'unknown' });

@@ -17,7 +17,7 @@ beforeEach(async () => {
 
 const files = (): readonly HostFile[] => [
   { path: `${directory}/authkey`, text: `1 ${'ab'.repeat(200)}\n`, mode: '600' },
-  { path: `${directory}/tell.sh`, text: "#!/bin/sh\necho 'END-OF-FILE' \\ $HOME\n", mode: '700' },
+  { path: `${directory}/hook.sh`, text: "#!/bin/sh\necho 'END-OF-FILE' \\ $HOME\n", mode: '700' },
   { path: `${directory}/cluster.xml`, text: '<cluster name="ä"/>', mode: '600' },
 ];
 const placed = async (): Promise<readonly (string | undefined)[]> => {
@@ -33,14 +33,14 @@ test('a new host receives exactly the files, with their modes', async () => {
       files().map(({ path }) => path),
     ),
   ).toEqual(files());
-  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
+  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'hook.sh']);
   expect((await stat(directory)).mode & 0o777).toBe(0o700);
 });
 
 test('a second run writes only the missing files', async () => {
   await placed();
   expect(await placed()).toEqual(['same', 'same', 'same']);
-  await shell.run(`rm "${directory}/tell.sh"`, 10_000);
+  await shell.run(`rm "${directory}/hook.sh"`, 10_000);
   expect(await placed()).toEqual(['same', 'written', 'same']);
 });
 
@@ -59,7 +59,7 @@ test('a file is replaced only if it has the expected old content', async () => {
   expect([...(await change('<cluster/>'))]).toEqual([[path, 'other']]);
   expect([...(await change('<cluster name="ä"/>'))]).toEqual([[path, 'written']]);
   expect(await readFile(path, 'utf8')).toBe('new');
-  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'tell.sh']);
+  expect((await readdir(directory)).sort()).toEqual(['authkey', 'cluster.xml', 'hook.sh']);
 });
 
 test('an interrupted copy leaves all files or none', async () => {
@@ -73,7 +73,7 @@ test('an interrupted copy leaves all files or none', async () => {
     const found = await readdir(directory);
     return found.some((name) => /\.(?:new|old-text)$/.test(name)) ? undefined : found;
   });
-  expect([[], ['authkey', 'cluster.xml', 'tell.sh']]).toContainEqual(names.toSorted());
+  expect([[], ['authkey', 'cluster.xml', 'hook.sh']]).toContainEqual(names.toSorted());
 });
 
 test('if one file cannot be written, none is left, and the reason is reported', async () => {

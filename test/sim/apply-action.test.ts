@@ -168,9 +168,9 @@ describe('fence devices', () => {
   test('execute a command even if its sender has died', async () => {
     const world = await runningCluster(THREE);
     world.apply({ kind: 'fence', node: 2, target: 3, action: 'off' });
-    await world.until('it is shot', () => world.power.powerCommands.length > 0);
+    await world.until('it is fenced', () => world.power.powerCommands.length > 0);
     await world.until(
-      'the device was told',
+      'the command is sent',
       () => world.power.isSwitching(3) || !world.host(3).powered,
       1_000,
     );

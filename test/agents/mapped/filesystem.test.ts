@@ -279,7 +279,7 @@ describe('a cluster file system', () => {
 
   it('fails to stop if its users cannot be determined', async () => {
     const [a] = users({ force_unmount: '1' });
-    writeFileSync(fixture.path('run'), 'a file where a folder should be');
+    writeFileSync(fixture.path('run'), 'a file in place of a directory');
     expect(await clusterfs.start(a)).toMatchObject({ ok: false });
     expect(await clusterfs.stop(a)).toMatchObject({ ok: false });
     expect(await clusterfs.monitor(a, 0)).toMatchObject({ status: 'unknown' });

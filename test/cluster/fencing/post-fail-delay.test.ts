@@ -26,7 +26,7 @@ test.each([
     );
     world.network.cut(1, 2);
     const cut = world.now;
-    await world.until('somebody fences', () => world.power.powerCommands.length > 0);
+    await world.until('a fence starts', () => world.power.powerCommands.length > 0);
     expect(world.now - cut).toBeGreaterThanOrEqual(DELAY_MS);
     await world.run(60_000);
     expect(world.power.powerCommands.filter((command) => command.startsWith('off'))).toEqual([
