@@ -21,7 +21,7 @@ const PROGRAMS = [
 ];
 /** Real daemons that need root or a Debian package. */
 const CLUSTERS = [
-  'test/{integration,lab}/**/*.test.ts',
+  'test/integration/**/*.test.ts',
   'test/daemon/{bundle,drbd,ledger,released-state,signals,strangers,systemd}.test.ts',
 ];
 const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
@@ -69,7 +69,7 @@ export default defineConfig({
       {
         name: 'unit',
         include: ['test/**/*.test.ts'],
-        exclude: [...PROGRAMS, ...CLUSTERS, ...LOOPBACK, ...EXHAUSTIVE, 'test/vm/**'],
+        exclude: [...PROGRAMS, ...CLUSTERS, ...LOOPBACK, ...EXHAUSTIVE, 'test/{lab,vm}/**'],
         ...COMPUTING,
       },
       { name: 'loopback', include: LOOPBACK, exclude: CLUSTERS, ...REAL_TIME },

@@ -1,6 +1,6 @@
 /**
  * `npm run test:lab`: runs the virtual machine labs sequentially, with timeouts that allow for emulation. It also runs
- * the full versions of the scenarios that `npm test` shortens.
+ * the full versions of the scenarios that CI shortens, and the tests of the lab's own fixtures.
  */
 import { defineConfig } from 'vitest/config';
 import { LONG_TESTS } from './test/thorough.ts';
@@ -8,7 +8,7 @@ import { LONG_TESTS } from './test/thorough.ts';
 export default defineConfig({
   test: {
     include: [
-      'test/vm/**/*.test.ts',
+      'test/{lab,vm}/**/*.test.ts',
       'test/sim/sabotage-runs.test.ts',
       ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
     ],

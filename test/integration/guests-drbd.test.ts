@@ -52,13 +52,15 @@ test.skipIf(missing)(
     await lab.setBootDelay('n1', 0);
     await hosts.boot('n1');
     await drbd.when('n1', 'g1', 'being filled', ({ resync }) => resync?.state === 'SyncTarget', 60_000);
+    const placesWhenInSync = drbd
+      .when('n1', 'g1', 'up to date', ({ disk }) => disk === 'UpToDate')
+      .then(() => watch.places('g1'));
     await hosts.together();
     await until('the reason why it stays', async () => {
       const { stdout } = await hosts.picket('n2', 'explain', 'g1');
       return stdout.includes('n1') && /resync/.test(stdout) && /g1.*\d+ %/.test(stdout) ? stdout : undefined;
     });
-    await drbd.when('n1', 'g1', 'up to date', ({ disk }) => disk === 'UpToDate');
-    expect(watch.places('g1')).toEqual(places);
+    expect(await placesWhenInSync).toEqual(places);
     await hosts.started('g1', 'n1');
     await hosts.guest('g1').ticks();
     await watch.seenOn('g1', 'n1');

@@ -140,8 +140,10 @@ test('two Primaries are possible only while allowed, with the messages and codes
 
 test('a disk is writable only on the Primary, which cannot be demoted while the disk is open', async () => {
   for (const node of lab.nodes) await guest.define(node);
-  const refused = await libvirt.virsh('n2', 'start', name);
-  expect(refused.stderr).toMatch(/read.only|Permission denied/i);
+  expect((await libvirt.virsh('n2', 'start', name)).code).toBe(1);
+  // If QEMU exits while libvirt connects to it, virsh reports only the lost connection.
+  const qemuLog = async () => (await lab.exec('n2', ['cat', `/var/log/libvirt/qemu/${name}.log`])).stdout;
+  await expect.poll(qemuLog).toMatch(/qemu-system.*: .*(read-only|Permission denied)/i);
   expect((await libvirt.virsh('n1', 'start', name)).stderr).toBe('');
   await guest.ticks();
   await expectOutput('n1', 'drbdadm secondary', 11, /\(-12\) Device is held open by someone/);

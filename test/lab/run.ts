@@ -1,5 +1,6 @@
 /** Runs a command to completion with a timeout, for tests and benchmarks. */
 import { spawn } from 'node:child_process';
+import { missedDeadline } from '#test/deadline.ts';
 
 export interface RunResult {
   /** -1 if a signal killed the command. */
@@ -30,8 +31,12 @@ export function run(command: readonly string[], options: RunOptions = {}): Promi
     let stdout = '';
     let stderr = '';
     const timer = setTimeout(() => {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-      reject(new Error(`${file}: no end within ${timeout} ms\n${stdout}${stderr}`));
+      reject(missedDeadline(new Error(`${file} did not exit within ${timeout} ms\n${stdout}${stderr}`)));
+      try {
+        if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+      } catch {
+        // The group has exited in the meantime.
+      }
     }, timeout);
     child.stdout.on('data', (data: Buffer) => {
       stdout += data.toString();

@@ -16,7 +16,7 @@ const areAll = (suites: readonly string[]): boolean =>
 /** The web page needs daemons and a browser, and no hosts. */
 const inBrowser = areAll(['browser']);
 /** The first image build takes minutes, and tests that use only namespaces do not need it. */
-const withoutMachines = inBrowser || areAll(LONG_TESTS);
+const withoutMachines = inBrowser || areAll([...LONG_TESTS, 'test/lab/']);
 
 installPackages(inBrowser ? ['chromium'] : [...HOST_PACKAGES, 'chromium']);
 try {

@@ -7,8 +7,8 @@ import {
   type SystemdHosts,
   startPicket,
   systemdMissing,
-} from './systemd-hosts.ts';
-import { until } from './until.ts';
+} from '#test/lab/systemd-hosts.ts';
+import { until } from '#test/lab/until.ts';
 
 const missing = await systemdMissing();
 const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: '5s', initdead: '20s' };
