@@ -79,8 +79,8 @@ test.skipIf(missing)(
     expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
     const { code, message } = await moving;
     expect(code).not.toBe('SUCCESS');
-    // libvirt reports the cancellation or one of several errors about the target's QEMU, whichever it sees first.
-    expect(message).toMatch(/cancel|abort|monitor|migration/i);
+    // libvirt reports either the cancellation or the exit of the target's QEMU, whichever it sees first.
+    expect(message).toMatch(/cancel|closed the monitor/);
     await hosts.started('g2', 'n1');
     await until('no copy on n2', async () =>
       (await hosts.libvirt.virsh('n2', 'list', '--all')).stdout.includes('g2') ? undefined : true,
