@@ -138,19 +138,9 @@ async function runQuick(): Promise<Counts> {
   return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
 }
 
-/**
- * Runs a command at the lowest priority. Linux first divides the CPUs among sessions, where `nice` has no effect, so the
- * command gets a session of its own with the lowest share. It is terminated when this process exits.
- */
-const IN_BACKGROUND = [
-  ...(['setsid', 'setpriv', '--pdeathsig', 'TERM', 'sh', '-c'] as const),
-  '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"',
-  'sh',
-] as const;
-
 /** The exhaustive tests do not depend on real time, so they use the CPU time that the others leave. */
 async function runIntegration(): Promise<Counts> {
-  const background = run([...IN_BACKGROUND, 'vitest', 'run', '--project', 'exhaustive'], false);
+  const background = run(['nice', '-n', '19', 'vitest', 'run', '--project', 'exhaustive'], false);
   const real = await vitest('--project', 'programs', '--project', 'clusters');
   const result = await background;
   print(result.output);
