@@ -6,12 +6,12 @@ while IFS='=' read -r key value; do
   case $key in
     action | option) action=$value ;;
     port) port=$value ;;
-    folder) folder=$value ;;
+    directory) directory=$value ;;
   esac
 done <<PARAMETERS
 $input
 PARAMETERS
-power=$folder/$port/power
+power=$directory/$port/power
 case $action in
   on) echo "on $(date +%s%N)" >"$power" ;;
   status | monitor)

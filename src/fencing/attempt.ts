@@ -21,7 +21,7 @@ export interface AttemptFailure {
 
 /** Every device of the method has accepted its command or reads off. Nothing is proven yet. */
 export interface PowerOffResult {
-  readonly kind: 'shot';
+  readonly kind: 'sent';
   readonly agentMs: Millis;
   readonly shotMs: Millis;
   /** Whether the method's only device read off after the command, which serves as the first of the two readings. */
@@ -100,7 +100,7 @@ export async function powerOff(
   }
   const wait = powerWait(devicesOf(plan));
   if (wait > 0) await pause(ports.clock, wait, cancel);
-  return { kind: 'shot', agentMs: commandMs + readMs, shotMs: commandMs, readOff: readOff && wait === 0 };
+  return { kind: 'sent', agentMs: commandMs + readMs, shotMs: commandMs, readOff: readOff && wait === 0 };
 }
 
 /**

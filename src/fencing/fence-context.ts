@@ -83,7 +83,7 @@ export function leadsOn(answer: Answer | undefined): boolean {
   switch (answer?.kind) {
     case 'found':
     case 'plan':
-    case 'shot':
+    case 'sent':
     case 'proven':
     case 'helped':
       return true;
@@ -104,7 +104,7 @@ export function kept(
       return { plan: answer.plan, proof: answer.proof };
     case 'plan':
       return { plan: answer };
-    case 'shot':
+    case 'sent':
       return { powerOffResult: answer };
     case 'proven':
       return { proof: answer };

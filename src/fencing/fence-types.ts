@@ -23,10 +23,10 @@ export interface FenceRequest {
   readonly shortcut?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
    * Whether to read the power first. A target that reads off twice, a second apart, needs no power-off command.
-   * With `meanwhile`, the power is read only during the delay, because the peer in a fence race relies on the command
+   * With `during-delay`, the power is read only during the delay, because the peer in a fence race relies on the command
    * being sent on time. With `first`, it is read for 5 s or for the whole delay, whichever is longer.
    */
-  readonly precheck: 'none' | 'meanwhile' | 'first';
+  readonly precheck: 'none' | 'during-delay' | 'first';
   /**
    * Called between the delay and the first attempt. Returns a reason why this node must not fence, or undefined. It is
    * called again every few seconds while there is a reason. Must not reject.

@@ -52,10 +52,10 @@ export async function fenceOnce(
       continue;
     }
     const commands = await powerOff(attempt, plan, cancel);
-    const isSent = commands.kind === 'shot' && !cancel.aborted;
+    const isSent = commands.kind === 'sent' && !cancel.aborted;
     const proof = isSent ? await verify(attempt, plan, commands.readOff, cancel) : undefined;
     if (cancel.aborted) break;
-    if (commands.kind === 'shot' && proof?.kind === 'proven') {
+    if (commands.kind === 'sent' && proof?.kind === 'proven') {
       const { kind: _, agentMs, ...details } = proof;
       const spent = { agentMs: agentMs + commands.agentMs, shotMs: commands.shotMs };
       return { kind: 'proven', method: plan.method, ...details, ...spent, powerOn: plan.on.length > 0 };

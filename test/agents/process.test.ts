@@ -109,8 +109,8 @@ describe('start', () => {
   });
 
   it('reports a missing working directory', async () => {
-    const result = await agent.start(running({ cwd: '/no/such/folder' }));
-    expect(result).toMatchObject({ ok: false, reason: expect.stringContaining('/no/such/folder') });
+    const result = await agent.start(running({ cwd: '/no/such/directory' }));
+    expect(result).toMatchObject({ ok: false, reason: expect.stringContaining('/no/such/directory') });
   });
 
   it('with check: waits until the program is healthy', async () => {

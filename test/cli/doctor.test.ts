@@ -60,13 +60,13 @@ test('the same problem on two hosts is merged only if the remedy is the same', (
   const on = (node: string, area: Finding['area'], command: string): Finding => {
     return { ...about, area, nodes: [node], steps: [{ command: [command], on: node }] };
   };
-  const found = [on('n1', 'storage', 'mend'), on('n2', 'storage', 'repair'), on('n2', 'guests', 'check')];
+  const found = [on('n1', 'storage', 'fix'), on('n2', 'storage', 'repair'), on('n2', 'guests', 'check')];
   expect(shown(found)).toEqual([
-    'warning n1: it is late | on n1: mend',
+    'warning n1: it is late | on n1: fix',
     'warning n2: it is late | on n2: repair',
   ]);
-  expect(shown([on('n1', 'storage', 'mend'), on('n2', 'storage', 'mend')])).toEqual([
-    'warning n1,n2: it is late | on n1 and n2: mend',
+  expect(shown([on('n1', 'storage', 'fix'), on('n2', 'storage', 'fix')])).toEqual([
+    'warning n1,n2: it is late | on n1 and n2: fix',
   ]);
 });
 

@@ -91,9 +91,12 @@ test('the watchdog is no longer fed if a service fails to stop after quorum is l
   const cluster = await guarded(
     'no_quorum_policy="stop" no_quorum_grace="1s" expected_votes="3" two_node="0"',
   );
-  const stubborn = '<service name="a"><script name="a" file="FOLDER/stubborn"/></service>';
+  const stubborn = '<service name="a"><script name="a" file="DIRECTORY/stubborn"/></service>';
   const text = await readFile(cluster.config, 'utf8');
-  const rm = text.replace(/<rm [\s\S]*<\/rm>/, `<rm>${stubborn.replace('FOLDER', cluster.directory)}</rm>`);
+  const rm = text.replace(
+    /<rm [\s\S]*<\/rm>/,
+    `<rm>${stubborn.replace('DIRECTORY', cluster.directory)}</rm>`,
+  );
   await writeFile(cluster.config, rm);
   const script = `#!/bin/sh\ncase $1 in stop) echo >> ${cluster.directory}/stops; exit 1;; status) [ -e ${cluster.directory}/up ] || exit 3;; start) touch ${cluster.directory}/up;; esac\n`;
   await writeFile(`${cluster.directory}/stubborn`, script, { mode: 0o755 });

@@ -29,7 +29,7 @@ function launch(node: string, script: string): ChildProcess {
 }
 
 function fence(parameters: Readonly<Record<string, string>>): Promise<RunResult> {
-  const all = { port: 'node1', folder: cluster.directory, nodename: 'node1', ...parameters };
+  const all = { port: 'node1', directory: cluster.directory, nodename: 'node1', ...parameters };
   const input = Object.entries(all).map(([key, value]) => `${key}=${value}\n`);
   return run([join(cluster.directory, 'fence_demo')], { input: input.join('') });
 }

@@ -49,7 +49,7 @@ test.each<[string, MethodPlan, readonly AgentAnswer[], boolean]>([
   ['the agent is one whose readings are not believed', plan(1, false), [OFF_AND_READ], false],
 ])('%s', async (_, method, answers, expected) => {
   expect(await powerOff(answering(...answers), method, never)).toMatchObject({
-    kind: 'shot',
+    kind: 'sent',
     readOff: expected,
   });
 });

@@ -49,7 +49,7 @@ function setUp(aliveUntil = 0, onUntil = 0) {
   };
   const attempt = async (plan: MethodPlan) => {
     const result = await powerOff(ports, plan, never);
-    return result.kind === 'shot' ? verify(ports, plan, result.readOff, never) : result;
+    return result.kind === 'sent' ? verify(ports, plan, result.readOff, never) : result;
   };
   return {
     readAt,

@@ -56,7 +56,7 @@ test('no command is sent before the delay is over', async () => {
 });
 
 test('a shortcut ends the delay and the concurrent precheck, but permission is still requested', async () => {
-  const at = stage({ delay: 3_000, precheck: 'meanwhile', permit: async () => undefined });
+  const at = stage({ delay: 3_000, precheck: 'during-delay', permit: async () => undefined });
   stages.push(at);
   const powerCheck = at.last();
   await at.cutShort('it cannot be fencing');
@@ -193,7 +193,7 @@ test('a precheck times out after 5 s, and its agent is killed', () => {
 });
 
 test('a concurrent precheck ends with the delay and does not postpone the attempt', () => {
-  const at = stage({ delay: 1_000, precheck: 'meanwhile' });
+  const at = stage({ delay: 1_000, precheck: 'during-delay' });
   stages.push(at);
   at.clock.advance(999);
   expect(at.step()).toBe('waiting');
@@ -341,7 +341,7 @@ test('a target that returns before the first attempt is admitted, and is fenced 
   target.heard = true;
   const at = begin({ comeback: target.comeback, methods: [IPMI] });
   expect(at.step()).toBe('letting-in');
-  expect(at.reports).toEqual(['wait 0', 'let in: no command was sent to its fence devices']);
+  expect(at.reports).toEqual(['wait 0', 'admitted: no command was sent to its fence devices']);
   target.heard = false;
   await at.answer('letIn', undefined);
   expect(at.last()).toMatchObject({ name: 'plan', method: 'ipmi' });
@@ -375,7 +375,7 @@ test('a target that returns after an attempt is admitted once the attempt is ove
   expect(at.reports.at(-1)).toBe('failed no answer round 1 wait null');
   await at.answer('settle', 'status of ipmi2 reads on');
   expect(at.step()).toBe('letting-in');
-  expect(at.reports.at(-1)).toBe('let in: status of ipmi2 reads on');
+  expect(at.reports.at(-1)).toBe('admitted: status of ipmi2 reads on');
 });
 
 test.each([

@@ -166,10 +166,13 @@ esac
     const { night } = fixture;
     const log = `${night.lab.disk('n2')}/shop.log`;
     // The loop also consumes the reserve that Picket releases.
-    const fill = night.shell('n2', `until [ -e /run/told ]; do cat /dev/zero >>${log}; sleep 0.2; done`);
+    const fill = night.shell(
+      'n2',
+      `until [ -e /run/stop-filling ]; do cat /dev/zero >>${log}; sleep 0.2; done`,
+    );
     const change = night.shell('n1', 'picket freeze base');
     const reports = await night.both(/n2 cannot (store|write) .*no space left on device/);
-    await night.shell('n2', 'touch /run/told');
+    await night.shell('n2', 'touch /run/stop-filling');
     await fill;
     await night.shell('n2', `rm ${log}`);
     for (const { steps } of reports) expect(await night.type(steps[0], 'n1')).toContain('8.0M');

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""A switched power strip: strip.py LAB FOLDER ADDRESS PORT, with one outlet for each node of the lab, all on.
+"""A switched power strip: strip.py LAB DIRECTORY ADDRESS PORT, with one outlet for each node of the lab, all on.
 
 A client says `PASSWORD OUTLET status|on|off` and hears `on`, `off`, `ok` or `error: WHY`. An outlet is called as its node. A
 node has a supply at every strip of the lab (LAB/bmc/*/outlets): it loses its power when all its outlets are off, and gets
-it when the first of them is on. FOLDER/log has the orders, with times; FOLDER/welded-NODE makes an outlet that acknowledges
+it when the first of them is on. DIRECTORY/log has the orders, with times; DIRECTORY/welded-NODE makes an outlet that acknowledges
 "off" and stays on.
 """
 import glob
@@ -13,8 +13,8 @@ import subprocess
 import sys
 import time
 
-lab, folder, address, port = sys.argv[1:]
-with open(f"{folder}/password") as file:
+lab, directory, address, port = sys.argv[1:]
+with open(f"{directory}/password") as file:
     password = file.read().strip()
 
 
@@ -28,12 +28,12 @@ def supplied(node):
 
 
 def switch(node, state):
-    with open(f"{folder}/log", "a") as log:
+    with open(f"{directory}/log", "a") as log:
         log.write(f"{time.time_ns() // 1_000_000} {node} {state}\n")
-    if state == "off" and os.path.exists(f"{folder}/welded-{node}"):
+    if state == "off" and os.path.exists(f"{directory}/welded-{node}"):
         return
     before = supplied(node)
-    with open(f"{folder}/outlets/{node}", "w") as file:
+    with open(f"{directory}/outlets/{node}", "w") as file:
         file.write(state)
     now = supplied(node)
     if now != before:
@@ -48,10 +48,10 @@ class Client(socketserver.StreamRequestHandler):
         if len(words) != 3 or words[0] != password:
             return "error: password refused"
         _, node, action = words
-        if not os.path.exists(f"{folder}/outlets/{node}"):
+        if not os.path.exists(f"{directory}/outlets/{node}"):
             return f"error: no outlet {node}"
         if action == "status":
-            return read(f"{folder}/outlets/{node}")
+            return read(f"{directory}/outlets/{node}")
         if action not in ("on", "off"):
             return f"error: no action {action}"
         switch(node, action)

@@ -10,13 +10,13 @@ import { tempDirectory } from '#test/api/serve.ts';
 test('each path is classified correctly regardless of its name', async () => {
   const directory = await tempDirectory();
   const at = (name: string): string => join(directory, name);
-  await mkdir(at('a folder'));
+  await mkdir(at('a directory'));
   for (const name of ['$(reboot)', "it's", 'plain']) await writeFile(at(name), '');
   await chmod(at('$(reboot)'), 0o755);
   execFileSync('mkfifo', [at('pipe')]);
   await symlink(at('gone'), at('to-gone'));
   const paths = [
-    'a folder',
+    'a directory',
     '$(reboot)',
     "it's",
     'plain',
@@ -36,7 +36,7 @@ test('each path is classified correctly regardless of its name', async () => {
   ]);
   const elsewhere = expect.stringMatching(/^\/.*bin\/sleep$/);
   expect(Object.fromEntries(seen)).toEqual({
-    [at('a folder')]: { is: 'folder' },
+    [at('a directory')]: { is: 'folder' },
     [at('$(reboot)')]: { is: 'program' },
     [at("it's")]: { is: 'file' },
     [at('plain')]: { is: 'file' },

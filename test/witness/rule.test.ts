@@ -113,11 +113,11 @@ describe('the vote', () => {
         let highest = 0;
         let held: Holder | undefined;
         const counts = new Map<number, { readonly number: number; readonly until: number }>();
-        for (const { after, node, restarted: anew } of requests) {
+        for (const { after, node, restarted } of requests) {
           now += after;
           const own = counts.get(node);
           // Each partition continues alone with its own state.
-          const number = anew || own === undefined ? ++highest : own.number;
+          const number = restarted || own === undefined ? ++highest : own.number;
           const result = judgeVote(
             held,
             node,

@@ -52,7 +52,7 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
         log.warn({ file: `${directory}/${HISTORY}` }, `the configuration history is ${found.problem}`);
       return found.entries;
     } catch (error) {
-      log.warn({ folder: directory, error }, 'cannot read the configuration history');
+      log.warn({ directory, error }, 'cannot read the configuration history');
       return [];
     }
   }
@@ -105,9 +105,7 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
     note(entry) {
       last = last
         .then(() => add(entry))
-        .catch((error: unknown) =>
-          log.warn({ folder: directory, error }, 'cannot update the configuration history'),
-        );
+        .catch((error: unknown) => log.warn({ directory, error }, 'cannot update the configuration history'));
       return last;
     },
     history: readHistory,

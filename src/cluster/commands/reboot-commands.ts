@@ -186,9 +186,8 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   async function askForReset(reset: string): Promise<CommandResult> {
     const node = deps.config().nodes.find(({ id }) => id === self.id);
     if (node === undefined) return result('NODE', 'this node is not in cluster.xml');
-    const patience = LONGEST_WAIT_MS;
     const step = { step: 'begin', node: node.name, target: self.incarnation, who: '', stop: false } as const;
-    return sendWithRetry({ ...step, patience, reset }, FORWARD_MS);
+    return sendWithRetry({ ...step, patience: LONGEST_WAIT_MS, reset }, FORWARD_MS);
   }
 
   return {
@@ -200,7 +199,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,
-    async issue({ node: name, who = '', wait, stop = false, timeout: patience = LONGEST_WAIT_MS }) {
+    async issue({ node: name, who = '', wait, stop = false, timeout = LONGEST_WAIT_MS }) {
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
@@ -209,11 +208,11 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
       if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
       const first = await sendWithRetry(
-        { step: 'begin', node: node.name, target, who, stop, patience },
+        { step: 'begin', node: node.name, target, who, stop, patience: timeout },
         STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;
-      const deadline = clock.now() + patience + STORE_TIMEOUT_MS;
+      const deadline = clock.now() + timeout + STORE_TIMEOUT_MS;
       for (;;) {
         const end = outcome(node, target);
         if (end !== undefined) return end;

@@ -187,7 +187,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     }
     const asked = deps.asked(node);
     const { why, ...wait } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
-    const waits = wait.delay > 0 ? 'meanwhile' : 'none';
+    const waits = wait.delay > 0 ? 'during-delay' : 'none';
     const precheck = run.record.lookFirst && asked === undefined ? 'first' : waits;
     // DRBD requests its fences like an operator, but the record does not attribute them to one.
     const claimPermit = asked !== undefined && !run.record.asked ? permitForClaim(node) : undefined;

@@ -62,7 +62,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     monitoring,
     configured: (id) => configured.get(id),
     configId: () => configId,
-    scheduleRecovery: ({ id }) => void order(id, 'mend'),
+    scheduleRecovery: ({ id }) => void order(id, 'recover'),
   });
   /**
    * Conflicts between this host and each service. They are checked here as well, because the check of a new

@@ -123,7 +123,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
           return await migration.prepare(service, order, problem);
         case 'migrate':
           return await migration.migrate(service, order, problem);
-        case 'mend':
+        case 'recover':
         case 'convalesce':
           return await recoverSubtrees(service, order, problem);
       }
@@ -131,7 +131,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
       const reason = `internal error: ${errorMessage(error)}`;
       log.error({ service: service.id, order: order.kind, reason }, 'internal error in a service operation');
       // The result of these commands is not treated as a service failure, so the failure is reported here.
-      if (order.kind === 'mend' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);
+      if (order.kind === 'recover' || order.kind === 'convalesce') serviceFailed(service, order.kind, reason);
       service.phase = 'broken';
       journal.done(order.id, true);
       return isProbeCommand(order.kind)
@@ -208,7 +208,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     problem: string | undefined,
   ): Promise<TreeResult> {
     let result: TreeResult = { ok: true };
-    if (order.kind === 'mend') await recovery.recover(service, order, problem);
+    if (order.kind === 'recover') await recovery.recover(service, order, problem);
     else result = await recovery.convalesce(service, order, problem);
     if (!hangs(order)) journal.done(order.id, undefined);
     return result;

@@ -7,7 +7,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 
 /**
- * `stop-changed` and `start-changed` apply a new configuration to a running service. `mend` and `convalesce` recover
+ * `stop-changed` and `start-changed` apply a new configuration to a running service. `recover` and `convalesce` recover
  * independent resources, automatically or on request. `prepare` and `migrate` are the target's and the source's parts
  * of a live migration, and `locate` checks whether the guest is on this node.
  */
@@ -18,7 +18,7 @@ export type OrderKind =
   | 'locate'
   | 'stop-changed'
   | 'start-changed'
-  | 'mend'
+  | 'recover'
   | 'convalesce'
   | 'prepare'
   | 'migrate';
@@ -52,7 +52,7 @@ export interface Order {
 }
 
 /** Commands that do not change whether the service runs. */
-const WHILE_IT_RUNS: ReadonlySet<OrderKind> = new Set(['probe', 'locate', 'mend', 'convalesce']);
+const WHILE_IT_RUNS: ReadonlySet<OrderKind> = new Set(['probe', 'locate', 'recover', 'convalesce']);
 
 /** Probes change nothing, so they are never dropped. */
 export function isProbeCommand(kind: OrderKind): kind is 'probe' | 'locate' {
@@ -63,7 +63,7 @@ export function isProbeCommand(kind: OrderKind): kind is 'probe' | 'locate' {
 const STARTS: ReadonlySet<OrderKind> = new Set([
   'start',
   'start-changed',
-  'mend',
+  'recover',
   'convalesce',
   'prepare',
   'migrate',
@@ -133,10 +133,10 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
     breakOff: (reason) => {
       if (current?.kind === 'migrate') current.cancel.abort(reason);
     },
-    // `mend` is kept because this node recovers its resources regardless of the coordinator.
+    // `recover` is kept because this node recovers its resources regardless of the coordinator.
     drop: () => {
       if (current?.state === 'begun') current.outlivedView = true;
-      dropIf(({ kind }) => !isProbeCommand(kind) && kind !== 'mend', 'canceled before it began');
+      dropIf(({ kind }) => !isProbeCommand(kind) && kind !== 'recover', 'canceled before it began');
     },
     busy: () => [current, ...queue].some((order) => order !== undefined && !WHILE_IT_RUNS.has(order.kind)),
     idle: () => current === undefined && queue.length === 0,

@@ -56,14 +56,14 @@ async function fixture(
 }
 
 async function script(directory: string, text: string): Promise<void> {
-  await writeFile(`${directory}/tell`, `#!/bin/sh\n${text}\n`);
-  await chmod(`${directory}/tell`, 0o755);
+  await writeFile(`${directory}/notify`, `#!/bin/sh\n${text}\n`);
+  await chmod(`${directory}/notify`, 0o755);
 }
 
 function program(events: readonly string[], timeout = 10_000) {
   return (directory: string): NotifyConfig => ({
     kind: 'program',
-    target: `${directory}/tell`,
+    target: `${directory}/notify`,
     events,
     timeout,
   });
@@ -90,7 +90,7 @@ async function fileHas(path: string, count: number): Promise<readonly string[]> 
   return found;
 }
 
-/** A server that responds with the given status and records the requests in `told`. */
+/** A server that responds with the given status and records the requests in `received`. */
 async function server(status: (count: number) => number) {
   const received: Notification[] = [];
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -145,32 +145,32 @@ test('a program gets the event on its standard input and in its environment, and
 
 test('only the coordinator sends cluster-wide events, and each node sends its local events', async () => {
   const { directory, events } = await fixture(program(['*']), false);
-  await script(directory, `echo $PICKET_EVENT >>${directory}/told`);
+  await script(directory, `echo $PICKET_EVENT >>${directory}/received`);
   events.emit(LOST, 'cluster');
   events.emit({ name: 'link.fault', message: 'a cable' });
-  expect(await fileHas(`${directory}/told`, 1)).toEqual(['link.fault']);
+  expect(await fileHas(`${directory}/received`, 1)).toEqual(['link.fault']);
 });
 
 test('a failing program causes one warning and one event, and is not notified of its own failure', async () => {
   const { directory, events, names, notifier } = await fixture(program(['*']));
   await script(
     directory,
-    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told; test -e ${directory}/mended`,
+    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/received; test -e ${directory}/fixed`,
   );
   for (const name of ['node.lost', 'node.fenced'] as const) events.emit({ ...LOST, name });
-  await fileHas(`${directory}/told`, 2);
+  await fileHas(`${directory}/received`, 2);
   await until(
     'it is known',
     () => notifier.warnings()[0]?.text.includes('2 events were not delivered') === true,
   );
   expect(notifier.warnings().map(({ text }) => text)).toEqual([
-    `cannot notify ${directory}/tell: the program exited with code 1; 2 events were not delivered`,
+    `cannot notify ${directory}/notify: the program exited with code 1; 2 events were not delivered`,
   ]);
   expect(names().filter((name) => name.startsWith('notify.'))).toEqual(['notify.failed']);
-  await writeFile(`${directory}/mended`, '');
+  await writeFile(`${directory}/fixed`, '');
   events.emit({ ...LOST, name: 'node.joined' });
   await until('it works again', () => notifier.warnings().length === 0);
-  expect(await lines(`${directory}/told`)).toEqual(['node.lost 0', 'node.fenced 1', 'node.joined 2']);
+  expect(await lines(`${directory}/received`)).toEqual(['node.lost 0', 'node.fenced 1', 'node.joined 2']);
   expect(names().at(-1)).toBe('notify.ok');
 });
 
@@ -179,7 +179,7 @@ test('a hanging program is killed with its children and blocks nothing', async (
   // The short timeout applies only to the program that hangs, and expires only after that program has written its line.
   const started = (): void =>
     blockUntil('the first line', () =>
-      Boolean(statSync(`${directory}/told`, { throwIfNoEntry: false })?.size),
+      Boolean(statSync(`${directory}/received`, { throwIfNoEntry: false })?.size),
     );
   const run: Commands['run'] = (command, cancel) =>
     real.run(
@@ -189,15 +189,15 @@ test('a hanging program is killed with its children and blocks nothing', async (
   const { directory, events, notifier } = await fixture(program(['*'], 300), true, { ...real, run });
   await script(
     directory,
-    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/told\ntest $PICKET_EVENT = peer.up || sleep 1000`,
+    `echo $PICKET_EVENT $PICKET_DROPPED >>${directory}/received\ntest $PICKET_EVENT = peer.up || sleep 1000`,
   );
   events.emit({ ...LOST, name: 'peer.late' });
   // This overflows the queue, but emit still returns immediately.
   for (let count = 0; count < 150; count++) events.emit({ ...LOST, name: 'peer.up' });
-  const received = await fileHas(`${directory}/told`, 101);
+  const received = await fileHas(`${directory}/received`, 101);
   expect(received.slice(0, 2)).toEqual(['peer.late 0', 'peer.up 51']);
-  await until('all are told', () => notifier.warnings().length === 0);
-  expect(await lines(`${directory}/told`)).toHaveLength(101);
+  await until('all events are delivered', () => notifier.warnings().length === 0);
+  expect(await lines(`${directory}/received`)).toHaveLength(101);
 });
 
 test('a webhook is sent by POST and retried on server errors, and its path is hidden', async () => {

@@ -12,7 +12,7 @@ import { device, method, request } from '#test/fencing/support/world.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 
 export const FAILED: AttemptFailure = { kind: 'failed', device: 'ipmi2', reason: 'no answer' };
-export const POWERED_OFF: PowerOffResult = { kind: 'shot', agentMs: 30, shotMs: 20, readOff: false };
+export const POWERED_OFF: PowerOffResult = { kind: 'sent', agentMs: 30, shotMs: 20, readOff: false };
 export const PROVEN: Proof = {
   kind: 'proven',
   evidence: 'status read off twice',
@@ -108,7 +108,7 @@ export function stage(over: Partial<FenceRequest>) {
       report: (_, progress) => void reports.push(progress.type),
       reportFailure: (_, { context, wait }) =>
         void reports.push(`failed ${context.failure?.reason} round ${context.round} wait ${wait}`),
-      reportLettingIn: (_, { reading }) => void reports.push(`let in: ${reading}`),
+      reportLettingIn: (_, { reading }) => void reports.push(`admitted: ${reading}`),
       reportUnhelped: (_, { context, wait }) =>
         void reports.push(`unhelped ${context.failure?.reason} wait ${wait}`),
       reportSkipped: (_, why) => void reports.push(`skipped: ${why}`),

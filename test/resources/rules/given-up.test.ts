@@ -21,7 +21,7 @@ it('a stop begins when the timed-out start has finished, and fails while that st
     type: 'guest',
     async start({ cancel }) {
       calls.push('start');
-      cancel.addEventListener('abort', () => calls.push('told to end'));
+      cancel.addEventListener('abort', () => calls.push('abort requested'));
       await end;
       calls.push('start has ended');
       return { ok: true };
@@ -48,12 +48,12 @@ it('a stop begins when the timed-out start has finished, and fails while that st
     return result;
   }
   expect(reasonOf(await come(local.start(WEB)))).toContain('the agent timed out');
-  expect(calls).toEqual(['start', 'told to end']);
+  expect(calls).toEqual(['start', 'abort requested']);
   expect(reasonOf(await come(local.stop(WEB)))).toContain('an operation that timed out is still running');
   expect(local.localState(WEB)).toBe('may-run');
   const stopped = local.stop(WEB);
   let_();
   expect(await come(stopped)).toEqual({ ok: true });
-  expect(calls).toEqual(['start', 'told to end', 'start has ended', 'stop']);
+  expect(calls).toEqual(['start', 'abort requested', 'start has ended', 'stop']);
   await come(fixture.clearAll());
 });

@@ -75,7 +75,7 @@ export async function prepareCluster(
     nodes: options.nodes.map((name, index) => ({
       name,
       ips: addresses.ips.map((link) => link[index] ?? ''),
-      fence: { agent, port: name, folder: directory },
+      fence: { agent, port: name, directory },
     })),
   });
   writeFileSync(join(directory, 'cluster.xml'), xml);

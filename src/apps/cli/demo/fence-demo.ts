@@ -1,6 +1,6 @@
 /**
  * A fence agent for demo nodes (see power.ts) that implements the standard fence-agents protocol. It reads one
- * `key=value` per line from standard input: `action`, `port` (the node) and `folder` (the parent of the nodes'
+ * `key=value` per line from standard input: `action`, `port` (the node) and `directory` (the parent of the nodes'
  * directories). The exit code is 0 for success or on, 2 for off, and 1 for a failure.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ const METADATA = `<?xml version="1.0" ?>
 <parameters>
 <parameter name="action" required="1"><content type="string" default="reboot"/><shortdesc>Fencing action</shortdesc></parameter>
 <parameter name="port" required="1"><content type="string"/><shortdesc>Name of the node</shortdesc></parameter>
-<parameter name="folder" required="1"><content type="string"/><shortdesc>Directory with one subdirectory per node</shortdesc></parameter>
+<parameter name="directory" required="1"><content type="string"/><shortdesc>Directory with one subdirectory per node</shortdesc></parameter>
 </parameters>
 <actions>
 <action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
@@ -55,7 +55,7 @@ export async function act(
     return 0;
   }
   const node = needed(parameters, 'port');
-  const directory = join(needed(parameters, 'folder'), node);
+  const directory = join(needed(parameters, 'directory'), node);
   const power = join(directory, 'power');
   switch (action) {
     case 'status':
