@@ -16,17 +16,18 @@ const forever = () => new Promise(() => {});
 `;
 
 const RERUN = {
-  deadline: "test('a', late); test('b', () => {});",
+  deadline: "test('a', () => {}); describe('b', () => test('b', late)); test('c', () => expect(1).toBe(2));",
   'deadline-in-hook': "beforeAll(late); test('a', () => {});",
   'deadline-with-context': "test('a', () => late().catch((e) => { throw withContext('round 1', e); }));",
   'clean-audit': 'afterAll(registerAudit(() => [])); test("a", late);',
-  timeout: "test('a', forever, 1);",
+  timeout: "test('a', forever, 1); test('b', () => expect(1).toBe(2));",
 };
 const FINAL = {
   assertion: "test('a', () => expect(1).toBe(2));",
   'same-message':
     "test('a', () => { throw new Error('an event: not within 0 ms. Test timed out in 1ms'); });",
-  'another-test-failed': "test('a', late); test('b', () => expect(1).toBe(2));",
+  'another-test-failed': "test('a', () => expect(1).toBe(2)); test('b', late);",
+  'tolerated-deadline': "test('a', () => late().catch(() => {})); test('b', () => expect(1).toBe(2));",
   'teardown-failed': "afterEach(() => expect(1).toBe(2)); test('a', late);",
   'both-off': "test('a', () => late().catch((cause) => { throw new Error('both are off', { cause }); }));",
   finding: "afterAll(registerAudit(() => ['web ran twice'])); test('a', late);",
@@ -57,12 +58,12 @@ describe('a failed test file', () => {
   test('is rerun only if it missed deadlines and nothing else is wrong', () => {
     const rerun = readAgain(output).map(({ file }) => file.replace('.test.js', ''));
     expect(rerun.toSorted()).toEqual(Object.keys(RERUN).toSorted());
-    expect(readAgain(output)).toContainEqual({ file: 'deadline.test.js', passed: 1, failed: 1 });
+    expect(readAgain(output)).toContainEqual({ file: 'deadline.test.js', passed: 1, failed: 1, skipped: 1 });
   });
 
   test('is reported with the finding that prevents its rerun, before the final count', () => {
     expect(output).toContain('finding.test.js is not rerun: web ran twice\n');
-    expect(output).toMatch(/\n1 passed, 16 failed, 1 skipped\n$/);
+    expect(output).toMatch(/\n2 passed, 17 failed, 3 skipped\n$/);
   });
 });
 

@@ -1,6 +1,7 @@
 /**
  * Decides which test files `npm test` reruns alone. Several real clusters on two CPUs occasionally miss a deadline, so a file is
  * rerun if missed deadlines are its only failures and its audits found nothing (deadline.ts). Every other failure is final.
+ * The tests after a missed deadline are skipped (each-file.ts), so only a rerun of the whole file can make it pass.
  */
 import type { TestModule } from 'vitest/node';
 import { DEADLINE_ERROR } from './deadline.ts';
@@ -17,9 +18,10 @@ export interface Again {
   readonly file: string;
   readonly passed: number;
   readonly failed: number;
+  readonly skipped: number;
 }
 
-const LINE = /^again: (\S+) (\d+) passed, (\d+) failed$/gm;
+const LINE = /^again: (\S+) (\d+) passed, (\d+) failed, (\d+) skipped$/gm;
 
 /** The reporter's lines for a file: a request to run.ts for a rerun, or the findings that prevent one. */
 export function againLines(module: TestModule): readonly string[] {
@@ -32,13 +34,15 @@ export function againLines(module: TestModule): readonly string[] {
   if (findings === undefined || count('pending') > 0) return [];
   const file = module.relativeModuleId;
   if (findings.length > 0) return findings.map((finding) => `${file} is not rerun: ${finding}`);
-  return [`again: ${file} ${count('passed')} passed, ${count('failed') + hooks.length} failed`];
+  const failed = count('failed') + hooks.length;
+  return [`again: ${file} ${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`];
 }
 
 export function readAgain(output: string): readonly Again[] {
-  return [...output.matchAll(LINE)].map(([, file = '', passed, failed]) => ({
+  return [...output.matchAll(LINE)].map(([, file = '', passed, failed, skipped]) => ({
     file,
     passed: Number(passed),
     failed: Number(failed),
+    skipped: Number(skipped),
   }));
 }

@@ -4,6 +4,7 @@
  * A test that misses a deadline never reaches its safety assertions, and a safety violation often is the reason for the missed
  * deadline. Fixtures therefore register audits, which inspect the evidence before it is removed. Any finding prevents the rerun.
  */
+import type { RunnerTask } from 'vitest';
 
 /** Vitest serializes errors for its reporters. The name survives that; the class does not. */
 export const DEADLINE_ERROR = 'DeadlineError';
@@ -26,6 +27,12 @@ export function missedDeadline(error: Error): Error {
 export function withContext(message: string, cause: unknown): Error {
   const error = new Error(message, { cause });
   return cause instanceof Error && cause.name === DEADLINE_ERROR ? missedDeadline(error) : error;
+}
+
+/** Whether a test of this file or suite has failed because of a missed deadline. */
+export function hasMissedDeadline(task: RunnerTask): boolean {
+  if (task.type === 'suite') return task.tasks.some(hasMissedDeadline);
+  return task.result?.errors?.some(({ name }) => name === DEADLINE_ERROR) === true;
 }
 
 /** Returns the function that the fixture must call before its teardown. It runs the audit if a deadline was missed, and never rejects. */

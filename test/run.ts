@@ -152,7 +152,7 @@ const MOST_AGAIN = 8;
 
 /** Reruns each file that only missed deadlines, alone. In the result, `again` lists the files that were rerun. */
 async function rerun(first: Counts): Promise<Counts> {
-  let { passed, failed, failures } = first;
+  let { passed, failed, skipped, failures } = first;
   if (first.again.length > MOST_AGAIN) return { ...first, again: [] };
   for (const { file, ...before } of first.again) {
     console.log(`\n${file} missed a deadline (see above); rerunning it alone`);
@@ -160,9 +160,10 @@ async function rerun(first: Counts): Promise<Counts> {
     console.log(`${file} alone: ${alone.passed} passed, ${alone.failed} failed\n`);
     passed += alone.passed - before.passed;
     failed += alone.failed - before.failed;
+    skipped += alone.skipped - before.skipped;
     failures = [...failures.filter((line) => !line.includes(file)), ...alone.failures];
   }
-  return { ...first, passed, failed, failures };
+  return { ...first, passed, failed, skipped, failures };
 }
 
 const [suite, ...args] = process.argv.slice(2);
