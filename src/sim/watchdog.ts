@@ -1,6 +1,7 @@
 /**
  * The hardware watchdog of a simulated host. It keeps counting while the host or its daemon is stalled, and it outlives
- * the daemon. Only a magic close (writing V) or a power loss stops it.
+ * the daemon. Only a magic close (writing V) or a power loss stops it. As on Linux, opening the device feeds it, and so
+ * does any other close, including the one by which the kernel cleans up after a killed daemon.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { type Cancel, HostError, type Millis, type Watchdogs } from '#src/host/ports.ts';
@@ -54,6 +55,9 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
         holder = life;
         let open = true;
         feed(device, timeout);
+        life.onEnd(() => {
+          if (open && !life.abrupt) feed(device, timeout);
+        });
         return {
           identity: 'simulated watchdog',
           timeout,
@@ -68,6 +72,7 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
             open = false;
             holder = undefined;
             if (disarm) stop();
+            else feed(device, timeout);
           },
         };
       },

@@ -98,12 +98,26 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/watchdog-controller.ts',
-        find: 'if (note === undefined || note.heard || !settings.strict) pendingOpen = open(settings);',
-        replace: 'pendingOpen = open(settings);',
+        find: 'if (!isDeferred) pendingOpen = open(settings, true);',
+        replace: 'pendingOpen = open(settings, true);',
       },
     ],
     seeds: 20,
     scenario: 'watchdog-killed-again-and-again',
+  },
+  {
+    name: 'opened-once-without-a-majority',
+    what: 'One new daemon opens the watchdog without a majority, although the exit of its predecessor has fed it.',
+    rules: ['S1', 'S2'],
+    patches: [
+      {
+        file: 'cluster/quorum/watchdog-controller.ts',
+        find: '!(note.heard && deps.config().quorum.twoNode)',
+        replace: '!note.heard',
+      },
+    ],
+    seeds: 0,
+    scenario: 'watchdog-killed-just-before-it-expires',
   },
   {
     name: 'any-boot-is-answered',

@@ -3,9 +3,8 @@
  *
  * Such a node feeds its watchdog only while a majority has acknowledged (echoed) one of its heartbeats that is less
  * than `patience` old (watchdog-policy.ts). If no member of a majority has acknowledged a heartbeat for `patience` plus
- * twice the watchdog timeout, the node has been reset or was running nothing. The timeout is doubled because a
- * restarted daemon may open the watchdog once without a majority, and opening it also feeds it
- * (watchdog-controller.ts).
+ * twice the watchdog timeout, the node has been reset or was running nothing. The timeout is doubled because the
+ * kernel feeds the watchdog once more if the daemon exits or is killed before the reset (watchdog-controller.ts).
  *
  * All members are asked concurrently how long ago they last acknowledged a heartbeat, and the duration of the query is
  * subtracted from their replies. The smallest result is a period in which no member acknowledged any.

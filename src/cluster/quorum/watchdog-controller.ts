@@ -10,8 +10,10 @@
  * | starving | not fed; the node is reset at the time in status   | healthy again -> fed; feeding fails -> shut  |
  * | released | the daemon is exiting, or the node has left        |                                              |
  *
- * Opening the device feeds it, so a daemon in a restart loop could keep its node alive. Without a majority the watchdog
- * is therefore opened only once, which is recorded in a note for the next daemon (watchdog-note.ts).
+ * The kernel also feeds the watchdog when the device is opened, and when it is closed, for example because the daemon is
+ * killed. Other nodes allow for one such close (self-fence-timeout.ts), so a new daemon opens the device only while
+ * feeding is allowed. In a two-node cluster no peer relies on the timeout, and the device may be opened once without
+ * quorum, which is recorded in a note for the next daemon (watchdog-note.ts).
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
@@ -38,7 +40,7 @@ import {
 } from '#src/host/ports.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
-import { isFresh, judgeFeeding } from './watchdog-policy.ts';
+import { type Feeding, isFresh, judgeFeeding } from './watchdog-policy.ts';
 
 export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   readonly self: NodeId;
@@ -114,6 +116,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
+  /** Whether the previous daemon's watchdog is running, and this daemon has not been allowed to open it yet. */
+  let isDeferred = false;
   let fedAt: Millis = 0;
   /** Whether the last watchdog that was open belongs to the BMC. */
   let isBmc = false;
@@ -137,7 +141,12 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     return isTakenOver || !deps.joining() ? deps.owns() : false;
   }
 
-  async function open(current: Settings): Promise<void> {
+  function judge({ patience, strict }: Settings): Feeding {
+    const [now, supportedAt] = [clock.now(), deps.supportedAt()];
+    return judgeFeeding({ now, patience, strict, supportedAt, owns: owns(), mustStop: deps.mustStop() });
+  }
+
+  async function open(current: Settings, isUnconditional = false): Promise<void> {
     opening = true;
     const isRunning = note !== undefined;
     openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : REOPEN_MS);
@@ -145,10 +154,13 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const noted = await notes.write(next);
     try {
       if (!noted) throw new Error('cannot write to the run directory');
+      // Writing the note may have taken a long time.
+      if (isRunning && !isUnconditional && !judge(current).feed) return;
       const opened = await deps.watchdogs.open(current.device, current.timeout, isRunning);
       if (state === 'released') return opened.close(false);
       note = next;
       watchdog = opened;
+      isDeferred = false;
       settings = { ...current, timeout: opened.timeout };
       fedAt = clock.now();
       isBmc = opened.isBmc;
@@ -171,6 +183,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
 
   function failed(text: string): void {
     watchdog = undefined;
+    isDeferred = false;
     state = 'shut';
     if (text !== why) emit({ name: 'watchdog.failed', message: text });
     why = text;
@@ -182,14 +195,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const now = clock.now();
     const supportedAt = deps.supportedAt();
     const { patience, strict } = settings;
-    const verdict = judgeFeeding({
-      now,
-      patience,
-      strict,
-      supportedAt,
-      owns: owns(),
-      mustStop: deps.mustStop(),
-    });
+    const verdict = judge(settings);
     if (!verdict.feed) deps.refused();
     if (watchdog === undefined) {
       if (!verdict.feed) why = verdict.why;
@@ -247,7 +253,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
 
   /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
   function terms(): WatchdogTerms | undefined {
-    if (settings === undefined || state === 'released') return undefined;
+    // The previous daemon's terms apply until this one has opened the device.
+    if (settings === undefined || state === 'released' || isDeferred) return undefined;
     const { patience, strict, guardsDisks } = settings;
     const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
     return {
@@ -287,8 +294,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         ...stricter(configuredTerms(deps.config(), deps.self), note),
       };
       state = 'shut';
-      why = 'it has already been opened once without a majority, and cannot be reopened until there is one';
-      if (note === undefined || note.heard || !settings.strict) pendingOpen = open(settings);
+      isDeferred = note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
+      if (!isDeferred) pendingOpen = open(settings, true);
       await pendingOpen;
       tick();
     },
@@ -312,6 +319,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       timer();
       // A watchdog that is still being opened would otherwise be left armed and unfed.
       await pendingOpen;
+      if (isDeferred && settings !== undefined && !deps.owns()) await open(settings, true);
       publisher.stop();
       if (watchdog === undefined) return;
       if (deps.owns()) return starve('this node has left the cluster, but resources are still active on it');
@@ -338,7 +346,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     warnings() {
       const wanted = deps.config().watchdog;
       const found: Condition[] = [];
-      if (state === 'shut') found.push(condition('watchdog.not-armed', { cause: why }));
+      if (state === 'shut' && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
       if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
       if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
         found.push(

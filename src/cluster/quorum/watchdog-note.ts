@@ -8,8 +8,8 @@ export interface WatchdogNote
   extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
   readonly device: string;
   /**
-   * Whether a majority has acknowledged this node's heartbeats since the watchdog was last opened. If so, it may be
-   * opened once more without a majority.
+   * Whether a majority has acknowledged this node's heartbeats since the watchdog was last opened. If so, a node of
+   * a two-node cluster may open it once more without quorum.
    */
   readonly heard: boolean;
 }

@@ -78,6 +78,64 @@ test.each([
   controller.stop();
 });
 
+/** A restarted daemon in a three-node cluster. Its node runs a service, and no majority has acknowledged it yet. */
+async function restarted(write = async (): Promise<boolean> => true) {
+  const clock = manualClock();
+  const node = { owns: true, supportedAt: undefined as number | undefined };
+  const calls: string[] = [];
+  const reported: string[] = [];
+  const terms = { boot: 'b', timeout: 10_000, patience: 5_000, strict: true };
+  const close = (disarm: boolean): void => void calls.push(disarm ? 'disarm' : 'close');
+  const controller = controllerWith({
+    clock,
+    config: () => clusterConfig({ nodes: 3, services: [] }),
+    notes: {
+      read: async () => ({ ...terms, device: '/dev/watchdog0', heard: true }),
+      write,
+      forget: async () => {},
+    },
+    watchdogs: {
+      async open() {
+        calls.push('open');
+        return { ...FACTS, feed: () => {}, close };
+      },
+    },
+    owns: () => node.owns,
+    supportedAt: () => node.supportedAt,
+    epoch: () => ({ number: 1, coordinator: 1 }) as never,
+    sendReport: async ({ reason = '' }) => reported.push(reason) > 0,
+  });
+  await controller.begin();
+  return { clock, node, calls, reported, controller };
+}
+
+test('a restarted daemon waits for a majority before it opens the watchdog, and never reports it as not armed', async () => {
+  const { clock, node, calls, reported, controller } = await restarted();
+  controller.follow();
+  await turn(clock.advance(2_000));
+  expect(calls).toEqual([]);
+  node.supportedAt = clock.now();
+  await turn(clock.advance(2_000));
+  expect(calls).toEqual(['open']);
+  expect(new Set(reported.map((text) => JSON.parse(text).armed))).toEqual(new Set([true]));
+});
+
+test('the watchdog is not opened if the acknowledgment expires while the note is being written', async () => {
+  const written = Promise.withResolvers<boolean>();
+  const { clock, node, calls } = await restarted(() => written.promise);
+  node.supportedAt = clock.now();
+  await turn(clock.advance(6_000));
+  await turn(written.resolve(true));
+  expect(calls).toEqual([]);
+});
+
+test("a restarted daemon that leaves without a majority stops its predecessor's watchdog", async () => {
+  const { node, calls, controller } = await restarted();
+  node.owns = false;
+  await controller.left();
+  expect(calls).toEqual(['open', 'disarm']);
+});
+
 /** A BMC watchdog that only one process may open, and that rejects feeding while `isDeaf`. */
 async function withBmc() {
   const clock = manualClock();
