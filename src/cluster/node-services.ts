@@ -11,6 +11,7 @@ import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
+import { establishedState } from '#src/resources/rules/service-record.ts';
 
 export function createNodeServices(
   { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
@@ -43,13 +44,15 @@ export function createNodeServices(
       (membership().agreement.activeView?.members ?? []).every(
         ({ id }) => id === self.id || hasAbility(membership().peer(id), 'controls-guests'),
       ),
-    runsOn(service) {
-      const { owner = 0, state, after } = serviceEntry(ledger(), service) ?? {};
+    runsElsewhere(service) {
+      const { owner = 0 } = serviceEntry(ledger(), service) ?? {};
       // Without a view, the stored ledger's information about other nodes may be outdated.
-      if (owner !== self.id)
-        return owner !== 0 && membership().agreement.activeView !== undefined ? 'another-node' : undefined;
+      return owner !== 0 && owner !== self.id && membership().agreement.activeView !== undefined;
+    },
+    recordedHere(service) {
+      const entry = serviceEntry(ledger(), service);
       const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === incarnation.boot;
-      return isSameBoot && state === 'started' && after === undefined ? 'this-node' : undefined;
+      return isSameBoot && entry?.owner === self.id ? establishedState(entry) : undefined;
     },
     ...hooks,
   });

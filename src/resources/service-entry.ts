@@ -51,6 +51,8 @@ export interface ServiceEntry {
   readonly partial?: readonly ServicePart[] | undefined;
   /** Nodes whose copy Picket has paused in the `error` that began at `since`. Read it with `pausedOn`. */
   readonly paused?: { readonly since: Millis; readonly nodes: readonly number[] } | undefined;
+  /** The state that preceded the `checking` that began at `since`. Read it with `establishedState`. */
+  readonly checked?: { readonly since: Millis; readonly from: 'starting' | 'started' } | undefined;
   /** Why the service was started on its current owner, `choice.node`. Older versions do not write it. */
   readonly choice?: Choice | undefined;
   /** Why the service was stopped on its last node. It is set only without an owner, when `why` describes the stop. */

@@ -58,7 +58,7 @@ export const REPORTS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'probe-fails-after-a-restart',
+    scenario: 'probe-fails-after-an-interrupted-start',
   },
   {
     name: 'orphans-ignored',

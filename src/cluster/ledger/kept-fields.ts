@@ -27,6 +27,7 @@ const SERVICE: Fields<ServiceEntry> = {
   unsteady: true,
   partial: true,
   paused: true,
+  checked: true,
   choice: true,
   stoppedFor: true,
   cause: true,

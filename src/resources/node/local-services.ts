@@ -80,7 +80,15 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       (order) => journal.done(order.id, undefined),
     );
     const subtrees = createSubtreeState();
-    const fresh: Local = { id, orders, phase: INITIAL, frozen: false, active: undefined, subtrees };
+    const fresh: Local = {
+      id,
+      orders,
+      phase: INITIAL,
+      frozen: false,
+      assumed: false,
+      active: undefined,
+      subtrees,
+    };
     locals.set(id, fresh);
     return fresh;
   }
@@ -188,7 +196,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       service.active ??= configured.get(id);
       step(service, 'found-running');
       performer.recovery.adopt(service, partial);
-      if (!closed) performer.monitor(service, 'interval');
+      if (!closed) performer.monitor(service, service.assumed ? 'now' : 'interval');
+      service.assumed = false;
     },
     parts: (id) => {
       const known = locals.get(id);

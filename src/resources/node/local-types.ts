@@ -11,7 +11,7 @@ import type {
 import type { Condition } from '#src/conditions/types.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Host, Log, Millis } from '#src/host/ports.ts';
-import type { LocalState, ServicePart } from '#src/resources/service-entry.ts';
+import type { LocalState, ServicePart, ServiceState } from '#src/resources/service-entry.ts';
 
 export interface Degraded {
   readonly service: string;
@@ -211,8 +211,10 @@ export interface LocalDeps {
   /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
-  /** Where the service runs according to the ledger: on this node in this boot, on another node, or nowhere. */
-  readonly runsOn?: (service: string) => 'this-node' | 'another-node' | undefined;
+  /** Whether the ledger assigns the service to another node. Defaults to false. */
+  readonly runsElsewhere?: (service: string) => boolean;
+  /** The state of the service in the ledger, if it belongs to this node in this boot. See `establishedState`. */
+  readonly recordedHere?: (service: string) => ServiceState | undefined;
   /** Returns the reason why no prerequisite may be brought up now. By default there is none. */
   readonly forbidsPrerequisites?: () => string | undefined;
   /** Called when the obstacles to running a service on this node change. See LocalServices.prerequisites. */

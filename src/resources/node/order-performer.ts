@@ -3,6 +3,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { errorMessage, type ProcessId } from '#src/host/ports.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
+import type { ServiceState } from '#src/resources/service-entry.ts';
 import { createChanger, isTouched } from './config-change.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { advance, INITIAL, type LocalPhase, type LocalStep } from './local-machine.ts';
@@ -23,6 +24,8 @@ export interface Local {
   readonly orders: OrderQueue;
   phase: LocalPhase;
   frozen: boolean;
+  /** See TreeProbe.assumed. Applies to the last probe. */
+  assumed: boolean;
   /** The configuration with which the service was started or found; undefined if it is stopped. */
   active: ServiceConfig | undefined;
   /** The state of the service's independent resources. */
@@ -51,6 +54,15 @@ export interface Performer {
 
 export function step(service: Local, type: LocalStep['type']): void {
   service.phase = advance(service.phase, type);
+}
+
+/**
+ * Whether the service was last known to be running here, so that only evidence may change that. After a daemon restart,
+ * the ledger is the only source. A start that was interrupted, a failure or a migration leaves no such knowledge.
+ */
+function isExpected(phase: LocalPhase, recorded: ServiceState | undefined): boolean {
+  if (phase === 'running') return recorded === 'started' || recorded === 'starting';
+  return phase === INITIAL && recorded === 'started';
 }
 
 export function createPerformer(deps: PerformerDeps): Performer {
@@ -335,8 +347,11 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const leftFor = order.progressed?.target;
     // An unmanaged service is not monitored, so the state reported here would never be corrected.
     const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
-    const options = { begun, probe, unseen, cancel: order.cancel.signal, down, leftFor };
-    const { found, ...result } = await probeTree(trees, config, options);
+    const recorded = deps.local.recordedHere?.(service.id);
+    const expected = isExpected(service.phase, recorded);
+    const options = { begun, probe, unseen, expected, cancel: order.cancel.signal, down, leftFor };
+    const { found, assumed, ...result } = await probeTree(trees, config, options);
+    service.assumed = assumed === true;
     // A service that was removed from cluster.xml keeps `active`, which is needed to stop it.
     const isGone = result.state === 'stopped' && service.phase !== 'awaited';
     service.active = isGone && configured(service.id) !== undefined ? undefined : config;
@@ -348,7 +363,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // A unit that Picket did not start may have opened its files before the storage was mounted. It is therefore
     // reported as `may-run`, so that it is stopped instead of adopted. The exception is a second copy of a service
     // that runs elsewhere, which an operator has to resolve.
-    const isForeign = result.state === 'running' && !begun && deps.local.runsOn?.(service.id) === undefined;
+    const isRecorded = recorded === 'started' || deps.local.runsElsewhere?.(service.id) === true;
+    const isForeign = result.state === 'running' && !begun && !isRecorded;
     return isForeign && runner.unitsOf(startOrder(config)).length > 0
       ? { state: 'may-run', reason: 'started outside Picket' }
       : result;

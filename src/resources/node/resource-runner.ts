@@ -38,6 +38,8 @@ export interface ProbeKind {
   readonly probe: boolean;
   readonly periodic?: boolean;
   readonly unseen?: boolean;
+  /** The service was last known to be running on this node. */
+  readonly expected?: boolean;
   readonly passive?: boolean;
   readonly leftFor?: MigrationTarget | undefined;
 }

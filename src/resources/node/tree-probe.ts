@@ -17,11 +17,16 @@ export interface ProbeOptions extends ProbeKind {
 export interface TreeProbe extends ProbeResult {
   /** Independent resources that are not running although the rest of the service is. */
   readonly found: readonly string[];
+  /** With `running`: the state of a resource is unknown, and the monitors must determine it. */
+  readonly assumed?: true;
 }
 
 /**
  * Probes every resource without changing it. `stopped` means that no resource runs. `running` means that at least one
  * runs, including all that are not independent. `found` lists the independent resources that are not running.
+ *
+ * An unknown state is not evidence of a failure, so a service that is `expected` here stays `running`. That is safe
+ * because the node keeps the service. Only `stopped` would allow a start elsewhere.
  */
 export async function probeTree(
   deps: TreeDeps,
@@ -44,12 +49,18 @@ export async function probeTree(
   const judged = results.filter(({ place }) => !isIn(down, place));
   const found = nearestRoots(judged.filter((probed) => !runs(probed)));
   const rest = judged.filter(({ place }) => !isIn(found, place));
-  if (rest.length > 0 && rest.every(runs)) {
+  const assumed = options.expected === true && judged.some(isUnknown);
+  if (assumed ? rest.every((one) => runs(one) || isUnknown(one)) : rest.length > 0 && rest.every(runs)) {
     // A nested subtree is recovered together with the enclosing one.
     const outer = judged
       .map(({ place }) => place)
       .filter(({ name, roots }) => found.has(name) && !isIn(found, { roots: roots.slice(1) }));
-    return { state: 'running', reason: '', found: outer.map(({ name }) => name) };
+    return {
+      state: 'running',
+      reason: '',
+      found: outer.map(({ name }) => name),
+      ...(assumed && { assumed }),
+    };
   }
   const descriptions = results.map(
     ({ place, result }) => `${place.name} ${result.status}${result.reason && ` (${result.reason})`}`,
@@ -74,6 +85,10 @@ interface Probed {
 
 function runs({ result }: Probed): boolean {
   return result.status === 'running' || result.status === 'degraded';
+}
+
+function isUnknown({ result }: Probed): boolean {
+  return result.status === 'unknown';
 }
 
 function isIn(roots: ReadonlySet<string>, { roots: around }: Pick<Place, 'roots'>): boolean {

@@ -51,6 +51,17 @@ const foundOutside = [
   { guard: 'unownedUnclear', target: 'checking', actions: [set(update.foundUnclear), order('probe')] },
 ] as const;
 
+/** The owner is busy or has not finished its own probe. Its answer depends on `from` (see order-performer.ts). */
+const recheck = (from: 'starting' | 'started') =>
+  ({
+    guard: 'ownerUnclear',
+    target: 'checking',
+    actions: [
+      set(({ after }, { by }) => (after === undefined ? { checked: { since: by.now, from } } : {})),
+      order('probe'),
+    ],
+  }) as const;
+
 /** One node of the migration no longer runs anything, so the requested stop continues on the other. */
 const oneIsLeft = { guard: 'ofPair', actions: [set(update.oneLeft), order('stop')] } as const;
 
@@ -155,7 +166,7 @@ export const serviceMachine = serviceSetup.createMachine({
         reported: [
           ...released,
           { guard: 'ownerRuns', target: 'started', actions: [set(update.foundRunning)] },
-          { guard: 'ownerUnclear', target: 'checking', actions: [order('probe')] },
+          recheck('starting'),
         ],
         withdraw: makeWay,
         stop: stopNow,
@@ -171,7 +182,7 @@ export const serviceMachine = serviceSetup.createMachine({
         },
         parts: { guard: 'ofOwner', actions: [set(update.partsReported)] },
         'owner-fenced': [...released],
-        reported: [...released, { guard: 'ownerUnclear', target: 'checking', actions: [order('probe')] }],
+        reported: [...released, recheck('started')],
         withdraw: makeWay,
         stop: stopNow,
         disable: stopNow,
@@ -349,9 +360,10 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
   const parts = runs && partial !== undefined ? { partial } : {};
   const series = unsteady === undefined ? {} : { unsteady };
-  const { paused, choice, stoppedFor, cause, frozenBy, told, evacuation } = context;
+  const { paused, checked, choice, stoppedFor, cause, frozenBy, told, evacuation } = context;
   const origin = {
     ...(paused !== undefined && state === 'error' && { paused }),
+    ...(checked !== undefined && state === 'checking' && { checked }),
     ...(choice !== undefined && choice.node === owner && { choice }),
     ...(stoppedFor !== undefined && owner === 0 && { stoppedFor }),
     ...(cause !== undefined && (owner === 0 || after !== undefined) && { cause }),

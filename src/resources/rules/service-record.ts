@@ -3,7 +3,7 @@ import { legacy } from '#src/conditions/legacy.ts';
 import type { Cause } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 
 /** The fields of an entry without an owner or a history. */
 export const UNTOUCHED: Omit<ServiceEntry, 'state' | 'since' | 'why'> = {
@@ -65,6 +65,15 @@ const NOWHERE: readonly number[] = [];
  */
 export function pausedOn({ paused, since }: Pick<ServiceEntry, 'paused' | 'since'>): readonly number[] {
   return paused?.since === since ? paused.nodes : NOWHERE;
+}
+
+/**
+ * Returns the state of the service, disregarding a check that only a new view has caused. As with `paused`, an older
+ * coordinator may keep `checked` too long. Undefined while an action is pending, because the state is then provisional.
+ */
+export function establishedState({ state, since, checked, after }: ServiceEntry): ServiceState | undefined {
+  if (after !== undefined) return undefined;
+  return state === 'checking' && checked?.since === since ? checked.from : state;
 }
 
 /**
