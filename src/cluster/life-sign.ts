@@ -22,6 +22,8 @@ export interface LifeSign {
   start(): Promise<void>;
   /** Time in ms since the previous daemon's last timestamp; undefined if this daemon may not rely on it. */
   since(): Millis | undefined;
+  /** Time in ms since this daemon or its predecessor was last in a view that may act; Infinity if unknown. */
+  idleFor(): Millis;
   /** Must be called when the view has changed, so that a view that may act is recorded immediately. */
   follow(): void;
   stop(): void;
@@ -40,6 +42,8 @@ const MAX_LINES = 1_000;
 export function createLifeSign({ files, path, boot, mayAct, silence, clock }: LifeSignDeps): LifeSign {
   /** The previous daemon's last timestamp, in monotonic ms. */
   let lastSign: Millis | undefined;
+  /** This daemon's last timestamp, in monotonic ms. */
+  let ownSign: Millis | undefined;
   let lines = 0;
   let timer: Cancel = () => {};
   let stopped = false;
@@ -58,6 +62,7 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
   async function sign(): Promise<void> {
     acted = mayAct();
     if (!acted) return;
+    ownSign = clock.now();
     if (lines === 0) await files.remove(path);
     lines = (lines + 1) % MAX_LINES;
     await files.append(path, new TextEncoder().encode(`${boot} ${clock.wall()}\n`), { sync: false });
@@ -82,6 +87,7 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
       if (started && !stopped && !acted && mayAct()) void sign().catch(() => undefined);
     },
     since: () => (lastSign === undefined ? undefined : clock.now() - lastSign),
+    idleFor: () => clock.now() - (ownSign ?? lastSign ?? -Infinity),
     stop() {
       stopped = true;
       timer();

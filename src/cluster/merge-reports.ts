@@ -30,6 +30,7 @@ export function mergeReports(input: MergeInput, parts: NodeParts): Merged {
     nodeName,
     whyFenced: operators.whyWished,
     held: (id) => membership.held(id) !== undefined,
+    idleFor: parts.watches.lifeSign.idleFor(),
     heard: (id) => heardAs(membership.peer(id)),
     silence: (id) => silenceOf(membership.peer(id), config),
     missing: (id) =>

@@ -93,7 +93,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly liveness: LivenessChecks['of'];
   /** The known power state of nodes that send no heartbeats. */
   readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'>;
-  readonly lifeSign: Pick<LifeSign, 'since'>;
+  readonly lifeSign: Pick<LifeSign, 'since' | 'idleFor'>;
   /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
 }
@@ -280,7 +280,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     boot: deps.boot,
     clock,
     mayAct() {
-      // With a witness, the next daemon needs the timestamps only if there is also a watchdog.
+      // With a witness, the timestamps are needed only if there is also a watchdog.
       const { quorum, watchdog } = config();
       const isRead = quorum.twoNode || (quorum.witness !== undefined && watchdog !== undefined);
       return isRead && epoch() !== undefined && deps.quorate();

@@ -92,6 +92,20 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'watchdog-minority-is-reset',
   },
   {
+    name: 'proofs-outlast-the-vote',
+    what: "A node that regains the witness's vote trusts its old proofs, although its peer may have had the vote.",
+    rules: ['S1', 'S2', 'S7'],
+    patches: [
+      {
+        file: 'cluster/ledger/merge-view.ts',
+        find: 'if (mayFence && idleFor < 2 * config.heartbeat.deadtime) return false;',
+        replace: 'if (mayFence || idleFor >= 0) return false;',
+      },
+    ],
+    seeds: 0,
+    scenario: 'witness-vote-returns-after-a-departure',
+  },
+  {
     name: 'opened-again-and-again',
     what: 'Every new daemon opens the watchdog, and thereby feeds it, even without a majority.',
     rules: ['S1', 'S2'],

@@ -111,6 +111,8 @@ function nodeEvents(
   nodeName: (id: NodeId) => string,
 ): readonly EventFields[] {
   if (old?.standing === standing) return [];
+  // A missing node also becomes a member when a view without quorum voids the proof that it is down.
+  if (standing === 'member' && why !== 'joined') return [];
   const node = nodeName(id);
   const name = standing === 'member' ? 'node.joined' : (`node.${standing}` as const);
   const failover = standing === 'lost' || standing === 'fenced' ? failoverOf(id, after) : undefined;

@@ -41,7 +41,7 @@ import {
 } from './records.ts';
 import { withRetired } from './retired.ts';
 import { votesOf } from './votes.ts';
-import { watchdogKey } from './watchdog-terms.ts';
+import { fencesItself, watchdogKey } from './watchdog-terms.ts';
 
 /** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
@@ -68,10 +68,22 @@ export interface MergeContext {
   readonly silence?: (id: NodeId) => FenceRecord['silence'];
   /** Whether the node's daemon is restarting. The node is then not fenced, and its services do not start elsewhere. */
   readonly held: (id: NodeId) => boolean;
+  /** See LifeSign.idleFor. */
+  readonly idleFor: Millis;
+}
+
+interface Merge extends MergeInput {
+  /** Why old proofs about missing nodes are void, although this is not the first view after a start. */
+  readonly whyVoid: string | undefined;
 }
 
 export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
-  const input = { ...proposal, startUp: proposal.startUp || mayHaveForgotten(proposal, given.config) };
+  const isReplaced = !proposal.startUp && mayHaveBeenReplaced(proposal, given);
+  const input: Merge = {
+    ...proposal,
+    startUp: proposal.startUp || isReplaced || mayHaveForgotten(proposal, given.config),
+    whyVoid: isReplaced ? "it may have had the witness's vote and started services" : undefined,
+  };
   const nodes = given.config.nodes.map(({ id }) => id);
   const base = withHighestConfig(mergeWithDirectives(input, nodes), input.acceptances);
   const config = withRetired(given.config, base);
@@ -86,7 +98,7 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   for (const [key, record] of fences(input, context, base)) changes.set(key, record);
   for (const service of context.config.services) {
     const known = serviceEntry(base, service.id);
-    const entry = withoutReturn(known ?? newEntry(service, context.now), input, base);
+    const entry = withoutReturn(known ?? newEntry(service, context.now), input, config, base);
     const next = applyReports(entry, service.id, input, context, base);
     if (next !== known) changes.set(service.id, next);
   }
@@ -125,6 +137,28 @@ function mayHaveForgotten({ acceptances }: MergeInput, config: ClusterConfig): b
   return !judgeQuorum({ ...votesOf(config), twoNode: false }, withLedger).quorate;
 }
 
+/**
+ * Whether the missing nodes may have continued with the witness's vote, unknown to all members. They would have fenced the
+ * members first, but a fence by timeout does not reset a node that runs nothing. Old proofs are then void.
+ *
+ * Another view keeps the vote for two deadtimes, so there was none if the proposer had quorum more recently. A view without
+ * quorum voids the proofs immediately, because only its coordinator is certain to detect the lack of quorum.
+ */
+function mayHaveBeenReplaced(
+  { members, acceptances }: MergeInput,
+  { config, mayFence, idleFor }: MergeContext,
+): boolean {
+  if (mayFence && idleFor < 2 * config.heartbeat.deadtime) return false;
+  const present = members.map(({ id }) => id);
+  const missing = config.nodes.flatMap(({ id }) => (present.includes(id) ? [] : id));
+  const isContested = [present, missing].every((side) => judgeQuorum(votesOf(config), side, true).quorate);
+  const hasProof = acceptances.some(({ ledger }) =>
+    missing.some((id) => ['left', 'fenced'].includes(nodeRecord(ledger, id).standing)),
+  );
+  if (config.quorum.witness === undefined || !isContested || !hasProof) return false;
+  return present.some((id) => fencesItself(config.nodes, id));
+}
+
 /** A member may be running a service that the merged ledger does not assign to it. This blocks starts elsewhere. */
 export interface Doubt {
   readonly service: string;
@@ -160,11 +194,7 @@ export function lostNodes(input: MergeInput, context: MergeContext, base: Ledger
   });
 }
 
-function nodeChanges(
-  input: MergeInput,
-  context: MergeContext,
-  base: Ledger,
-): ReadonlyMap<NodeId, NodeRecord> {
+function nodeChanges(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<NodeId, NodeRecord> {
   const changes = new Map<NodeId, NodeRecord>();
   const since = context.now;
   for (const { id, incarnation } of input.members) {
@@ -217,27 +247,27 @@ function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledg
   return nodeRecord(base, id).standing === 'lost' || input.startUp || !context.held(id);
 }
 
-function whyLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): string {
+function whyLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string {
   const before = nodeRecord(base, id);
   if (before.standing === 'lost') return before.why;
   return knownCause(id, input, context, base) ?? STOPPED_RESPONDING;
 }
 
 /** Whether the node was lost only because its heartbeats stopped. A fence continued under a new ID inherits this. */
-function isLostToSilence(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): boolean {
+function isLostToSilence(id: NodeId, input: Merge, context: MergeContext, base: Ledger): boolean {
   const last = nodeRecord(base, id).standing === 'lost' ? lastFenceOf(base, id)?.record : undefined;
   return last === undefined ? knownCause(id, input, context, base) === undefined : isSilent(last);
 }
 
 function knownCause(
   id: NodeId,
-  { startUp }: MergeInput,
+  { startUp, whyVoid }: Merge,
   context: MergeContext,
   base: Ledger,
 ): string | undefined {
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
-  if (startUp) return 'missing when a node started without a view; it may be running services';
+  if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
   if (nodeRecord(base, id).standing === 'held') return 'its daemon did not restart in time';
   return context.missing?.(id);
 }
@@ -248,7 +278,7 @@ function latest(incarnations: readonly Member[]): Incarnation | undefined {
 }
 
 /** The fences that this view starts with. All members store them together with the loss itself. */
-function fences(input: MergeInput, context: MergeContext, base: Ledger): ReadonlyMap<string, FenceRecord> {
+function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<string, FenceRecord> {
   const { number, proposer } = input.epoch;
   const missing = context.mayFence ? lostNodes(input, context, base) : [];
   const lost = missing.filter((id) => isLost(id, input, context, base));
@@ -333,14 +363,20 @@ function comeback(member: Member, base: Ledger, nodeName: (id: NodeId) => string
 }
 
 /**
- * Cancels a pending restart in place if the service's node has rebooted. Such a restart does not wait for absent nodes
- * to be fenced, on the assumption that the service cannot be running there. After a reboot that may be false, because
- * another node may have fenced this one and taken over the service.
+ * Cancels a pending restart in place if the service's node may have been fenced. Such a restart does not wait for absent
+ * nodes to be fenced, on the assumption that they cannot have taken over the service. That may be false after a reboot, or
+ * if the node can be fenced by timeout, which needs no reboot.
  */
-function withoutReturn(entry: ServiceEntry, { members }: MergeInput, base: Ledger): ServiceEntry {
+function withoutReturn(
+  entry: ServiceEntry,
+  { members }: MergeInput,
+  { nodes }: ClusterConfig,
+  base: Ledger,
+): ServiceEntry {
   const node = returnsTo(entry);
   const now = members.find(({ id }) => id === node)?.incarnation.boot;
-  if (node === 0 || now === nodeRecord(base, node).incarnation?.boot) return entry;
+  const mayHaveTimedOut = members.length < nodes.length && fencesItself(nodes, node);
+  if (node === 0 || (now === nodeRecord(base, node).incarnation?.boot && !mayHaveTimedOut)) return entry;
   const { unsteady: _, ...rest } = entry;
   return rest;
 }

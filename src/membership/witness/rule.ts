@@ -5,8 +5,8 @@
  * the view that holds it, or if no member of that view has contacted the witness for a whole lease. It is not enough
  * that the new view lists those members, because they may be disconnected from its proposer and about to fence it.
  *
- * A node uses a granted vote for at most half a lease, so two partitions never count the vote simultaneously. Safety
- * does not depend on this, because lost nodes are fenced regardless.
+ * A node uses a granted vote for at most half a lease, so two partitions never count the vote simultaneously. A fence
+ * by timeout relies on this; a fence by a device does not.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';

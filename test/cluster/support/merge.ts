@@ -13,5 +13,6 @@ export function mergeContext(services: ClusterPlan['services'] = []): MergeConte
     whyFenced: () => undefined,
     heard: () => undefined,
     held: () => false,
+    idleFor: 0,
   };
 }
