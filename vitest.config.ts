@@ -34,7 +34,7 @@ const EXHAUSTIVE = [
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(bmc|duel|methods)|guest-guard|guests-(migration|torn-migration|source-dies|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
+  /(fencing-(bmc|duel|methods)|guest-guard|guests-(migration|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -47,10 +47,10 @@ class LongestFirst extends BaseSequencer {
 /** The modules in src hold no state that could leak between tests, so the test files share them. */
 const COMPUTING = { maxWorkers: '100%', isolate: false, sequence: { groupOrder: 0 } };
 
-/** Real daemons mostly wait. With more than three files on two CPUs, healthy nodes would appear dead. */
+/** Three files at a time saturate two CPUs, so that healthy nodes appear late or dead. These tests run after the others. */
 const REAL_TIME = {
   globalSetup: 'test/lab/install.ts',
-  maxWorkers: 3,
+  maxWorkers: 2,
   sequence: { groupOrder: 1 },
 };
 
@@ -80,7 +80,6 @@ export default defineConfig({
         exclude: LAB_ONLY_TESTS.map((name) => `test/integration/${name}.test.ts`),
         ...REAL_TIME,
       },
-      // These run at the lowest priority, next to the real clusters.
       { name: 'exhaustive', include: EXHAUSTIVE, ...COMPUTING, testTimeout: 1_800_000 },
     ].map((test) => ({ extends: true, test })),
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['text-summary', 'html'] },

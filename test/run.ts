@@ -138,13 +138,8 @@ async function runQuick(): Promise<Counts> {
   return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
 }
 
-/** The exhaustive tests do not depend on real time, so they use the CPU time that the others leave. */
-async function runIntegration(): Promise<Counts> {
-  const background = run(['nice', '-n', '19', 'vitest', 'run', '--project', 'exhaustive'], false);
-  const real = await vitest('--project', 'programs', '--project', 'clusters');
-  const result = await background;
-  print(result.output);
-  return sum([real, countsOf(result)]);
+function runIntegration(): Promise<Counts> {
+  return vitest('--project', 'exhaustive', '--project', 'programs', '--project', 'clusters');
 }
 
 /** A busy machine does not explain more missed deadlines than this. */

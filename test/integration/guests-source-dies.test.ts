@@ -4,12 +4,11 @@
  * 6.7 s after its source, must not be mistaken for the guest.
  */
 import { test } from 'vitest';
-import { thorough } from '#test/thorough.ts';
 import { back, MOVING, migrate, moment, other, settledOn, undisturbed } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
 const fixture = freshGuestHosts(MOVING);
-const MOMENTS = thorough ? 10 : 4;
+const MOMENTS = 10;
 
 test(`the source dies at ${MOMENTS} moments of a migration`, { timeout: 600_000 }, async () => {
   const { hosts } = fixture;

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { cutMigrationAt, MIGRATION_PHASES } from '#test/lab/migration-cut.ts';
 import { until } from '#test/lab/until.ts';
-import { thorough } from '#test/thorough.ts';
 import { migrate, other } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
@@ -32,25 +31,22 @@ async function onlyCopy(hosts: GuestHosts): Promise<string> {
 describe('a live migration', () => {
   const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
 
-  test.for(thorough ? MIGRATION_PHASES : (['finish-reply', 'confirm'] as const))(
-    'that is cut at %s leaves one copy, which was not restarted',
-    async (phase) => {
-      const { hosts } = fixture;
-      await hosts.guest('g1').ticks();
-      const cut = await cutMigrationAt(hosts.lab, phase);
-      await migrate(await hosts.control('n1'), 'n2');
-      expect(await cut.happened()).toBe(true);
-      const owner = await onlyCopy(hosts);
-      expect(owner).toBe(phase === 'confirm' ? 'n2' : 'n1');
-      expect(await hosts.boots('g1')).toBe(1);
-      await cut.heal();
-      // libvirt holds its migration job until the stalled connection has recovered.
-      const retry = async () =>
-        (await migrate(await hosts.control('n1'), other(owner))) === 'SUCCESS' || undefined;
-      await until('a migration over the healed network', retry, 90_000, undefined, 1_000);
-      expect(await onlyCopy(hosts)).toBe(other(owner));
-    },
-  );
+  test.for(MIGRATION_PHASES)('that is cut at %s leaves one copy, which was not restarted', async (phase) => {
+    const { hosts } = fixture;
+    await hosts.guest('g1').ticks();
+    const cut = await cutMigrationAt(hosts.lab, phase);
+    await migrate(await hosts.control('n1'), 'n2');
+    expect(await cut.happened()).toBe(true);
+    const owner = await onlyCopy(hosts);
+    expect(owner).toBe(phase === 'confirm' ? 'n2' : 'n1');
+    expect(await hosts.boots('g1')).toBe(1);
+    await cut.heal();
+    // libvirt holds its migration job until the stalled connection has recovered.
+    const retry = async () =>
+      (await migrate(await hosts.control('n1'), other(owner))) === 'SUCCESS' || undefined;
+    await until('a migration over the healed network', retry, 90_000, undefined, 1_000);
+    expect(await onlyCopy(hosts)).toBe(other(owner));
+  });
 
   test('never resumes the copy on the target if the source ran on and then died', async () => {
     const { hosts } = fixture;
@@ -104,7 +100,7 @@ describe('a post-copy migration', () => {
   };
   const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 32, attributes } });
 
-  test.for(thorough ? (['memory', 'finish-reply'] as const) : (['finish-reply'] as const))(
+  test.for(['memory', 'finish-reply'] as const)(
     'that is cut at %s never resumes the source',
     async (phase) => {
       const { hosts } = fixture;
