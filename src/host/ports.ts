@@ -285,10 +285,16 @@ export interface Watchdog {
   readonly isBmc: boolean;
   /** The watchdog cannot be stopped, so closing it leads to a reset. */
   readonly nowayout: boolean;
-  /** Feeds the watchdog synchronously. Throws HostError. */
-  feed(): void;
-  /** With `disarm`, stops the watchdog if possible. Otherwise it resets the host unless it is reopened in time. */
-  close(disarm: boolean): void;
+  /**
+   * Resolves with true when the device has been fed, which may take indefinitely long. If the write cannot begin within
+   * `within` ms, it never happens, and the result is false. Rejects with HostError.
+   */
+  feed(within: Millis): Promise<boolean>;
+  /**
+   * With `disarm`, stops the watchdog if possible, or rejects with HostError. Otherwise the watchdog resets the host
+   * unless it is reopened in time.
+   */
+  close(disarm: boolean): Promise<void>;
 }
 
 /** Notifications to systemd. They are fire and forget, and are sent only if systemd requested them. */

@@ -3,27 +3,21 @@
  * device starts the timer, and each byte feeds it. Writing V just before closing stops it, unless nowayout is set.
  *
  * Node has no ioctl, so wdctl from util-linux sets the timeout before the device is opened. The actual value is read
- * from sysfs.
+ * from sysfs. The device is accessed from its own thread, because the BMC's driver waits for the BMC in each write and
+ * close.
  */
-import {
-  closeSync,
-  constants,
-  existsSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { constants, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
+import { createDeviceThread, type DeviceThread } from '#src/host/device-thread.ts';
 import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
+import { requestRealTime } from '#src/host/real-time.ts';
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WDCTL_TIMEOUT: Millis = 5_000;
 const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
-const FEED = Buffer.from('\0');
-const STOP = Buffer.from('V');
+const FEED = '\0';
+const STOP = 'V';
 
 type Facts = Omit<Watchdog, 'feed' | 'close'>;
 
@@ -34,30 +28,34 @@ const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayo
 
 /** `instead` overrides the requested device. */
 export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: string): Watchdogs {
+  // The daemon has already reported a refusal for its other threads.
+  const thread = createDeviceThread((id) => void requestRealTime(commands, id));
   return {
     async open(wanted, timeout, running) {
       const device = instead ?? wanted;
-      if (kindOf(device) === 'file') return hold(openDevice(device), device, { ...PLAIN_FILE, timeout });
+      if (kindOf(device) === 'file')
+        return hold(await openDevice(thread, device), { ...PLAIN_FILE, timeout });
       const name = basename(realpathSync(device));
       refuseIdle(name);
-      if (!running && driverFacts(name).timeout !== timeout) await setTimeoutOf(commands, device, timeout);
-      const fd = openDevice(device);
+      if (!running && driverFacts(name).timeout !== timeout) {
+        // Open the device first to get the system error, because wdctl's messages vary between versions.
+        await closeDevice(await openDevice(thread, device), true);
+        await setTimeoutOf(commands, device, timeout);
+      }
+      const opened = await openDevice(thread, device);
       const facts = driverFacts(name);
-      return fedOnce(
-        hold(fd, device, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }),
-        running,
-      );
+      return fedOnce(hold(opened, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }), running);
     },
   };
 }
 
 /** Opening ipmi_watchdog does not contact the BMC. Only feeding it starts the timer and shows that the BMC responds. */
-function fedOnce(watchdog: Watchdog, running: boolean): Watchdog {
+async function fedOnce(watchdog: Watchdog, running: boolean): Promise<Watchdog> {
   try {
-    watchdog.feed();
+    await watchdog.feed(Infinity);
     return watchdog;
   } catch (error) {
-    watchdog.close(!running);
+    await watchdog.close(!running);
     throw error;
   }
 }
@@ -71,7 +69,7 @@ function kindOf(device: string): 'device' | 'file' {
     throw hostError(error, `open the watchdog ${device}`);
   }
   if (found.isCharacterDevice()) return 'device';
-  if (found.isFile() && !device.startsWith('/dev/')) return 'file';
+  if ((found.isFile() || found.isFIFO()) && !device.startsWith('/dev/')) return 'file';
   throw new HostError('ENOTTY', `${device} is not a watchdog device`);
 }
 
@@ -118,8 +116,6 @@ function timeoutIn(directory: string): Millis | undefined {
 
 /** Sets the timeout. wdctl stops the watchdog, so call this only while the watchdog is not protecting any service. */
 async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, timeout: Millis): Promise<void> {
-  // Open the device first to get the system error, because wdctl's messages vary between versions.
-  closeDevice(openDevice(device), device, true);
   const seconds = String(Math.round(timeout / 1_000));
   const outcome = await commands.run({
     file: 'wdctl',
@@ -134,23 +130,29 @@ async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, tim
   throw new HostError('EINVAL', `cannot set the timeout of ${device} to ${seconds} s: ${missing}`);
 }
 
-function openDevice(device: string): number {
+interface OpenDevice {
+  readonly thread: DeviceThread;
+  readonly device: string;
+  readonly fd: number;
+}
+
+async function openDevice(thread: DeviceThread, device: string): Promise<OpenDevice> {
   try {
     // Omit O_CREAT, so that a wrong name does not create a file. Node always adds O_CLOEXEC.
-    return openSync(device, constants.O_WRONLY | constants.O_APPEND);
+    return { thread, device, fd: await thread.open(device, constants.O_WRONLY | constants.O_APPEND) };
   } catch (error) {
     throw hostError(error, `open the watchdog ${device}`);
   }
 }
 
-function hold(fd: number, device: string, facts: Facts): Watchdog {
+function hold(opened: OpenDevice, facts: Facts): Watchdog {
+  const { thread, device, fd } = opened;
   let isOpen = true;
   return {
     ...facts,
-    feed() {
-      if (!isOpen) return;
+    async feed(within) {
       try {
-        writeSync(fd, FEED);
+        return isOpen && (await thread.write(fd, FEED, within));
       } catch (error) {
         const failure = hostError(error, `feed the watchdog ${device}`);
         // ipmi_watchdog returns EINVAL for every request that the BMC rejects.
@@ -161,20 +163,20 @@ function hold(fd: number, device: string, facts: Facts): Watchdog {
         );
       }
     },
-    close(disarm) {
+    async close(disarm) {
       if (!isOpen) return;
       isOpen = false;
-      closeDevice(fd, device, disarm);
+      await closeDevice(opened, disarm);
     },
   };
 }
 
-function closeDevice(fd: number, device: string, disarm: boolean): void {
+async function closeDevice({ thread, device, fd }: OpenDevice, disarm: boolean): Promise<void> {
   try {
-    if (disarm) writeSync(fd, STOP);
+    if (disarm) await thread.write(fd, STOP, Infinity);
   } catch (error) {
     throw hostError(error, `stop the watchdog ${device}`);
   } finally {
-    closeSync(fd);
+    await thread.close(fd).catch(() => {}); // The kernel releases the descriptor even if it reports an error.
   }
 }

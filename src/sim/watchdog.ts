@@ -64,10 +64,11 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
           isFile: false,
           isBmc: device === BMC_WATCHDOG,
           nowayout: false,
-          feed() {
+          async feed() {
             if (open && !life.over) feed(device, timeout);
+            return open;
           },
-          close(disarm) {
+          async close(disarm) {
             if (!open || life.over) return;
             open = false;
             holder = undefined;

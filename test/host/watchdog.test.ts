@@ -1,8 +1,12 @@
-/** The watchdog device, simulated by a regular file. */
+/** The watchdog device, simulated by a regular file or a named pipe. */
+import { execFileSync, spawn } from 'node:child_process';
+import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { createFiles } from '#src/host/files.ts';
 import { createWatchdogs, driverFacts, refuseIdle } from '#src/host/watchdog.ts';
 
 let directory = '';
@@ -25,18 +29,52 @@ beforeEach(async () => {
 it('each keepalive writes one byte, and only a disarming close writes V', async () => {
   await writeFile(device, '');
   const first = await watchdogs.open(device, 10_000, false);
-  first.feed();
-  first.feed();
-  first.close(false);
-  first.feed();
+  await first.feed(Infinity);
+  await first.feed(Infinity);
+  await first.close(false);
+  await first.feed(Infinity);
   expect(await readFile(device, 'latin1')).toBe('\0\0');
   const second = await watchdogs.open(device, 10_000, true);
-  second.feed();
-  second.close(true);
-  second.close(true);
+  await second.feed(Infinity);
+  await second.close(true);
+  await second.close(true);
   expect(await readFile(device, 'latin1')).toBe('\0\0\0V');
   expect([second.isFile, second.timeout, second.nowayout]).toEqual([true, 10_000, false]);
   expect(ran).toEqual([]);
+});
+
+/** Turns the device into a full pipe, so that a write blocks. Returns a function that unblocks it. */
+function blockDevice(): () => void {
+  execFileSync('mkfifo', [device]);
+  const fd = openSync(device, constants.O_RDWR | constants.O_NONBLOCK);
+  const chunk = Buffer.alloc(4_096);
+  expect(() => {
+    for (;;) writeSync(fd, chunk);
+  }).toThrow('EAGAIN');
+  // If the write blocks this thread, the reader ends the block, so that the test fails instead of hanging.
+  const reader = spawn('sh', ['-c', 'sleep 30; exec cat "$0"', device], { stdio: 'ignore', detached: true });
+  onTestFinished(() => {
+    if (reader.pid !== undefined) process.kill(-reader.pid, 'SIGKILL');
+    closeSync(fd);
+  });
+  return () => void readSync(fd, Buffer.alloc(16 * chunk.length));
+}
+
+it('a blocked write delays neither this thread nor durable writes, and a feed that has expired is dropped', async () => {
+  const unblock = blockDevice();
+  const watchdog = await watchdogs.open(device, 10_000, false);
+  let isFed = false;
+  const blocked = (async () => {
+    isFed = await watchdog.feed(Infinity);
+  })();
+  const late = watchdog.feed(1);
+  await createFiles().writeDurably(`${directory}/ledger`, Buffer.from('stored'));
+  await sleep(2);
+  expect(await Promise.race([blocked, sleep(0, 'pending')])).toBe('pending');
+  unblock();
+  await blocked;
+  expect([isFed, await late]).toEqual([true, false]);
+  await watchdog.close(false);
 });
 
 it('a missing device is not created', async () => {
@@ -58,8 +96,8 @@ it('a character device without driver information is configured with wdctl, unle
   );
   expect(ran).toEqual(['wdctl']);
   const running = await watchdogs.open('/dev/null', 10_000, true);
-  running.feed();
-  running.close(false);
+  await running.feed(Infinity);
+  await running.close(false);
   expect(ran).toEqual(['wdctl']);
 });
 

@@ -9,7 +9,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/fencing/race-controller.ts',
-        find: 'return Math.max(0, deps.feedBeforeFence() + stepOf(pace()) - clock.now());',
+        find: 'return Math.max(0, deps.stalledUntil() + stepOf(pace()) - clock.now());',
         replace: 'return 0;',
       },
     ],

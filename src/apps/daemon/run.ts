@@ -16,6 +16,7 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { type Scarcity, scarcity } from '#src/host/free-space.ts';
 import { type Host, pause } from '#src/host/ports.ts';
+import { requestRealTime } from '#src/host/real-time.ts';
 import { createDurableDirectory, type DurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
@@ -25,7 +26,6 @@ import { openConfiguration } from './config-source.ts';
 import { createHostCheck } from './host-check.ts';
 import { readMetricsAddress } from './metrics-address.ts';
 import type { DaemonOptions } from './options.ts';
-import { requestRealTime } from './real-time.ts';
 import { rebootHost } from './reboot-program.ts';
 import { createReportGatherer } from './report-gatherer.ts';
 import { findSelf, readKeys, rereadKeys } from './settings.ts';
@@ -74,7 +74,11 @@ export async function runDaemon(
 ): Promise<Daemon> {
   const { files, log, clock, notify, commands } = host;
   await files.makeDirectory(options.state, 0o700);
-  const notRealTime = await requestRealTime(commands);
+  // The threads that write the ledger exist since the first file access. The workers that serve clients or parse files
+  // start later, and keep the normal scheduler.
+  const refusal = await requestRealTime(commands);
+  const notRealTime =
+    refusal === undefined ? undefined : condition('daemon.not-real-time', { cause: refusal });
   if (notRealTime !== undefined) log.warn({}, notRealTime.text);
   const timed = timedFiles(files, clock);
   const stateDirectory = createDurableDirectory(timed.files, options.state, log);

@@ -340,7 +340,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       delayKept(why) {
         if (!stopped) deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
       },
-      feedBeforeFence: () => deps.quorum.watchdog?.feedBeforeFence() ?? -Infinity,
+      feedBeforeFence: async () => deps.quorum.watchdog?.feedBeforeFence(),
+      stalledUntil: () => deps.quorum.watchdog?.stalledUntil() ?? -Infinity,
       grace: () => grace(peer).delay,
       cutOff: deps.quorum.cutOff,
       permit: deps.quorum.permit(peer),

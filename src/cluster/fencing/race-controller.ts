@@ -31,7 +31,8 @@ export interface RaceControllerDeps
   /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
   /** See WatchdogController. */
-  readonly feedBeforeFence: () => Millis;
+  readonly feedBeforeFence: () => Promise<void>;
+  readonly stalledUntil: () => Millis;
   /** The delay that cluster.xml sets before fencing the peer. Both sides wait for it, so it adds to the race delay. */
   readonly grace: () => Millis;
   /** Checks whether this node is the one that is cut off. Bounded, and never rejects. */
@@ -99,7 +100,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
    * until such a fence would have taken effect.
    */
   function delayAfterStall(): Millis {
-    return Math.max(0, deps.feedBeforeFence() + stepOf(pace()) - clock.now());
+    return Math.max(0, deps.stalledUntil() + stepOf(pace()) - clock.now());
   }
 
   /**
@@ -107,7 +108,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
    * the peer's BMC, so that the peer cannot reach the same conclusion.
    */
   function isUnopposed(): boolean {
-    return clock.now() <= unopposedAt + MARGIN && deps.feedBeforeFence() <= unopposedAt;
+    return clock.now() <= unopposedAt + MARGIN && deps.stalledUntil() <= unopposedAt;
   }
 
   function peerSilence(): PeerSilence | undefined {
@@ -155,13 +156,17 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     async againPermitted() {
       const { place } = turn();
       if (place === 'first') await pause(clock, untilPeerTurnEnds(pace(), elapsed(place)));
+      await deps.feedBeforeFence();
       const owed = delayAfterStall();
       if (owed > 0) await pause(clock, owed);
     },
     async permit(cancel) {
       const { place } = turn();
-      const wait = (): Millis => (isUnopposed() ? 0 : Math.max(delayAfterStall(), left(place)));
-      for (let ms = wait(); ms > 0 && !cancel.aborted; ms = wait())
+      const wait = async (): Promise<Millis> => {
+        await deps.feedBeforeFence();
+        return isUnopposed() ? 0 : Math.max(delayAfterStall(), left(place));
+      };
+      for (let ms = await wait(); ms > 0 && !cancel.aborted; ms = await wait())
         await pause(clock, Math.max(ms, 1), cancel);
       const isKnown = isFresh && place === 'first';
       isFresh = false;

@@ -14,6 +14,9 @@
  * killed. Other nodes allow for one such close (self-fence-timeout.ts), so a new daemon opens the device only while
  * feeding is allowed. In a two-node cluster no peer relies on the timeout, and the device may be opened once without
  * quorum, which is recorded in a note for the next daemon (watchdog-note.ts).
+ *
+ * A call to the device may block, so at most one feeding is pending, and it is dropped unless it begins while feeding
+ * is allowed. If a call finishes after that, the device is closed immediately, so that it cannot be fed again later.
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
@@ -35,6 +38,7 @@ import {
   errorMessage,
   HostError,
   type Millis,
+  pause,
   type Watchdog,
   type Watchdogs,
 } from '#src/host/ports.ts';
@@ -72,11 +76,13 @@ export interface WatchdogController {
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
   feedsBmc(): boolean;
+  /** Feeds the BMC's watchdog now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
+  feedBeforeFence(): Promise<void>;
   /**
-   * Feeds the watchdog now, if allowed. Returns the last time (monotonic ms) at which a peer reading the BMC's timer
-   * could have concluded that this node had stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
+   * The last time (monotonic ms) at which a peer reading the BMC's timer could have concluded that this node had
+   * stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
    */
-  feedBeforeFence(): Millis;
+  stalledUntil(): Millis;
   /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
   forbidsStart(): string | undefined;
   /** Stops the watchdog after this node has released everything and left the cluster. */
@@ -116,7 +122,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
-  /** Whether the previous daemon's watchdog is running, and this daemon has not been allowed to open it yet. */
+  /** Whether the watchdog is running, and the device must stay closed until feeding is allowed. */
   let isDeferred = false;
   let fedAt: Millis = 0;
   /** Whether the last watchdog that was open belongs to the BMC. */
@@ -126,7 +132,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** Why the watchdog is shut or starving. */
   let why = '';
   let openAt: Millis = 0;
-  let opening = false;
+  /** Whether the device is being opened or closed. */
+  let isBusy = false;
+  let pendingFeed: { readonly began: Millis; readonly done: Promise<void> } | undefined;
   let pendingOpen: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
 
@@ -147,17 +155,18 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   }
 
   async function open(current: Settings, isUnconditional = false): Promise<void> {
-    opening = true;
+    isBusy = true;
     const isRunning = note !== undefined;
     openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : REOPEN_MS);
     const next = { boot, ...current, heard: false };
+    const isForbidden = (): boolean => isRunning && !isUnconditional && !judge(current).feed;
     const noted = await notes.write(next);
     try {
       if (!noted) throw new Error('cannot write to the run directory');
       // Writing the note may have taken a long time.
-      if (isRunning && !isUnconditional && !judge(current).feed) return;
+      if (isForbidden()) return;
       const opened = await deps.watchdogs.open(current.device, current.timeout, isRunning);
-      if (state === 'released') return opened.close(false);
+      if (state === 'released' || isForbidden()) return await opened.close(false);
       note = next;
       watchdog = opened;
       isDeferred = false;
@@ -176,13 +185,12 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (!isRunning) await notes.forget();
       failed(whyNotOpen(current.device, error));
     } finally {
-      opening = false;
+      isBusy = false;
     }
     publisher.follow();
   }
 
   function failed(text: string): void {
-    watchdog = undefined;
     isDeferred = false;
     state = 'shut';
     if (text !== why) emit({ name: 'watchdog.failed', message: text });
@@ -199,9 +207,15 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (!verdict.feed) deps.refused();
     if (watchdog === undefined) {
       if (!verdict.feed) why = verdict.why;
-      else if (!opening && now >= openAt) pendingOpen = open(settings);
-    } else if (verdict.feed) feed(watchdog);
-    else starve(verdict.why);
+      else if (!isBusy && now >= openAt) pendingOpen = open(settings);
+    } else if (!verdict.feed) starve(verdict.why);
+    else if (pendingFeed === undefined) {
+      // Without a fresh acknowledgment, feeding is allowed for another reason, which does not expire.
+      const expires =
+        strict && isFresh(now, patience, supportedAt) ? (supportedAt ?? 0) + patience : Infinity;
+      pendingFeed = { began: now, done: feed(watchdog, now, Math.min(expires, now + stallLimit())) };
+    } else if (now - pendingFeed.began > latestReset(watchdog))
+      fail(watchdog, `the watchdog ${settings.device} does not respond`);
     if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
   }
 
@@ -209,30 +223,62 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
    * Records a gap in feeding that is long or may become long. The gap is counted only until the timer expires, because
    * a peer can conclude nothing from an expired timer.
    */
-  function noteUnfed(): void {
+  function noteUnfed(isUnconfirmed = false): void {
     const now = clock.now();
-    if (isBmc && (state !== 'fed' || now - fedAt >= unfedLimit(deps.config().heartbeat)))
+    if (isBmc && (isUnconfirmed || state !== 'fed' || now - fedAt >= stallLimit()))
       unfedUntil = Math.min(now, fedAt + (settings?.timeout ?? 0));
   }
 
-  function feed(open: Watchdog): void {
-    const began = clock.now();
-    try {
-      open.feed();
-    } catch (error) {
-      // The timer keeps running and a BMC may accept the next feeding, so the device is closed to be reopened in time.
-      open.close(false);
-      openAt = Math.min(openAt, began + open.timeout / FEEDINGS);
-      failed(errorMessage(error));
-      publisher.follow();
-      return;
+  function stallLimit(): Millis {
+    return unfedLimit(deps.config().heartbeat);
+  }
+
+  async function feed(open: Watchdog, began: Millis, deadline: Millis): Promise<void> {
+    const before = state;
+    const result = await open.feed(deadline - began).catch(errorMessage);
+    pendingFeed = undefined;
+    if (watchdog !== open || settings === undefined || state === 'released' || result === false) return;
+    if (result !== true) return fail(open, result);
+    noteUnfed();
+    fedAt = began;
+    if (clock.now() > deadline && !judge(settings).feed) {
+      isDeferred = true;
+      return shut(open);
     }
+    // Feeding may have been forbidden while the write was pending.
+    if (state !== before) return;
     if (state === 'starving')
       emit({ name: 'watchdog.fed', message: 'feeding the watchdog again; this node will not be reset' });
-    noteUnfed();
     state = 'fed';
-    fedAt = began;
     why = '';
+  }
+
+  /** Closes the device, which leaves the timer running, so that it is reopened in time. */
+  function shut(open: Watchdog): void {
+    watchdog = undefined;
+    state = 'shut';
+    openAt = Math.min(openAt, clock.now() + open.timeout / FEEDINGS);
+    // Opening feeds the device, so it must not be queued behind a call that is blocked.
+    isBusy = true;
+    void open.close(false).then(() => {
+      isBusy = false;
+    });
+  }
+
+  /** A BMC may accept the next feeding, so the device is reopened later. */
+  function fail(open: Watchdog, text: string): void {
+    shut(open);
+    failed(text);
+    publisher.follow();
+  }
+
+  /** Waits for the pending feeding, but only until this node is treated as stalled. */
+  async function awaitFeed(): Promise<void> {
+    const left = fedAt + stallLimit() - clock.now();
+    if (pendingFeed === undefined || left <= 0) return;
+    const finished = new AbortController();
+    void pendingFeed.done.then(() => finished.abort());
+    await pause(clock, left, finished.signal);
   }
 
   function starve(text: string): void {
@@ -253,7 +299,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
 
   /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
   function terms(): WatchdogTerms | undefined {
-    // The previous daemon's terms apply until this one has opened the device.
+    // The published terms still apply to a watchdog that is running.
     if (settings === undefined || state === 'released' || isDeferred) return undefined;
     const { patience, strict, guardsDisks } = settings;
     const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
@@ -302,13 +348,20 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     follow,
     armed: () => watchdog !== undefined,
     guardsDisks: () => (settings ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
-    feedsBmc: () => isBmc && state === 'fed',
-    feedBeforeFence() {
-      if (!isBmc) return -Infinity;
+    feedsBmc: () => isBmc && state === 'fed' && clock.now() - (pendingFeed?.began ?? Infinity) < stallLimit(),
+    async feedBeforeFence() {
+      if (!isBmc) return;
+      const asked = clock.now();
+      // The BMC may have received a pending feeding before this node lost its peer, so another one must follow.
+      await awaitFeed();
       timer();
       tick();
+      await awaitFeed();
+      noteUnfed(fedAt < asked);
+    },
+    stalledUntil() {
       noteUnfed();
-      return unfedUntil;
+      return isBmc ? unfedUntil : -Infinity;
     },
     forbidsStart() {
       if (settings?.strict !== true || isFresh(clock.now(), settings.patience, deps.supportedAt()))
@@ -323,11 +376,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       publisher.stop();
       if (watchdog === undefined) return;
       if (deps.owns()) return starve('this node has left the cluster, but resources are still active on it');
-      const { nowayout } = watchdog;
+      const stopping = watchdog;
       state = 'released';
       await notes.forget();
-      watchdog.close(true);
-      const text = nowayout
+      await stopping.close(true);
+      const text = stopping.nowayout
         ? 'the watchdog cannot be stopped (nowayout) and will reset this host unless picketd is started again'
         : 'watchdog stopped: nothing is running on this node';
       emit({ name: 'watchdog.stopped', message: text });
@@ -365,7 +418,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (state === 'fed') tick();
       timer();
       state = 'released';
-      watchdog?.close(false);
+      void watchdog?.close(false);
     },
   };
 }

@@ -50,7 +50,7 @@ test('a watchdog that is being opened when the node leaves is stopped', async ()
   const begun = controller.begin();
   await opening.promise;
   const left = controller.left();
-  opened.resolve({ ...FACTS, feed: () => {}, close: (disarm) => closed.push(disarm) });
+  opened.resolve({ ...FACTS, feed: async () => true, close: async (disarm) => void closed.push(disarm) });
   await left;
   await begun;
   expect(closed).toEqual([true]);
@@ -63,7 +63,7 @@ test.each([
 ])('the reported reset time for %s is %i ms', async (identity, timeout) => {
   const reported: string[] = [];
   const controller = controllerWith({
-    watchdogs: { open: async () => ({ ...FACTS, identity, feed: () => {}, close: () => {} }) },
+    watchdogs: { open: async () => ({ ...FACTS, identity, feed: async () => true, close: async () => {} }) },
     epoch: () => ({ number: 1, coordinator: 1 }) as never,
     sendReport: async (report) => {
       reported.push(report.reason ?? '');
@@ -81,11 +81,11 @@ test.each([
 /** A restarted daemon in a three-node cluster. Its node runs a service, and no majority has acknowledged it yet. */
 async function restarted(write = async (): Promise<boolean> => true) {
   const clock = manualClock();
-  const node = { owns: true, supportedAt: undefined as number | undefined };
+  const node = { owns: true, supportedAt: undefined as number | undefined, hang: Promise.resolve() };
   const calls: string[] = [];
   const reported: string[] = [];
   const terms = { boot: 'b', timeout: 10_000, patience: 5_000, strict: true };
-  const close = (disarm: boolean): void => void calls.push(disarm ? 'disarm' : 'close');
+  const close = async (disarm: boolean): Promise<void> => void calls.push(disarm ? 'disarm' : 'close');
   const controller = controllerWith({
     clock,
     config: () => clusterConfig({ nodes: 3, services: [] }),
@@ -97,7 +97,8 @@ async function restarted(write = async (): Promise<boolean> => true) {
     watchdogs: {
       async open() {
         calls.push('open');
-        return { ...FACTS, feed: () => {}, close };
+        await node.hang;
+        return { ...FACTS, feed: () => node.hang.then(() => true), close };
       },
     },
     owns: () => node.owns,
@@ -129,6 +130,30 @@ test('the watchdog is not opened if the acknowledgment expires while the note is
   expect(calls).toEqual([]);
 });
 
+test.each([
+  ['opening', 0],
+  ['feeding', 2_000],
+])(
+  'the device is closed if %s finishes too late, so that a later kill cannot feed it again',
+  async (_, before) => {
+    const { clock, node, calls, reported } = await restarted();
+    const finished = Promise.withResolvers<void>();
+    node.supportedAt = clock.now();
+    await turn(clock.advance(before));
+    node.hang = finished.promise;
+    await turn(clock.advance(2_000));
+    await turn(clock.advance(6_000));
+    expect(calls).toEqual(['open']);
+    await turn(finished.resolve());
+    await turn(clock.advance(20_000));
+    expect(calls).toEqual(['open', 'close']);
+    expect(reported.join()).not.toContain('"armed":false');
+    node.supportedAt = clock.now();
+    await turn(clock.advance(2_000));
+    expect(calls).toEqual(['open', 'close', 'open']);
+  },
+);
+
 test("a restarted daemon that leaves without a majority stops its predecessor's watchdog", async () => {
   const { node, calls, controller } = await restarted();
   node.owns = false;
@@ -136,25 +161,29 @@ test("a restarted daemon that leaves without a majority stops its predecessor's 
   expect(calls).toEqual(['open', 'disarm']);
 });
 
-/** A BMC watchdog that only one process may open, and that rejects feeding while `isDeaf`. */
-async function withBmc() {
+/** A BMC watchdog that only one process may open. It rejects feeding while `isDeaf`, and its calls wait for `hang`. */
+async function withBmc(deps: Partial<Deps> = {}) {
   const clock = manualClock();
-  const bmc = { isOpen: false, isDeaf: false, fedAt: 0 };
-  const feed = (): void => {
+  const bmc = { isOpen: false, isDeaf: false, fedAt: 0, hang: Promise.resolve(), deadlines: [] as number[] };
+  const feed = async (within: number): Promise<boolean> => {
+    bmc.deadlines.push(clock.now() + within);
+    await bmc.hang;
     if (bmc.isDeaf) throw new HostError('EINVAL', 'cannot feed the watchdog');
     bmc.fedAt = clock.now();
+    return true;
   };
-  const close = (): void => {
+  const close = async (): Promise<void> => {
+    await bmc.hang;
     bmc.isOpen = false;
   };
   async function open(): Promise<Watchdog> {
     if (bmc.isOpen) throw new HostError('EBUSY', 'busy');
-    feed();
+    await feed(0);
     bmc.isOpen = true;
     return { ...FACTS, isBmc: true, feed, close };
   }
-  const controller = controllerWith({ watchdogs: { open }, clock });
-  await controller.begin();
+  const controller = controllerWith({ watchdogs: { open }, clock, ...deps });
+  await turn(await controller.begin());
   async function pass(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) await turn(clock.advance(1_000));
   }
@@ -175,7 +204,67 @@ test('temporary feeding failures do not reset the node, because feeding is retri
 test('a node that cannot feed before fencing is treated as stalled, because its peer may see it that way', async () => {
   const { clock, bmc, controller, pass } = await withBmc();
   await pass(2);
-  expect(controller.feedBeforeFence()).toBe(-Infinity);
+  await controller.feedBeforeFence();
+  expect(controller.stalledUntil()).toBe(-Infinity);
   bmc.isDeaf = true;
-  expect(controller.feedBeforeFence()).toBe(clock.now());
+  await controller.feedBeforeFence();
+  expect(controller.stalledUntil()).toBe(clock.now());
+});
+
+test('a slow feeding only delays a fence', async () => {
+  const { bmc, controller, pass } = await withBmc();
+  const finished = Promise.withResolvers<void>();
+  bmc.hang = finished.promise;
+  const fed = controller.feedBeforeFence();
+  await turn();
+  await pass(2);
+  finished.resolve();
+  await fed;
+  expect(controller.stalledUntil()).toBe(-Infinity);
+});
+
+test('a fence waits for a blocked feeding only until the node is treated as stalled', async () => {
+  const { clock, bmc, controller, pass } = await withBmc();
+  await pass(2);
+  bmc.hang = new Promise(() => {});
+  const fed = controller.feedBeforeFence();
+  await turn();
+  await pass(5);
+  await fed;
+  expect(controller.stalledUntil()).toBe(clock.now());
+  expect(controller.feedsBmc()).toBe(false);
+});
+
+test('feedings are not queued behind a blocked one, and a device that stays blocked is reported as not armed', async () => {
+  const { clock, bmc, controller, pass } = await withBmc();
+  const recovered = Promise.withResolvers<void>();
+  bmc.hang = recovered.promise;
+  bmc.deadlines.length = 0;
+  await pass(40);
+  expect(bmc.deadlines).toHaveLength(1);
+  expect(controller.warnings()).toMatchObject([
+    { code: 'watchdog.not-armed', text: expect.stringContaining('/dev/watchdog0 does not respond') },
+  ]);
+  await turn(recovered.resolve());
+  await pass(3);
+  expect([controller.armed(), bmc.fedAt]).toEqual([true, clock.now()]);
+});
+
+test("no feeding may be written after the majority's acknowledgment has expired", async () => {
+  const base = clusterConfig({ nodes: 3, services: [] });
+  const config = {
+    ...base,
+    quorum: { ...base.quorum, noQuorumPolicy: 'stop' as const },
+    watchdog: { device: '/dev/watchdog0', timeout: 10_000 },
+  };
+  const supportedAt = -123;
+  const { bmc, pass } = await withBmc({
+    config: () => config,
+    owns: () => true,
+    supportedAt: () => supportedAt,
+  });
+  await pass(60);
+  expect(Math.max(...bmc.deadlines)).toBe(
+    supportedAt + config.heartbeat.deadtime + config.quorum.noQuorumGrace,
+  );
 });

@@ -69,8 +69,8 @@ test('a host feeds and stops the watchdog through its simulated /dev/watchdog', 
   const bmc = await smallBmc({ watchdogFile, watchdogMs: 40_000 });
   onTestFinished(() => directory.remove());
   const device = await createWatchdogs(createCommands()).open(watchdogFile, 40_000, false);
-  device.feed();
+  await device.feed(Infinity);
   await expect.poll(() => timer(bmc), SOON).toMatch(/Running.*Hard Reset.*Initial Countdown: +40/s);
-  device.close(true);
+  await device.close(true);
   await expect.poll(() => timer(bmc), SOON).toContain('Stopped');
 });

@@ -1,0 +1,79 @@
+/**
+ * Accesses a device from a dedicated thread, one call at a time. The thread pool cannot be used for a watchdog. A hung
+ * disk can occupy all of its threads, and a hung device would occupy a thread that ledger writes need.
+ */
+import { Worker } from 'node:worker_threads';
+import type { Millis } from '#src/host/ports.ts';
+
+/** Each call rejects with the system error. */
+export interface DeviceThread {
+  open(path: string, flags: number): Promise<number>;
+  /** Resolves with false, without writing, if the write cannot begin within that time. */
+  write(fd: number, text: string, within: Millis): Promise<boolean>;
+  close(fd: number): Promise<void>;
+}
+
+interface Reply {
+  readonly value?: unknown;
+  readonly error?: { readonly code: string; readonly message: string };
+}
+
+/** The code is inline, because a package upgrade may have replaced the files by the time the thread starts. */
+const PROGRAM = `
+const fs = require('node:fs');
+const { parentPort } = require('node:worker_threads');
+const calls = {
+  id: () => Number(fs.readlinkSync('/proc/thread-self').split('/').at(-1)),
+  open: fs.openSync,
+  write: (fd, text, deadline) => Number(process.hrtime.bigint()) / 1e6 <= deadline && fs.writeSync(fd, text) > 0,
+  close: fs.closeSync,
+};
+parentPort.on('message', ([name, ...args]) => {
+  try {
+    parentPort.postMessage({ value: calls[name](...args) });
+  } catch ({ code, errno, message }) {
+    parentPort.postMessage({ error: { code, errno, message } });
+  }
+});`;
+
+/** The thread starts at the first call, and `started` then receives its kernel thread ID. */
+export function createDeviceThread(started: (thread: number) => void): DeviceThread {
+  const pending: ((reply: Reply) => void)[] = [];
+  let worker: Worker | undefined;
+
+  function start(): Worker {
+    const created = new Worker(PROGRAM, { eval: true, execArgv: [], trackUnmanagedFds: false });
+    created.on('message', (reply: Reply) => {
+      pending.shift()?.(reply);
+      if (pending.length === 0) created.unref();
+    });
+    // The next call starts another thread, which can use the same descriptors.
+    created.on('error', ({ message }: Error) => {
+      worker = undefined;
+      for (const settle of pending.splice(0)) settle({ error: { code: 'EIO', message } });
+    });
+    send<number>(created, ['id']).then(started, () => {});
+    return created;
+  }
+
+  function send<T>(to: Worker, request: readonly unknown[]): Promise<T> {
+    to.ref();
+    to.postMessage(request);
+    return new Promise((resolve, reject) => {
+      pending.push(({ value, error }) =>
+        error === undefined ? resolve(value as T) : reject(Object.assign(new Error(), error)),
+      );
+    });
+  }
+
+  async function call<T>(...request: readonly unknown[]): Promise<T> {
+    worker ??= start();
+    return send(worker, request);
+  }
+
+  return {
+    open: (path, flags) => call('open', path, flags),
+    write: (fd, text, within) => call('write', fd, text, Number(process.hrtime.bigint()) / 1e6 + within),
+    close: (fd) => call('close', fd),
+  };
+}
