@@ -1,5 +1,5 @@
 /** Starts detached programs that outlive the daemon. Their output goes to a log file. */
-import { closeSync, openSync } from 'node:fs';
+import { type FileHandle, open, stat } from 'node:fs/promises';
 import { hostError } from '#src/host/host-error.ts';
 import { launchedIn } from '#src/host/launcher.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
@@ -12,20 +12,21 @@ export async function launch(
   spec: LaunchSpec,
   exited?: (how: string, code?: number) => void,
 ): Promise<ProcessId> {
-  await spawnTurn();
-  const isOwn = isOwnStorage(spec.log);
-  const path = isOwn ? spec.log : '/dev/null';
-  const log = openLog(path);
+  // Opening a named pipe blocks until it has a reader, so the launcher opens that too.
+  const isOwn = isOwnStorage(spec.log) && (await stat(spec.log).catch(() => undefined))?.isFIFO() !== true;
+  const log = await openLog(isOwn ? spec.log : '/dev/null');
   try {
+    await spawnTurn();
     const program = { ...launchedIn(spec.cwd ?? '', isOwn ? '' : spec.log, spec), env: spec.env };
-    const child = await spawnGroup({ ...program, stdout: log, stderr: log });
+    const child = await spawnGroup({ ...program, stdout: log.fd, stderr: log.fd });
     child.unref();
     void child.exit.then((exit) =>
       exited?.(describeExit(exit), exit.kind === 'exited' ? exit.code : undefined),
     );
     return child.process;
   } finally {
-    closeSync(log);
+    // The caller must receive the process before its exit is reported.
+    log.close().catch(() => {});
   }
 }
 
@@ -33,9 +34,9 @@ export function describeExit(exit: Exit): string {
   return exit.kind === 'exited' ? `exit code ${exit.code}` : `signal ${exit.signal}`;
 }
 
-function openLog(path: string): number {
+async function openLog(path: string): Promise<FileHandle> {
   try {
-    return openSync(path, 'a', 0o640);
+    return await open(path, 'a', 0o640);
   } catch (error) {
     throw hostError(error, `open the log ${path}`);
   }

@@ -6,10 +6,11 @@
  * the service with SIGPIPE, and RLIMIT_FSIZE would also apply to its database. The service therefore keeps writing to a
  * file that is truncated periodically. The first scan of open files also finds those left by an earlier daemon.
  */
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, readlinkSync } from 'node:fs';
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, statSync } from 'node:fs';
+import { readdir, readlink } from 'node:fs/promises';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type Millis, OUTPUT_LIMIT } from '#src/host/ports.ts';
-import { pids, readProcess } from '#src/host/process-table.ts';
+import { pids } from '#src/host/process-table.ts';
 
 /** An open, unlinked file. `name` is its former name. */
 export interface OutputFile {
@@ -41,8 +42,8 @@ const SHORTEST_PAUSE_MS = 10;
 const LONGEST_PAUSE_MS = 50;
 /** The number of released files that triggers an immediate scan. */
 const MANY = 500;
-/** The descriptors to scan. Inherited streams have low numbers, and a busy server has thousands of others. */
-const FIRST_DESCRIPTORS = Array.from({ length: 20 }, (_, fd) => fd);
+/** The number of descriptors to scan. Inherited streams have low numbers, and a busy server has thousands of others. */
+const FIRST_DESCRIPTORS = 20;
 /** The number of processes scanned per event loop turn, so that heartbeats can be sent in between. */
 const SLICE = 20;
 
@@ -51,7 +52,7 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
   const reserved = new Set<OutputFile>();
   const running = new Set<OutputFile>();
   const left = new Map<string, OutputFile>();
-  /** Processes that had no output file open at the last scan, by PID and start time. They cannot inherit one later. */
+  /** Processes that had no output file open at the last scan, by PID and inode. They cannot inherit one later. */
   let without = new Set<string>();
   let timer: NodeJS.Timeout | undefined;
   let pause: Millis = SHORTEST_PAUSE_MS;
@@ -104,8 +105,9 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
     const clean = new Set<string>();
     for (const [index, pid] of pids().entries()) {
       if (index % SLICE === SLICE - 1) await turn();
-      const id = `${pid} ${readProcess(pid)?.startTicks}`;
-      const found = pid === process.pid || without.has(id) ? [] : outputsOf(pid);
+      // A later process with the same PID gets another inode.
+      const id = `${pid} ${inodeOf(pid)}`;
+      const found = pid === process.pid || without.has(id) ? [] : await outputsOf(pid);
       if (found.length === 0) clean.add(id);
       for (const { name, path } of found) {
         had.add(name);
@@ -151,21 +153,27 @@ function cutAbove(fd: number, limit: number): boolean {
   return true;
 }
 
-/** The command output files that a process has open. */
-function outputsOf(pid: number): readonly { readonly name: string; readonly path: string }[] {
-  return FIRST_DESCRIPTORS.flatMap((fd) => {
-    const path = `/proc/${pid}/fd/${fd}`;
-    const name = OUTPUT_NAME.exec(linkOf(path))?.[1];
-    return name === undefined ? [] : [{ name, path }];
-  });
+function inodeOf(pid: number): number | undefined {
+  try {
+    return statSync(`/proc/${pid}`).ino;
+  } catch {
+    return undefined; // The process has exited.
+  }
 }
 
-function linkOf(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return ''; // The descriptor is closed, or the process has exited.
+/**
+ * The command output files that a process has open. Reading its links may wait for the process, so the calls use the
+ * thread pool, one at a time. They fail if the descriptor has been closed or the process has exited.
+ */
+async function outputsOf(pid: number): Promise<readonly { readonly name: string; readonly path: string }[]> {
+  const found = [];
+  for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
+    if (Number(fd) >= FIRST_DESCRIPTORS) continue;
+    const path = `/proc/${pid}/fd/${fd}`;
+    const name = OUTPUT_NAME.exec(await readlink(path).catch(() => ''))?.[1];
+    if (name !== undefined) found.push({ name, path });
   }
+  return found;
 }
 
 /** Opens the file behind a /proc link only if it is ours and is unlinked, because the link text can be forged. */

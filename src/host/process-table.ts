@@ -1,4 +1,7 @@
-/** Identifies processes through /proc, because a PID alone may have been reused. */
+/**
+ * Identifies processes through /proc, because a PID alone may have been reused. Reading /proc/PID/stat waits while that
+ * process is in exec, which can hang on storage, so it is read only for processes that Picket has started.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import type { ProcessId } from '#src/host/ports.ts';
 
@@ -42,9 +45,19 @@ export function groupAlive(leader: ProcessId): boolean {
   if (line !== undefined && lives(line)) return true;
   if (!groupExists(leader.pid)) return false;
   return pids().some((pid) => {
-    const member = readProcess(pid);
+    const member = mayBeInGroup(pid, leader.pid) ? readProcess(pid) : undefined;
     return member !== undefined && member.group === leader.pid && lives(member);
   });
+}
+
+/** /proc/PID/status does not wait for exec. */
+function mayBeInGroup(pid: number, group: number): boolean {
+  try {
+    const found = /^NSpgid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+    return found === undefined || Number(found) === group;
+  } catch {
+    return false; // The process has exited.
+  }
 }
 
 /** Signals every member of the group. Returns false if none is running or none can be signaled. */

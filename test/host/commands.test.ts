@@ -1,9 +1,10 @@
 /** Guarantees for fence and resource agents, and the daemon's protection from them. Uses real processes. */
-import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { closeSync, existsSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
 import { type CommandOutcome, HostError, OUTPUT_LIMIT, type ProcessId } from '#src/host/ports.ts';
 import { blockUntil, until } from '#test/host/until.ts';
@@ -218,6 +219,20 @@ describe('a launched program', () => {
     const launched = commands.launch({ file: '/nowhere/kvm', args: [], env, log: join(directory, 'x.log') });
     await expect(launched).rejects.toBeInstanceOf(HostError);
     await expect(launched).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+
+  it('whose log is a named pipe without a reader does not block the caller', async () => {
+    const log = join(directory, 'pipe');
+    execFileSync('mkfifo', [log]);
+    // If opening the log blocks this thread, the late reader makes the test fail instead of hang.
+    const reader = spawn('sh', ['-c', 'sleep 60; touch "$0.read"; exec cat "$0"', log], {
+      stdio: 'ignore',
+      detached: true,
+    });
+    onTestFinished(() => void process.kill(-Number(reader.pid), 'SIGKILL'));
+    const launched = await commands.launch({ file: 'true', args: [], env, log });
+    commands.signalGroup(launched, 'SIGKILL');
+    expect(existsSync(`${log}.read`)).toBe(false);
   });
 
   it('whose log cannot be opened is not started', async () => {

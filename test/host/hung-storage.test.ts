@@ -26,7 +26,7 @@ afterEach(async () => {
   await once(server, 'exit');
   execFileSync('umount', ['--lazy', directory]);
   rmSync(directory, { recursive: true });
-  rmSync(`${directory}.log`, { force: true });
+  for (const suffix of ['log', 'pipe']) rmSync(`${directory}.${suffix}`, { force: true });
 });
 
 /** Verifies that other work proceeds. If it were blocked, it would complete only after the server exits. */
@@ -76,4 +76,28 @@ it('the daemon does not access a file on hung storage directly', async () => {
     Array.from({ length: 9 }, () => 'ETIMEDOUT'),
   );
   await expectNotBlocked();
+});
+
+/** Prints whether a group without its leader is alive, and then waits until the output files have been scanned. */
+const SCAN = `
+import { spawnSync } from 'node:child_process';
+import { openSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createOutputKeeper } from '#src/host/output-keeper.ts';
+import { groupAlive } from '#src/host/process-table.ts';
+const { pid } = spawnSync('sh', ['-c', 'sleep 120 &'], { detached: true, stdio: 'ignore' });
+console.log(groupAlive({ pid, startTicks: 0 }));
+const keeper = createOutputKeeper(0);
+const file = { fd: openSync('/dev/null'), name: 'output' };
+keeper.add(file);
+keeper.release(file);
+while (keeper.holds(file.name)) await sleep(10);
+console.log('scanned');`;
+
+it('an unrelated process whose /proc/PID/stat blocks does not block the scans of all processes', () => {
+  // That file blocks while its process hangs in exec, for example when it closes a file on hung storage.
+  const script = `mkfifo ${directory}.pipe; mount --bind ${directory}.pipe /proc/1/stat
+    timeout 60 "$0" --input-type=module -e "$1"`;
+  const inNamespace = ['--pid', '--fork', '--mount-proc', 'sh', '-ec', script, process.execPath, SCAN];
+  expect(execFileSync('unshare', inNamespace, { encoding: 'utf8' })).toBe('true\nscanned\n');
 });
