@@ -23,6 +23,7 @@ import {
   writeKey,
 } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
+import { thorough } from '#test/thorough.ts';
 import { overlaps, type Run, readRuns } from './witnessed.ts';
 
 export type Owners = Readonly<Record<'a' | 'b', string>>;
@@ -95,8 +96,8 @@ async function install(lab: Lab, fencing: Fencing): Promise<void> {
   });
   await writeCluster(lab, {
     name: 'duel',
-    // The deadtime is well above the delays that a loaded machine causes.
-    timing: { keepalive: '200ms', warntime: '700ms', deadtime: '1500ms', initdead: '20s' },
+    // The short deadtime saves time in a thorough run, but a stall would cause an unplanned fence in a normal one.
+    timing: { keepalive: '200ms', warntime: '700ms', deadtime: thorough ? '1500ms' : '4s', initdead: '20s' },
     rm: `  <rm auto_failback="off">\n${services.join('\n')}\n  </rm>`,
     ...fencing,
   });
@@ -177,11 +178,12 @@ function assemble(lab: Lab): Duel {
     },
     async cut({ first, by = 0 }) {
       for (const node of nodes) await lab.setBootDelay(node, 'never');
+      const at = Date.now();
       if (first !== undefined) {
         await lab.setFaults(nodes.filter((to) => to !== first).map((to) => ({ from: first, to })));
         await sleep(by);
       }
-      const at = await lab.setFaults(partition(...nodes.map((node) => [node])));
+      await lab.setFaults(partition(...nodes.map((node) => [node])));
       const [loser = '', another] = await until(
         'one node to be fenced',
         async () => {

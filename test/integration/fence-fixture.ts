@@ -35,6 +35,12 @@ export const IPMILAN: Driver = {
   },
 };
 
+/**
+ * Device attributes for tests that count failures or commands. With the default timeout, a simulated BMC that stalls causes
+ * a failed attempt or a repeated command.
+ */
+export const PATIENT = { ipmitool_timeout: '6' } as const;
+
 /** Any number of labeled lines below the summary of a problem. */
 const DETAILS = '(\\n  .*)*';
 /** Matches the problem that `picket status` prints for a lost node, up to the line that names the fencing node. */

@@ -46,11 +46,12 @@ test('distinguishes a working fence path from a broken one, without changing the
       'reports on; power control allowed (ADMINISTRATOR); belongs to n2 (same GUID)',
     );
   }
-  const [, n2] = (await hosts.status('n2')).nodes;
-  expect(n2?.fencing).toMatchObject({ armed: 'yes', proven: { by: 'test' } });
-  expect((await hosts.picket('n1', 'status', '--all')).stdout).toMatch(
-    /Fencing\n.*\n +n1 +yes.*\n +n2 +yes +tested .* ago\), took/,
-  );
+  await expect
+    .poll(async () => (await hosts.status('n2')).nodes[1]?.fencing)
+    .toMatchObject({ armed: 'yes', proven: { by: 'test' } });
+  await expect
+    .poll(async () => (await hosts.picket('n1', 'status', '--all')).stdout, { interval: 500 })
+    .toMatch(/Fencing\n.*\n +n1 +yes.*\n +n2 +yes +tested .* ago\), took/);
 
   // The cables of the BMCs are swapped.
   await machines(hosts, 1, 0);

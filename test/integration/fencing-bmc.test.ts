@@ -8,6 +8,7 @@ import {
   IPMI,
   IPMILAN,
   nothingTakenOver,
+  PATIENT,
   powerOrders,
   statusPatterns,
   takenOver,
@@ -61,11 +62,11 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
     const { hosts } = fixture;
     const { lab } = hosts;
     const wrong = 'n0t-the-passw0rd';
-    await hosts.configure(1, { fence: { agent }, fenceDaemon, passwords: { n2: wrong } });
+    await hosts.configure(1, { fence: { agent, ...PATIENT }, fenceDaemon, passwords: { n2: wrong } });
     const { n1 } = await bootBoth(hosts);
     // The periodic device check reports the problem before a fence is needed.
-    const early = await hosts.statusShows('n1', /power-n2/);
-    expect(early).toMatch(message.refused);
+    const early = await hosts.statusShows('n1', message.refused);
+    expect(early).toContain('power-n2');
     const killed = await lab.kill('n2');
     for (const failure of await failed(n1, 'n2', 2)) expect(failure.message).toMatch(message.refused);
     const shown = await hosts.statusShows(
@@ -84,7 +85,7 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
 );
 
 // The built-in agent does not wait for the power to go off, so Picket's own status readings must suffice.
-test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 6 }, 'ipmi'))(
+test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 8 }, 'ipmi'))(
   'the BMC acknowledges immediately but powers off after $seconds s, $agent: no service starts in between',
   {
     timeout: 150_000,
@@ -92,7 +93,7 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 6 }, 'ipmi'))(
   async ({ agent, seconds }) => {
     const { hosts } = fixture;
     const { lab } = hosts;
-    await hosts.configure(1, { fence: { agent }, fenceDaemon });
+    await hosts.configure(1, { fence: { agent, ...PATIENT }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setSlow('n2', { off: seconds });
     await lab.setReach('n1', 'silent');
@@ -142,7 +143,7 @@ test.each(either(IPMILAN, IPMI, 'ipmi'))(
   async ({ impatient, messages: message }) => {
     const { hosts } = fixture;
     const { lab } = hosts;
-    await hosts.configure(1, { fence: impatient, fenceDaemon });
+    await hosts.configure(1, { fence: { ...impatient, ...PATIENT }, fenceDaemon });
     const { n1 } = await bootBoth(hosts);
     await lab.setStuck('n2', true);
     const cut = await lab.cutLinks('n2', { bmc: true });

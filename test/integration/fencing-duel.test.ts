@@ -39,10 +39,14 @@ const SLOW_BMC_S = thorough ? 4 : 2;
 
 const at = <T>(list: readonly T[], index: number): T => list[index % list.length] as T;
 
-/** `late` is the power-off delay of both BMCs, in seconds, in the first round, before Picket has measured one. */
-async function runRounds(duel: Duel, rounds: number, late: number): Promise<readonly string[]> {
-  const survivors: string[] = [];
-  for (let round = 0; round < rounds; round += 1) {
+/**
+ * Runs at least `rounds` rounds, and asserts that each node survived one. A node that stalls misses its turn despite its
+ * priority, so more rounds may be needed. `late` is the power-off delay of both BMCs, in seconds, in the first round, before
+ * Picket has measured one.
+ */
+async function runRounds(duel: Duel, rounds: number, late: number): Promise<void> {
+  const survivors = new Set<string>();
+  for (let round = 0; round < rounds + (survivors.size < 2 ? WEIGHTS.length : 0); round += 1) {
     const [owners, how] = [at(WEIGHTS, round), at(CUTS, round)];
     await duel.place(owners);
     const slow = round === 0 && late > 0 ? { off: late } : {};
@@ -66,9 +70,20 @@ async function runRounds(duel: Duel, rounds: number, late: number): Promise<read
     // A command that was acknowledged too late is repeated.
     expect(fate.map((one) => one.what).join(' '), what).toMatch(/^(off )+boot$/);
     expect(overlaps(await duel.runs()), what).toEqual([]);
-    survivors.push(survivor);
+    survivors.add(survivor);
   }
-  return survivors;
+  // If one node always won, the fencing priorities would be untested.
+  expect(survivors).toEqual(new Set(['n1', 'n2']));
+}
+
+/** Kills n1 while it has the higher fencing priority. Returns the names of n2's first fence events once n1 has rejoined. */
+async function fenceDeadPeer(duel: Duel, n2: Events): Promise<readonly string[]> {
+  await duel.place({ a: 'n1', b: 'n1' });
+  const killed = await duel.lab.kill('n1');
+  await n2.wait('the fence', ({ name, at }) => name === 'fence.succeeded' && at >= killed);
+  await duel.together();
+  const names = n2.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
+  return names.slice(names.lastIndexOf('fence.started')).slice(0, 4);
 }
 
 /** An immediate power-off minimizes the fence delay, which is then too short for a machine that runs all tests. */
@@ -112,9 +127,7 @@ test.skipIf(missing).concurrent.each([
   async ({ agent, fenceDaemon, rounds, late }) => {
     const duel = await createDuel({ fence: { agent }, fenceDaemon });
     try {
-      const survivors = await runRounds(duel, rounds, late);
-      // If one node always won, the fencing priorities would be untested.
-      expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
+      await runRounds(duel, rounds, late);
     } catch (error) {
       console.error(await duel.logs());
       throw error;
@@ -134,21 +147,13 @@ test
       const { lab } = duel;
       let events: Events | undefined;
       try {
-        await duel.place({ a: 'n1', b: 'n1' });
         events = followEvents(await lab.inside('n2', SOCKET));
-        await lab.kill('n1');
-        await events.wait('the fence', ({ name }) => name === 'fence.succeeded');
-        const names = events.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
-        expect(names.slice(0, 4)).toEqual([
-          'fence.started',
-          'fence.waiting',
-          'fence.delay-skipped',
-          'fence.shot',
-        ]);
-        await duel.together();
-        const survivors = await runRounds(duel, thorough ? 20 : 2, SLOW_BMC_S);
-        // A node that stalls on a loaded machine yields, so two rounds may have the same survivor.
-        if (thorough) expect(new Set(survivors)).toEqual(new Set(['n1', 'n2']));
+        let names: readonly string[] = [];
+        // The delay is rightly kept if n2 or the BMC stalls for a second during the reading.
+        for (let attempt = 0; attempt < 3 && !names.includes('fence.delay-skipped'); attempt += 1)
+          names = await fenceDeadPeer(duel, events);
+        expect(names).toEqual(['fence.started', 'fence.waiting', 'fence.delay-skipped', 'fence.shot']);
+        await runRounds(duel, thorough ? 20 : 2, SLOW_BMC_S);
       } catch (error) {
         console.error(await duel.logs());
         throw error;

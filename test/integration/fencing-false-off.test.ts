@@ -1,7 +1,7 @@
 /** A BMC reports "off" while its host is running. The service must not start on the other node until the power is gone. */
 import { expect, test } from 'vitest';
 import { thorough } from '#test/thorough.ts';
-import { failures, IPMI, IPMILAN, nothingTakenOver, takenOver } from './fence-fixture.ts';
+import { failures, IPMI, IPMILAN, nothingTakenOver, PATIENT, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 const fixture = freshHosts();
@@ -71,7 +71,10 @@ test(
 test('power_wait covers a BMC that reports "off" before the power is gone', LONG, async () => {
   const { hosts } = fixture;
   const { lab } = hosts;
-  await hosts.configure(1, { fence: { agent: IPMI.agent, power_wait: '9' }, fenceDaemon: FENCE_DAEMON });
+  await hosts.configure(1, {
+    fence: { agent: IPMI.agent, power_wait: '9', ...PATIENT },
+    fenceDaemon: FENCE_DAEMON,
+  });
   const { n1 } = await bootBoth(hosts);
   const since = Date.now();
   await lab.setSlow('n2', { off: 3 });

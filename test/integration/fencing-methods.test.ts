@@ -10,6 +10,7 @@ import {
   IPMI,
   IPMILAN,
   nothingTakenOver,
+  PATIENT,
   powerOrders,
   statusPatterns,
   takenOver,
@@ -108,13 +109,16 @@ test.each([IPMI])(
     const { hosts } = fixture;
     const { lab } = hosts;
     const mark = 'h4ngs';
-    const fence = { agent: `${lab.directory}/bin/fence_hang`, mark, timeout: '3' };
+    const fence = { agent: `${lab.directory}/bin/fence_hang`, mark, timeout: '5' };
     const hang: GeneratedMethod = { name: 'own', lines: [{ device: 'hang', line: {}, fence }] };
     const running = async (): Promise<number> => {
       const { stdout } = await lab.exec('n1', ['pgrep', '-c', '-f', mark]);
       return Number(stdout);
     };
-    await hosts.configure(1, { methods: (node) => [hang, ipmi(hosts, node, { agent })], fenceDaemon });
+    await hosts.configure(1, {
+      methods: (node) => [hang, ipmi(hosts, node, { agent, ...PATIENT })],
+      fenceDaemon,
+    });
     const { n1 } = await bootBoth(hosts);
     const killed = await lab.kill('n2');
     await n1.wait(
@@ -130,7 +134,7 @@ test.each([IPMI])(
     // Both the power-off command and the status query hung. No process may remain once the next method has begun.
     expect(await running()).toBe(0);
     const [failure, ...others] = failures(n1, 'n2');
-    expect(failure?.message).toMatch(/own\/hang failed: .*fence_hang timed out after 3 s: connecting/);
+    expect(failure?.message).toMatch(/own\/hang failed: .*fence_hang timed out after 5 s: connecting/);
     expect(failure?.sequence).toBeLessThan(second.sequence);
     expect(others).toEqual([]);
     await takenOver(hosts, n1, killed);

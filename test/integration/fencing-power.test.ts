@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { bmcFence } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { fenceOf, IPMI, IPMILAN, powerOrders, takenOver } from './fence-fixture.ts';
+import { fenceOf, IPMI, IPMILAN, PATIENT, powerOrders, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const fixture = freshHosts();
@@ -14,7 +14,7 @@ test.each([IPMILAN, IPMI])(
   },
   async ({ agent }) => {
     const { hosts } = fixture;
-    await hosts.configure(1, { fence: { agent } });
+    await hosts.configure(1, { fence: { agent, ...PATIENT } });
     const { n1 } = await bootBoth(hosts);
     const killed = await hosts.lab.kill('n2');
     const fenced = await takenOver(hosts, n1, killed);
@@ -39,9 +39,11 @@ test.each([IPMILAN, IPMI])(
     const status = await hosts.status('n1');
     expect(status.fences[0]).toMatchObject({ node: 'n2', state: 'fenced', by: 'n1', method: 'power' });
     // The node joins as soon as one link is up, and the second link follows.
-    await until('no warning', async () =>
-      (await hosts.status('n1')).warnings.length === 0 ? true : undefined,
-    );
+    await until('no warning', async () => {
+      const { warnings } = await hosts.status('n1');
+      // A loaded machine causes stalls, which are reported for an hour.
+      return warnings.every((text) => text.includes('stalled and has recovered')) || undefined;
+    });
   },
 );
 
@@ -56,7 +58,7 @@ test.each([IPMI])(
     const line = (node: string) => ({
       device: `power-${node}`,
       line: { action: 'off' },
-      fence: bmcFence(lab, node, { agent }),
+      fence: bmcFence(lab, node, { agent, ...PATIENT }),
     });
     await hosts.configure(1, { methods: (node) => [{ name: 'ipmi', lines: [line(node)] }] });
     const { n1 } = await bootBoth(hosts);

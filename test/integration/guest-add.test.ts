@@ -5,7 +5,7 @@ import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { type LibvirtHosts, libvirtMissing } from '#test/lab/libvirt.ts';
-import { lastOutput } from '#test/lab/picket.ts';
+import { LONG_DEADTIME, lastOutput } from '#test/lab/picket.ts';
 
 const missing = await libvirtMissing();
 /** The hosts have no SSH access to each other, so libvirt listens on TCP. */
@@ -23,7 +23,7 @@ let hosts: LibvirtHosts;
 
 beforeEach(async () => {
   if (missing !== undefined) return;
-  both = await createBareHosts(RM, { hook: false });
+  both = await createBareHosts(RM, { hook: false, deadtime: LONG_DEADTIME });
   ({ lab, libvirt: hosts } = both);
   await both.boot();
 });

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { BRIDGE } from '#test/lab/bridge.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
-import { lastOutput } from '#test/lab/picket.ts';
+import { LONG_DEADTIME, lastOutput } from '#test/lab/picket.ts';
 
 const missing = await libvirtMissing();
 const RM = `  <rm>
@@ -16,7 +16,7 @@ let web: Guest;
 
 beforeEach(async () => {
   if (missing !== undefined) return;
-  hosts = await createBareHosts(RM, { before: BRIDGE });
+  hosts = await createBareHosts(RM, { before: BRIDGE, deadtime: LONG_DEADTIME });
   web = await hosts.libvirt.addGuest('web0');
   await hosts.boot();
 });

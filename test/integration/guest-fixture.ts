@@ -2,14 +2,18 @@
 import { afterEach, beforeEach } from 'vitest';
 import { createGuestHosts, type GuestHosts, type GuestPlan } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { DEADTIME } from '#test/lab/picket.ts';
 
 /** Call this once per test file. Each test gets its own hosts, whose logs are printed if it fails. */
-export function freshGuestHosts(plans: Readonly<Record<string, GuestPlan>>): { readonly hosts: GuestHosts } {
+export function freshGuestHosts(
+  plans: Readonly<Record<string, GuestPlan>>,
+  deadtime: string = DEADTIME,
+): { readonly hosts: GuestHosts } {
   let hosts: GuestHosts | undefined;
   beforeEach(async ({ skip }) => {
     const missing = await libvirtMissing();
     skip(missing !== undefined, missing);
-    hosts = await createGuestHosts(plans);
+    hosts = await createGuestHosts(plans, { deadtime });
   });
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(await hosts?.logs());

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { createBareHosts } from '#test/lab/bare-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
-import { lastOutput } from '#test/lab/picket.ts';
+import { LONG_DEADTIME, lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 
 const missing = await libvirtMissing();
@@ -16,7 +16,7 @@ const RM = `  <rm>
 test.skipIf(missing)(
   'a guest that moved away while its daemon was down is not restarted',
   async ({ onTestFailed }) => {
-    const hosts = await createBareHosts(RM, { hook: false, deadtime: '15s' });
+    const hosts = await createBareHosts(RM, { hook: false, deadtime: LONG_DEADTIME });
     onTestFailed(async () => console.error(await lastOutput(hosts.lab)));
     try {
       const web = await hosts.libvirt.addGuest('web0');

@@ -1,8 +1,9 @@
 /** An operator starts a guest on the wrong host, where libvirt's hook is missing. */
 import { expect, test } from 'vitest';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
-const fixture = freshGuestHosts({ g1: { home: 'n1' } });
+const fixture = freshGuestHosts({ g1: { home: 'n1' } }, LONG_DEADTIME);
 
 test('the second copy is paused, and the advice in status resolves the conflict', async () => {
   const { hosts } = fixture;

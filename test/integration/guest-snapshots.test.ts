@@ -23,7 +23,7 @@ let web: Guest;
 beforeAll(async () => {
   if (missing !== undefined) return;
   // The lab's overlays are on a local file system, which libvirt considers unsafe for a migration.
-  hosts = await createBareHosts(guestsXml('name="web0" migrate_unsafe="1"'), { deadtime: '4s' });
+  hosts = await createBareHosts(guestsXml('name="web0" migrate_unsafe="1"'));
   web = await hosts.libvirt.addGuest('web0');
   await hosts.boot();
   await web.define('n1');
@@ -52,8 +52,8 @@ test.skipIf(missing)('a live migration takes the snapshots and checkpoints along
   const before = await boots();
   await picketOk(hosts, 'n2', 'migrate', 'vm:web0', 'n1');
   await virshShows(hosts, 'n1', ['checkpoint-list', 'web0', '--name'], /^monday\n/);
+  await virshShows(hosts, 'n1', ['snapshot-current', 'web0', '--name'], /^second\s*$/);
   expect(await hosts.virsh('n1', ...LIST)).toBe('first\nsecond');
-  expect(await hosts.virsh('n1', 'snapshot-current', 'web0', '--name')).toBe('second');
   expect(await hosts.virsh('n2', ...LIST)).toBe('');
   await expectWritesIntact(web);
   expect(await boots()).toBe(before);

@@ -21,7 +21,7 @@ async function onItsWay({ guest, control, libvirt }: GuestHosts): Promise<void> 
     'the copy on n2',
     async () =>
       (await libvirt.virsh('n2', 'domstate', 'g1')).stdout.startsWith('paused') ? true : undefined,
-    20_000,
+    40_000,
     undefined,
     50,
   );

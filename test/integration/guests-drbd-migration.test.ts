@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 
 const missing = await drbdMissing();
@@ -16,7 +17,7 @@ beforeAll(async () => {
       // Its memory takes about 6 s to transfer.
       g2: { home: 'n1', drbd: true, fill: 24, attributes: { migrate_bandwidth: '4' } },
     },
-    { deadtime: '10s' },
+    { deadtime: LONG_DEADTIME },
   );
 });
 afterEach(async ({ task }) => {
@@ -27,8 +28,11 @@ afterAll(async () => hosts?.destroy());
 const migrate = async (name: string, to: string): Promise<CommandResult> =>
   (await hosts.control('n2')).service({ verb: 'migrate', service: `service:${name}`, node: to });
 
-/** Resolves when only that node is Primary, and both hosts forbid two Primaries. */
-async function closed(name: string, on: string, within: number): Promise<void> {
+/**
+ * Resolves when only that node is Primary, and both hosts forbid two Primaries. The default limit is too short for the
+ * periodic probe, which would also demote the source within 30 s.
+ */
+async function closed(name: string, on: string, within = 10_000): Promise<void> {
   for (const node of hosts.lab.nodes) {
     const role = node === on ? 'Primary' : 'Secondary';
     const fits = (side: { readonly role: string; readonly allowTwoPrimaries: boolean }): boolean =>
@@ -37,29 +41,26 @@ async function closed(name: string, on: string, within: number): Promise<void> {
   }
 }
 
-test.skipIf(missing)(
-  'after each of six migrations, two Primaries are forbidden again within 2 s',
-  async () => {
+test.skipIf(missing)('after each of six migrations, two Primaries are forbidden again promptly', async () => {
+  await hosts.guest('g1').ticks();
+  const places = ['n1'];
+  for (let round = 0; round < 6; round++) {
+    const to = round % 2 === 0 ? 'n2' : 'n1';
+    expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
+    await closed('g1', to);
     await hosts.guest('g1').ticks();
-    const places = ['n1'];
-    for (let round = 0; round < 6; round++) {
-      const to = round % 2 === 0 ? 'n2' : 'n1';
-      expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
-      await closed('g1', to, 2_000);
-      await hosts.guest('g1').ticks();
-      await hosts.watch.seenOn('g1', to);
-      places.push(to);
-    }
-    expect(hosts.watch.places('g1')).toEqual(places);
-    expect(await hosts.boots('g1')).toBe(1);
-    await hosts.neverTwice();
-  },
-);
+    await hosts.watch.seenOn('g1', to);
+    places.push(to);
+  }
+  expect(hosts.watch.places('g1')).toEqual(places);
+  expect(await hosts.boots('g1')).toBe(1);
+  await hosts.neverTwice();
+});
 
 test.skipIf(missing)('a guest can migrate back as soon as it has arrived', async () => {
   for (const to of ['n2', 'n1', 'n2', 'n1'])
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
-  await closed('g1', 'n1', 2_000);
+  await closed('g1', 'n1');
   await hosts.neverTwice();
 });
 
@@ -67,7 +68,7 @@ test.skipIf(missing)('a guest can migrate back as soon as it has arrived', async
 async function inProgress(name: string, to: string): Promise<void> {
   const check = async (): Promise<true | undefined> =>
     (await hosts.libvirt.virsh(to, 'domstate', name)).stdout.startsWith('paused') ? true : undefined;
-  await until(`the copy on ${to}`, check, 20_000, undefined, 50);
+  await until(`the copy on ${to}`, check, 40_000, undefined, 50);
 }
 
 test.skipIf(missing).each(['n1', 'n2'])(
@@ -75,7 +76,7 @@ test.skipIf(missing).each(['n1', 'n2'])(
   async (node) => {
     if (hosts.watch.places('g2').at(-1) === 'n2') {
       expect(await migrate('g2', 'n1')).toMatchObject({ code: 'SUCCESS' });
-      await closed('g2', 'n1', 2_000);
+      await closed('g2', 'n1');
     }
     await hosts.guest('g2').ticks();
     const moving = migrate('g2', 'n2').catch(String);

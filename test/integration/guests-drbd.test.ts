@@ -13,7 +13,8 @@ let hosts: GuestHosts;
 beforeAll(async () => {
   if (missing !== undefined) return;
   const plans = { g1: { home: 'n1', drbd: true }, g2: { home: 'n2', drbd: true } };
-  hosts = await createGuestHosts(plans, { rm: 'auto_failback="on" failback_delay="500ms"' });
+  // The deadtime must be shorter than the 3.5 s after which a Secondary loses its peer.
+  hosts = await createGuestHosts(plans, { rm: 'auto_failback="on" failback_delay="500ms"', deadtime: '3s' });
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await hosts?.logs());
@@ -24,7 +25,7 @@ test.skipIf(missing)(
   'its host dies: the device is promoted once that host is off, and the guest boots from its disk',
   async () => {
     const { lab, drbd } = hosts;
-    // A Secondary host detects the failure through the cluster, long before DRBD does.
+    // A Secondary host detects the failure through the cluster, before DRBD does.
     await drbd.when('n2', 'g1', 'Secondary', ({ role }) => role === 'Secondary');
     const reached = await hosts.guest('g1').ticks();
     await lab.setBootDelay('n1', 'never');
@@ -48,7 +49,8 @@ test.skipIf(missing)(
     const { lab, drbd, watch } = hosts;
     await watch.seenOn('g1', 'n2');
     const [boots, places] = [await hosts.boots('g1'), watch.places('g1')];
-    drbd.setResyncTime(8_000);
+    // The resync must outlast the start of the daemon and `picket explain`.
+    drbd.setResyncTime(15_000);
     await lab.setBootDelay('n1', 0);
     await hosts.boot('n1');
     await drbd.when('n1', 'g1', 'being filled', ({ resync }) => resync?.state === 'SyncTarget', 60_000);

@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { thorough } from '#test/thorough.ts';
 
@@ -19,7 +20,7 @@ beforeAll(async () => {
       g2: { home: 'n1', fill: 24, attributes: { migrate_bandwidth: '1' } },
       g3: { home: 'n1' },
     },
-    { deadtime: '10s' },
+    { deadtime: LONG_DEADTIME },
   );
 });
 afterEach(async ({ task }) => {
@@ -63,7 +64,7 @@ async function inProgress(name: string): Promise<void> {
     'the copy on n2',
     async () =>
       (await hosts.libvirt.virsh('n2', 'domstate', name)).stdout.startsWith('paused') ? true : undefined,
-    20_000,
+    40_000,
     undefined,
     50,
   );
@@ -79,8 +80,10 @@ test.skipIf(missing)(
     expect((await hosts.libvirt.virsh('n1', 'domjobabort', 'g2')).code).toBe(0);
     const { code, message } = await moving;
     expect(code).not.toBe('SUCCESS');
-    // libvirt reports either the cancellation or the exit of the target's QEMU, whichever it sees first.
-    expect(message).toMatch(/cancel|closed the monitor/);
+    // libvirt reports either the cancellation or the exit of the target's QEMU, which it can detect in several ways.
+    expect(message).toMatch(
+      /^vm:g2 did not migrate to n2 and is running on n1: .*(cancel|closed the monitor|(read from|write to) monitor|guest unexpectedly quit|connection to the target was lost)/,
+    );
     await hosts.started('g2', 'n1');
     await until('no copy on n2', async () =>
       (await hosts.libvirt.virsh('n2', 'list', '--all')).stdout.includes('g2') ? undefined : true,

@@ -5,6 +5,7 @@ import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { type GuestWatch, watchGuests } from '#test/lab/guest-watch.ts';
 import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import {
   createSystemdHosts,
   type SystemdHosts,
@@ -34,7 +35,7 @@ beforeAll(async () => {
   // n1 is configured as in docs/guests.md, and n2 keeps Debian's defaults.
   await hosts.shell('n1', 'systemctl disable libvirt-guests');
   await hosts.shell('n2', 'systemctl start libvirt-guests');
-  const timing = { keepalive: '200ms', warntime: '1s', deadtime: '5s', initdead: '20s' };
+  const timing = { keepalive: '200ms', warntime: '1s', deadtime: LONG_DEADTIME, initdead: '20s' };
   await startPicket(hosts, { name: 'guests', timing, rm: RM });
   watch = watchGuests(hosts.lab);
   await hosts.statusWhen('n1', 'web on n1', webOn('n1'));
@@ -66,17 +67,19 @@ async function reboot(node: string, other: string): Promise<void> {
   await guest.ticks();
   await watch.seenOn('web', node);
   expect(await hosts.shell(node, 'systemctl is-active machine-qemu*web.scope')).toBe('active');
-  await hosts.shell(node, 'systemctl reboot');
-  const alone = await hosts.statusWhen(
-    other,
-    `${node} gone and web on ${other}`,
-    (status) => status.view?.members.length === 1 && webOn(other)(status),
+  const alone = await hosts.reboot(node, () =>
+    hosts.statusWhen(
+      other,
+      `${node} gone and web on ${other}`,
+      (status) => status.view?.members.length === 1 && webOn(other)(status),
+    ),
   );
   expect(alone.fences).toEqual([]);
   await neverInterrupted();
   await watch.seenOn('web', other);
   expect(watch.places('web').slice(-2)).toEqual([node, other]);
   await hosts.statusWhen(other, `${node} back`, ({ view }) => view?.members.length === 2);
+  await hosts.booted(node);
   // libvirt-guests shuts down every guest that it finds. Its list may still include a guest that has just left.
   const found = await hosts.shell(node, 'journalctl --boot -1 --identifier libvirt-guests.sh -o cat || true');
   if (!found.includes('domain is not running')) expect(found).not.toContain('web');
@@ -117,7 +120,7 @@ test.skipIf(packages === undefined)(
   'when both hosts shut down, the guest is shut down through its power button',
   async () => {
     const { lab } = hosts;
-    await Promise.all(lab.nodes.map((node) => hosts.shell(node, 'systemctl poweroff')));
+    await Promise.all(lab.nodes.map((node) => hosts.shutDown(node, 'poweroff')));
     for (const node of lab.nodes)
       await until(`end of ${node}`, async () => ((await lab.alive(node)) ? undefined : true), 60_000);
     expect((await guest.console()).at(-1)?.word).toBe('POWER-BUTTON');

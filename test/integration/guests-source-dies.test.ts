@@ -7,7 +7,8 @@ import { test } from 'vitest';
 import { back, MOVING, migrate, moment, other, settledOn, undisturbed } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
-const fixture = freshGuestHosts(MOVING);
+// The fence must be complete while the incomplete copy still exists.
+const fixture = freshGuestHosts(MOVING, '2s');
 const MOMENTS = 10;
 
 test(`the source dies at ${MOMENTS} moments of a migration`, { timeout: 600_000 }, async () => {

@@ -1,10 +1,14 @@
 /** Guests migrate live off a host that is put in standby or shuts down, and fail back live. */
 import { expect, test } from 'vitest';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
 const NAMES = ['g1', 'g2', 'g3', 'g4'] as const;
 const attributes = { auto_failback: 'live', failback_delay: '1s' };
-const fixture = freshGuestHosts(Object.fromEntries(NAMES.map((name) => [name, { home: 'n1', attributes }])));
+const fixture = freshGuestHosts(
+  Object.fromEntries(NAMES.map((name) => [name, { home: 'n1', attributes }])),
+  LONG_DEADTIME,
+);
 
 test('standby moves all guests live, and online brings them back', { timeout: 240_000 }, async () => {
   const { hosts } = fixture;

@@ -6,6 +6,7 @@ import { type Events, followEvents, getStatus } from '#test/lab/control.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
 import {
+  DEADTIME,
   failoverDomain,
   type LabCluster,
   lastOutput,
@@ -127,8 +128,7 @@ async function createHosts(): Promise<Hosts> {
       writeCluster(lab, {
         name: 'hosts',
         version,
-        // The deadtime is well above the delays that a loaded machine causes.
-        timing: { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '20s' },
+        timing: { keepalive: '200ms', warntime: '1s', deadtime: DEADTIME, initdead: '20s' },
         rm: rm(witness, lab.shared, how),
         ...how,
       }),
@@ -167,7 +167,11 @@ async function createHosts(): Promise<Hosts> {
     async together(node) {
       await until(
         'both as members',
-        async () => ((await hosts.status(node)).view?.members.length === 2 ? true : undefined),
+        async () => {
+          // A daemon that has just started may not have its socket yet.
+          const status = await hosts.status(node).catch(() => undefined);
+          return status?.view?.members.length === 2 || undefined;
+        },
         60_000,
       );
     },

@@ -10,7 +10,7 @@ const LINK = /^link lan0: /;
 
 /** Declares the tests. */
 export function failuresWithBothUp(onlooker?: Onlooker): void {
-  const fixture = oneNight({ disk: '8m', deadtime: '6s', onlooker });
+  const fixture = oneNight({ disk: '8m', deadtime: '7s', onlooker });
 
   test('one of two cables is pulled', async () => {
     const { night } = fixture;

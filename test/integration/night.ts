@@ -180,8 +180,13 @@ async function createNight({ disk, deadtime = '3s', onlooker }: NightOptions): P
     async silent(node, pattern) {
       await until(
         `${node} no longer reports ${pattern}`,
-        async () =>
-          problemsOf(await status(node)).some(({ text }) => pattern.test(text)) ? undefined : true,
+        async () => {
+          // A remedy may have restarted the daemon.
+          const found = await status(node).catch(() => undefined);
+          return found === undefined || problemsOf(found).some(({ text }) => pattern.test(text))
+            ? undefined
+            : true;
+        },
         30_000,
         async () =>
           problemsOf(await status(node))

@@ -11,7 +11,6 @@ import { ROOT, SOCKET } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { installReleased } from '#test/released/install.ts';
 import { freshMembers } from './member-fixture.ts';
-import { DEADTIME_MS } from './members.ts';
 
 const RELEASED = join(ROOT, 'node_modules/.cache/picket-released');
 
@@ -25,7 +24,7 @@ async function put(lab: Lab, node: string, installation: string): Promise<void> 
   await rename(`${homeOf(lab, node)}.new`, homeOf(lab, node));
 }
 
-const fixture = freshMembers(2, DEADTIME_MS, async (lab, node) => {
+const fixture = freshMembers(2, 5_000, async (lab, node) => {
   await put(lab, node, RELEASED);
   return homeOf(lab, node);
 });
@@ -64,11 +63,9 @@ async function failOverBothWays(): Promise<void> {
     await members.lab.setBootDelay(node, 0);
     await members.lab.boot(node);
     await members.settled();
-    expect((await members.lab.powerLog(node)).slice(length).map(({ what }) => what)).toEqual([
-      'crash',
-      'off',
-      'boot',
-    ]);
+    const fate = (await members.lab.powerLog(node)).slice(length).map(({ what }) => what);
+    // A command that was acknowledged too late is repeated.
+    expect(fate.join(' ')).toMatch(/^crash (off )+boot$/);
   }
 }
 

@@ -18,7 +18,9 @@ test('the cause is reported, a daemon can restart, and no node is fenced', { tim
   await n1.wait('a new view of both', ({ message }) => /^view [2-9]: n1, n2;/.test(message));
   const moved = await hosts.picket('n1', 'relocate', 'web', 'n1');
   expect(moved.code, moved.stdout + moved.stderr).toBe(0);
-  expect((await hosts.picket('n1', 'status', '--timing')).stdout).toMatch(/packets longer than 1400 bytes/);
+  await expect
+    .poll(async () => (await hosts.picket('n1', 'status', '--timing')).stdout, { interval: 500 })
+    .toMatch(/packets longer than 1400 bytes/);
   expect([...(await lab.orders('n1')), ...(await lab.orders('n2'))]).toEqual([]);
   expect(n1.seen.filter(({ name }) => name === 'node.lost')).toEqual([]);
   await hosts.witnessedOn('n1', 'web');

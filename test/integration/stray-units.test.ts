@@ -17,7 +17,8 @@ const SLEEP = '[Service]\nExecStart=/bin/sleep infinity\n';
 
 /** Like a database, `db` opens its file once, so it keeps writing to the local disk if the shared one is mounted later. */
 const UNITS = {
-  'db.service': `[Service]\nExecStart=/bin/sh -c 'hostname >>/srv/db/opened; exec sleep infinity'\n`,
+  'db.service': `[Service]\nExecStart=/bin/sh -c 'hostname >>/srv/db/opened; exec sleep infinity'
+ExecStop=/bin/sh -c 'while [ -e /run/hold-db ]; do sleep 0.1; done'\n`,
   'shop.service': `${SLEEP}Restart=always\n[Install]\nWantedBy=multi-user.target\n`,
   'shop.socket': '[Socket]\nListenStream=127.0.0.1:8080\n',
   'proxy.service': `[Unit]\nRequires=shop.service\nAfter=shop.service\n${SLEEP}`,
@@ -135,19 +136,28 @@ describe.skipIf(missing)('a managed unit', () => {
   });
 
   test('is stopped before the file system is mounted under it', async () => {
-    await forceStart('n2', 'db');
-    await hosts.shell('n2', 'picket relocate db n2');
-    await expect
-      .poll(() => readFile(`${hosts.lab.shared}/db/opened`, 'utf8'), { timeout: 20_000 })
-      .toBe('n1\nn2\n');
+    // The unit is started during the relocation, because the periodic probe could otherwise find it first.
+    await hosts.shell('n1', 'touch /run/hold-db');
+    const startMeanwhile = async (): Promise<void> => {
+      await inState('db', 'stopping', undefined, 'n2');
+      await forceStart('n2', 'db');
+      await until(
+        'db to open the local file',
+        async () => (await output('n2', 'cat /srv/db/opened')) === 'n2' || undefined,
+      );
+      await hosts.shell('n1', 'rm /run/hold-db');
+    };
+    await Promise.all([hosts.shell('n2', 'picket relocate db n2', { timeout: 120_000 }), startMeanwhile()]);
+    await expect.poll(() => readFile(`${hosts.lab.shared}/db/opened`, 'utf8')).toBe('n1\nn2\n');
     await hosts.shell('n2', 'picket relocate db n1');
   });
 
   test('is reported as a second copy when it is forced to start on the passive node', async () => {
     await forceStart('n2', 'shop');
-    expect(await output('n1', 'picket doctor')).toMatch(
-      /service:shop is (also active on n2|in the error state)/,
-    );
+    // The scan omits a node whose systemd is slow to respond.
+    await expect
+      .poll(() => output('n1', 'picket doctor'))
+      .toMatch(/service:shop is (also active on n2|in the error state)/);
     await expectCritical('shop');
   });
 
@@ -160,6 +170,7 @@ describe.skipIf(missing)('a managed unit', () => {
     await restartDaemon('n2');
     await expectCritical('db');
     await hosts.shell('n2', 'systemctl kill db; systemctl stop shop');
+    await expect.poll(() => output('n2', 'systemctl is-active db')).toMatch(/^(inactive|failed)/);
     for (const service of ['db', 'shop'])
       await hosts.shell('n1', `picket test stop ${service}; picket disable ${service}`, { timeout: 90_000 });
   });
@@ -176,8 +187,11 @@ describe.skipIf(missing)('a managed unit', () => {
   });
 
   test('does not start at boot even if it is enabled', async () => {
-    await hosts.shell('n2', 'systemctl enable shop; systemctl reboot');
-    await hosts.statusWhen('n1', 'n2 to leave', ({ view }) => view?.members.length === 1);
+    await hosts.shell('n2', 'systemctl enable shop');
+    await hosts.reboot('n2', () =>
+      hosts.statusWhen('n1', 'n2 to leave', ({ view }) => view?.members.length === 1),
+    );
+    await hosts.booted('n2');
     await hosts.statusWhen('n1', 'n2 to return', ({ view }) => view?.members.length === 2);
     expect(await hosts.unit('n2', 'shop', 'AssertTimestamp', 'AssertResult', 'ExecMainPID')).toEqual({
       AssertTimestamp: expect.stringMatching(/\d/),

@@ -1,6 +1,7 @@
 /** The Picket package on hosts with a real systemd: boot, shutdown and systemctl. */
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import {
   commandsOf,
   createSystemdHosts,
@@ -11,7 +12,7 @@ import {
 import { until } from '#test/lab/until.ts';
 
 const missing = await systemdMissing();
-const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: '5s', initdead: '20s' };
+const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: LONG_DEADTIME, initdead: '20s' };
 const SHOP = 'service:shop';
 
 /** Everything is in one service, so Picket stops the program at the leaf of the tree first. */
@@ -148,11 +149,12 @@ test.skipIf(missing)(
     );
     const boot = await hosts.shell('n1', 'cat /proc/sys/kernel/random/boot_id');
     await rm(peer);
-    await hosts.shell('n1', 'systemctl reboot');
-    const alone = await hosts.statusWhen(
-      'n2',
-      'n1 gone and shop on n2',
-      (status) => status.view?.members.length === 1 && shopOn('n2')(status),
+    const alone = await hosts.reboot('n1', () =>
+      hosts.statusWhen(
+        'n2',
+        'n1 gone and shop on n2',
+        (status) => status.view?.members.length === 1 && shopOn('n2')(status),
+      ),
     );
     expect(alone.fences).toEqual([]);
     expect((await readFile(log, 'utf8')).trim().split('\n')).toEqual(
@@ -218,7 +220,7 @@ test.skipIf(missing)('the witness starts and keeps running when installed as doc
 
 test.skipIf(missing)('a host stays off after poweroff', async () => {
   const { lab } = hosts;
-  await hosts.shell('n2', 'systemctl poweroff');
+  await hosts.shutDown('n2', 'poweroff');
   await until(
     'the power of n2 to go',
     async () => ((await lab.power('n2')) === 'off' ? true : undefined),

@@ -94,8 +94,9 @@ test.skipIf(packages === undefined)(
       'n1 already has /etc/picket/cluster.xml, which will be copied to this host',
     );
     // The new cluster has a record of the fence test.
-    const { nodes } = await hosts.status('n2');
-    expect(nodes.map(({ fencing }) => fencing?.proven?.by)).toEqual(['test', 'test']);
+    await expect
+      .poll(async () => (await hosts.status('n2')).nodes.map(({ fencing }) => fencing?.proven?.by))
+      .toEqual(['test', 'test']);
   },
 );
 

@@ -4,11 +4,11 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from './control.ts';
 import { createLab, type Lab } from './lab.ts';
 import { installLibvirt, type LibvirtHosts } from './libvirt.ts';
-import { picketd, ROOT, SOCKET, supervised, writeCluster, writeKey } from './picket.ts';
+import { DEADTIME, picketd, ROOT, SOCKET, supervised, writeCluster, writeKey } from './picket.ts';
 import type { RunResult } from './run.ts';
 import { until } from './until.ts';
 
-const TIMING = { keepalive: '200ms', warntime: '1s', deadtime: '2s', initdead: '20s' };
+const TIMING = { keepalive: '200ms', warntime: '1s', initdead: '20s' };
 
 export interface BareHosts {
   readonly lab: Lab;
@@ -25,10 +25,18 @@ export interface BareHosts {
   boot(): Promise<void>;
 }
 
-/** Boots nothing. `rm` is the <rm> element, `hook: false` omits the hook, and `before` is a script for every boot. */
+interface BareHostsOptions {
+  /** Whether to install libvirt's hook. */
+  readonly hook?: boolean;
+  /** A script for every boot. */
+  readonly before?: string;
+  readonly deadtime?: string;
+}
+
+/** Boots nothing. `rm` is the <rm> element. */
 export async function createBareHosts(
   rm: string,
-  { hook = true, before = '', deadtime = TIMING.deadtime } = {},
+  { hook = true, before = '', deadtime = DEADTIME }: BareHostsOptions = {},
 ): Promise<BareHosts> {
   const lab = await createLab();
   const libvirt = await installLibvirt(lab);

@@ -94,7 +94,7 @@ interface GuestHostsOptions {
   readonly rm?: string;
   /** The directory of another installation. */
   readonly picket?: string;
-  /** A long deadtime costs no time in tests where no host dies. */
+  /** The default suits benchmarks on an idle machine. Tests need more, such as `DEADTIME`. */
   readonly deadtime?: string;
 }
 
@@ -115,7 +115,6 @@ export async function createGuestHosts(
     await writeKey(lab);
     await writeCluster(lab, {
       name: 'guests',
-      // The deadtime is well above the delays that a loaded machine causes.
       timing: { keepalive: '200ms', warntime: '1s', deadtime, initdead: '20s' },
       // These tests never fence a node that could fence back.
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
@@ -135,6 +134,8 @@ export async function createGuestHosts(
       await hosts.started(name, home);
       await hosts.watch.seenOn(name, home);
     }
+    // `neverTwice` requires this, and a test may kill a host immediately.
+    await until('the watch to reach both hosts', () => hosts.watch.rounds() > 0 || undefined);
     return hosts;
   } catch (error) {
     console.error(await lastOutput(lab));

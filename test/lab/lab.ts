@@ -82,7 +82,7 @@ export interface Lab {
    * fault sets it in its script (`ip link set eth0 down`).
    */
   setInterface(node: string, network: NetworkName, state: InterfaceState): Promise<void>;
-  /** Runs a command on the node; rejects when the node is down. */
+  /** Runs a command on the node, by default for at most a minute. Rejects when the node is down. */
   exec(node: string, command: readonly string[], options?: RunOptions): Promise<RunResult>;
   /** Whether the node's pid 1 runs. */
   alive(node: string): Promise<boolean>;
@@ -254,10 +254,10 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     setInterface: (node, network, state) => setInterface(place(node), network, state),
     async exec(node, command, options) {
       const target = String(await running(node));
-      return run(
-        ['nsenter', '-t', target, '--mount', '--uts', '--ipc', '--net', '--pid', '--', ...command],
-        options,
-      );
+      return run(['nsenter', '-t', target, '--mount', '--uts', '--ipc', '--net', '--pid', '--', ...command], {
+        timeout: 60_000,
+        ...options,
+      });
     },
     alive: async (node) => (await pid1(node)) !== undefined,
     async power(node) {

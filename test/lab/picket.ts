@@ -15,6 +15,11 @@ export const SOCKET = '/run/picket/control.sock';
 /** The BMC password. */
 export const PASSWORD = 's3cret';
 
+/** On a loaded machine any process can stall for 4 s, which must not cause a fence. */
+export const DEADTIME = '5s';
+/** For tests in which no host dies, where a long deadtime costs no time. */
+export const LONG_DEADTIME = '15s';
+
 export interface LabCluster {
   readonly name: string;
   readonly version?: number;

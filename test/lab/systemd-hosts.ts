@@ -37,6 +37,10 @@ export interface SystemdHosts {
   ): Promise<StatusDocument>;
   /** Resolves when systemd has finished booting. */
   booted(node: string): Promise<void>;
+  /** Requests a shutdown. The exit code is ignored, because the shutdown may kill systemctl. */
+  shutDown(node: string, verb: 'reboot' | 'poweroff'): Promise<void>;
+  /** Reboots the host, and keeps it down until `whileDown` has resolved. Resolves when its boot has begun. */
+  reboot<T>(node: string, whileDown: () => Promise<T>): Promise<T>;
   /** The end of each console and journal, for failure messages. */
   lastOutput(): Promise<string>;
 }
@@ -175,6 +179,20 @@ function hostsOf(lab: Lab): SystemdHosts {
         60_000,
         () => hosts.lastOutput(),
       );
+    },
+    shutDown: async (node, verb) => void (await lab.exec(node, ['systemctl', verb])),
+    async reboot(node, whileDown) {
+      const { length } = await lab.powerLog(node);
+      await lab.setBootDelay(node, 'never');
+      await hosts.shutDown(node, 'reboot');
+      const isOff = async () => (await lab.powerLog(node))[length];
+      await until(`the shutdown of ${node}`, isOff, 90_000, () => hosts.lastOutput());
+      // A reboot powers the host on again, which distinguishes it from a poweroff.
+      await until(`the reset of ${node}`, async () => (await lab.power(node)) === 'on' || undefined);
+      const result = await whileDown();
+      await lab.setBootDelay(node, 0);
+      await lab.boot(node);
+      return result;
     },
     async lastOutput() {
       const result = lab.nodes.map(async (node) => {

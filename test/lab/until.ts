@@ -8,7 +8,7 @@ import { missedDeadline } from '#test/deadline.ts';
 export async function until<T>(
   what: string,
   check: () => T | undefined | Promise<T | undefined>,
-  deadline = 20_000,
+  deadline = 40_000,
   explain: () => string | Promise<string> = () => '',
   pause = 10,
 ): Promise<T> {

@@ -8,6 +8,7 @@ import { cp, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, test } from 'vitest';
+import { withContext } from '#test/deadline.ts';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { labMissing, type PowerEvent } from '#test/lab/lab.ts';
 import { until } from '#test/lab/until.ts';
@@ -137,7 +138,7 @@ describe.concurrent('after an episode, every service runs exactly once', () => {
       const dead = await runner.repair();
       const repaired = monotonicMs();
       let [ran, back] = [0, 0];
-      const late: string[] = [];
+      let late: Error | undefined;
       try {
         await allRun(cluster, runner);
         ran = monotonicMs() - repaired;
@@ -146,11 +147,12 @@ describe.concurrent('after an episode, every service runs exactly once', () => {
         back = monotonicMs() - repaired;
         await allRun(cluster, runner);
       } catch (error) {
-        late.push((error as Error).message);
+        late = error as Error;
       }
       const evidence = await evidenceOf(cluster);
       const grave = judgeServices(evidence);
-      const faults = [...grave, ...judgeHosts(evidence), ...late];
+      const violations = [...grave, ...judgeHosts(evidence)];
+      const faults = late === undefined ? violations : [...violations, late.message];
       const still = Math.max(0, ...pauses.filter(({ to }) => to > since).map(({ from, to }) => to - from));
       const [begun, first, whole] = [since - born, ran, back].map((ms) => (ms / 1_000).toFixed(1));
       console.log(
@@ -163,9 +165,10 @@ describe.concurrent('after an episode, every service runs exactly once', () => {
       console.log(`logs: ${directory}`);
       if (faults.length === 0) return;
       skip(grave.length === 0 && still > episode.deadtime / 2, `the machine stalled for ${still} ms`);
-      throw new Error(
+      throw withContext(
         `${faults.join('\n')}\n\nto reproduce: PICKET_STEPS='${printEpisode(episode)}' npm run test:lab -- episodes\n` +
           `logs: ${directory}\n${runner.log.join('\n')}`,
+        violations.length === 0 ? late : undefined,
       );
     } finally {
       await cluster.lab.destroy();
