@@ -113,6 +113,14 @@ export const WARNINGS = {
     meaning: 'The watchdog is a regular file, not a device.',
     render: (_: object) => ({ summary: 'the watchdog is a regular file, so it cannot reset this node' }),
   },
+  'watchdog.stops-on-crash': {
+    area: 'fencing',
+    meaning: 'The driver stops the watchdog when the daemon crashes, so the fence method `self` is not used.',
+    render: (_: object) => ({
+      summary: 'the fence method "self" cannot be used, because the watchdog stops if picketd crashes',
+      remedies: [advise`use a watchdog that lists MAGICCLOSE in wdctl, or load its driver with nowayout=1`],
+    }),
+  },
   'watchdog.timeout-differs': {
     area: 'fencing',
     meaning: 'A changed watchdog timeout only applies after a reboot.',

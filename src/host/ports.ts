@@ -285,6 +285,8 @@ export interface Watchdog {
   readonly isBmc: boolean;
   /** The watchdog cannot be stopped, so closing it leads to a reset. */
   readonly nowayout: boolean;
+  /** The kernel stops the watchdog if the daemon crashes. */
+  readonly stopsOnCrash?: boolean;
   /**
    * Resolves with true when the device has been fed, which may take indefinitely long. If the write cannot begin within
    * `within` ms, it never happens, and the result is false. Rejects with HostError.

@@ -18,6 +18,7 @@ const WDCTL_TIMEOUT: Millis = 5_000;
 const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
 const FEED = '\0';
 const STOP = 'V';
+const WDIOF_MAGICCLOSE = 0x100;
 
 type Facts = Omit<Watchdog, 'feed' | 'close'>;
 
@@ -42,8 +43,12 @@ export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: strin
         await closeDevice(await openDevice(thread, device), true);
         await setTimeoutOf(commands, device, timeout);
       }
+      const stopsOnCrash = await stopsOnClose(name, async () => {
+        // A watchdog that should be running has already been closed in this way.
+        if (!running) await closeDevice(await openDevice(thread, device), false);
+      });
       const opened = await openDevice(thread, device);
-      const facts = driverFacts(name);
+      const facts = { ...driverFacts(name), stopsOnCrash };
       return fedOnce(hold(opened, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }), running);
     },
   };
@@ -79,7 +84,7 @@ function kindOf(device: string): 'device' | 'file' {
  * watchdog0.
  */
 export function driverFacts(name: string, sys = '/sys'): DriverFacts {
-  const own = `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
+  const own = directoryOf(name, sys);
   const ipmi = `${sys}/${IPMI_PARAMETERS}`;
   const isBmc = name === 'watchdog' && !existsSync(own) && existsSync(ipmi);
   const directory = isBmc ? ipmi : own;
@@ -89,6 +94,23 @@ export function driverFacts(name: string, sys = '/sys'): DriverFacts {
     isBmc,
     nowayout: attribute(directory, 'nowayout') === (isBmc ? 'Y' : '1'),
   };
+}
+
+function directoryOf(name: string, sys: string): string {
+  return `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
+}
+
+/**
+ * Whether the kernel stops the watchdog even if it is closed without V, because the driver lacks the magic close
+ * feature. Linux before 6.4 does not list a driver's features in sysfs, so `close` must try it.
+ */
+export async function stopsOnClose(name: string, close: () => Promise<void>, sys = '/sys'): Promise<boolean> {
+  const directory = directoryOf(name, sys);
+  if (attribute(directory, 'nowayout') !== '0') return false;
+  const options = attribute(directory, 'options');
+  if (options !== undefined) return (Number(options) & WDIOF_MAGICCLOSE) === 0;
+  await close();
+  return attribute(directory, 'state') === 'inactive';
 }
 
 /** Throws HostError for a BMC watchdog with action=none, which accepts feeding but runs no timer. */

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createFiles } from '#src/host/files.ts';
-import { createWatchdogs, driverFacts, refuseIdle } from '#src/host/watchdog.ts';
+import { createWatchdogs, driverFacts, refuseIdle, stopsOnClose } from '#src/host/watchdog.ts';
 
 let directory = '';
 let device = '';
@@ -125,6 +125,25 @@ it.each([
   }
   expect(driverFacts(name, directory)).toEqual(facts);
 });
+
+it.each([
+  [{ nowayout: '0', options: '0x8180' }, undefined, false],
+  [{ nowayout: '0', options: '0x8080' }, undefined, true],
+  [{ nowayout: '1', options: '0x8080' }, undefined, false],
+  [{ nowayout: '0' }, 'active', false],
+  [{ nowayout: '0' }, 'inactive', true],
+  [{}, undefined, false],
+])(
+  'a driver with %j, whose state after a trial close is %s, stops on close: %s',
+  async (files, state, stops) => {
+    const own = `${directory}/class/watchdog/watchdog0`;
+    await mkdir(own, { recursive: true });
+    for (const [name, text] of Object.entries(files)) await writeFile(`${own}/${name}`, `${text}\n`);
+    const close = (): Promise<void> =>
+      state === undefined ? expect.unreachable() : writeFile(`${own}/state`, `${state}\n`);
+    expect(await stopsOnClose('watchdog', close, directory)).toBe(stops);
+  },
+);
 
 it('a BMC watchdog whose action is none is rejected', async () => {
   const action = `${directory}/module/ipmi_watchdog/parameters/action`;

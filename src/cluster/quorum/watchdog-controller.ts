@@ -297,6 +297,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     void notes.write(note);
   }
 
+  /** Whether other nodes would rely on a reset that does not happen after a crash of the daemon. */
+  function isUnreliable(): boolean {
+    return watchdog?.stopsOnCrash === true && settings?.guardsDisks === true;
+  }
+
   /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
   function terms(): WatchdogTerms | undefined {
     // The published terms still apply to a watchdog that is running.
@@ -305,7 +310,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
     return {
       boot,
-      armed: watchdog !== undefined,
+      armed: watchdog !== undefined && !isUnreliable(),
       patience,
       timeout,
       strict,
@@ -400,6 +405,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const wanted = deps.config().watchdog;
       const found: Condition[] = [];
       if (state === 'shut' && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
+      if (isUnreliable()) found.push(condition('watchdog.stops-on-crash', {}));
       if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
       if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
         found.push(

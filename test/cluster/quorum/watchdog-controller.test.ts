@@ -78,6 +78,26 @@ test.each([
   controller.stop();
 });
 
+test.each([
+  [true, ['watchdog.stops-on-crash']],
+  [false, []],
+])('a watchdog that stops on a crash is not offered for self-fencing (self: %s)', async (self, warnings) => {
+  const base = clusterConfig({ nodes: 3, services: [] });
+  const nodes = base.nodes.map((node) => ({ ...node, fence: [{ name: 'self', self, devices: [] }] }));
+  const device = { ...FACTS, stopsOnCrash: true, feed: async () => true, close: async () => {} };
+  const reported: string[] = [];
+  const controller = controllerWith({
+    config: () => ({ ...base, nodes, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }) as never,
+    watchdogs: { open: async () => device },
+    epoch: () => ({ number: 1, coordinator: 1 }) as never,
+    sendReport: async ({ reason = '' }) => reported.push(reason) > 0,
+  });
+  await controller.begin();
+  expect(reported.map((text) => JSON.parse(text).armed)).toEqual([!self]);
+  expect(controller.warnings().map(({ code }) => code)).toEqual(warnings);
+  controller.stop();
+});
+
 /** A restarted daemon in a three-node cluster. Its node runs a service, and no majority has acknowledged it yet. */
 async function restarted(write = async (): Promise<boolean> => true) {
   const clock = manualClock();
