@@ -28,6 +28,7 @@ export function mergeReports(input: MergeInput, parts: NodeParts): Merged {
     mayFence: quorum.merged(input, confirmed),
     confirmedDown: confirmed,
     nodeName,
+    outdatedProofs: operators.outdatedProofs,
     whyFenced: operators.whyWished,
     held: (id) => membership.held(id) !== undefined,
     idleFor: parts.watches.lifeSign.idleFor(),

@@ -63,6 +63,8 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
       ];
       return (await Promise.all(signs)).some((sign) => sign !== undefined);
     },
+    readsOn: async (target) =>
+      (await readsOn({ ...ports, log }, target, POWER_READ_TIMEOUT_MS)) !== undefined,
     nextChange: parts.changeWithin,
     files: ports.files,
     runDirectory,

@@ -53,6 +53,13 @@ const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 export interface NodeCommands {
   fence(command: FenceCommand): Promise<CommandResult>;
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
+  /**
+   * As coordinator, forms a view in which a fenced node is lost again. `since` identifies the node record that is no
+   * longer sufficient proof. Does nothing if that record has been replaced.
+   */
+  fenceAgain(node: NodeId, since: Millis): void;
+  /** See MergeContext. */
+  readonly outdatedProofs: ReadonlyMap<NodeId, Millis>;
   wish(node: NodeId): RequestedFenceAction | undefined;
   whyWished(node: NodeId): WhyFenced | undefined;
   /** Whether an operator has requested fencing of this incarnation, which excludes it from membership. */
@@ -80,6 +87,7 @@ interface FenceRequest {
 export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   const requests = new Map<NodeId, FenceRequest>();
   const confirmed = new Map<NodeId, DownConfirmation>();
+  const outdatedProofs = new Map<NodeId, Millis>();
 
   async function fenceHere(node: NodeConfig, { action: wish, why }: FenceCommand): Promise<CommandResult> {
     const membership = deps.membership();
@@ -317,6 +325,14 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
       return confirmAtStartUp(node, command);
     },
+    fenceAgain(node, since) {
+      const { agreement } = deps.membership();
+      const record = nodeRecord(agreement.ledger, node);
+      if (record.standing !== 'fenced' || record.since !== since || !quorumWithout(node).quorate) return;
+      outdatedProofs.set(node, since);
+      agreement.abandonView();
+    },
+    outdatedProofs,
     wish: (node) => requests.get(node)?.wish,
     whyWished(node) {
       const fence = requests.get(node);
@@ -331,6 +347,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       return fence !== undefined && sameIncarnation(fence.incarnation, peer.incarnation);
     },
     viewFormed() {
+      outdatedProofs.clear();
       // A request that lacked quorum must not be executed unexpectedly when quorum returns.
       for (const id of [...requests.keys()]) if (!quorumWithout(id).quorate) requests.delete(id);
     },

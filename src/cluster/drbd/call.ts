@@ -33,7 +33,7 @@ export interface DrbdCall {
   /** Whether `before` was taken in a view with the full ledger history. */
   beforeIsKnown: boolean;
   proof: string | undefined;
-  power: { readonly at: Millis; readonly off: string | undefined } | undefined;
+  power: { readonly at: Millis; readonly off: string | undefined; readonly isOn: boolean } | undefined;
   readingPower: boolean;
   resumeTries: number;
   resumeProblem: string;

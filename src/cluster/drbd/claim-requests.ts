@@ -1,6 +1,7 @@
 /**
  * Handles claims. A claim is a request to fence a live member because DRBD has lost its connection to that member. The
- * coordinator decides each claim and fences the target, unless it is the target itself.
+ * coordinator decides each claim and fences the target, unless it is the target itself. A claim can also request that a
+ * fenced node be fenced again.
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -11,13 +12,13 @@ import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaim, type DrbdClaims } from './claims.ts';
 
 export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
-  readonly operators: () => Pick<NodeCommands, 'fence'>;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain'>;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
   readonly began: (target: NodeConfig) => void;
 }
@@ -28,6 +29,8 @@ export interface DrbdClaiming {
    * `ready`, see DrbdClaim.
    */
   claim(target: NodeConfig, ready: boolean): string;
+  /** Requests that a fenced node be fenced again. Must be repeated until the node is lost. */
+  renew(target: NodeConfig): void;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
 }
@@ -76,6 +79,10 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   function heard(claim: DrbdClaim): CommandResult {
     const here = current();
     if (here === undefined) return result('AGAIN', 'the coordinator changed');
+    if (claim.outdatedProof !== undefined) {
+      deps.operators().fenceAgain(claim.target, claim.outdatedProof);
+      return result('AGAIN', 'it is being fenced again');
+    }
     const verdict = here.hear(claim);
     switch (verdict.kind) {
       case 'wait':
@@ -114,6 +121,13 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       sent.set(target.id, mine);
       void send(target, ready).then((words) => Object.assign(mine, { words, open: false }));
       return mine.words;
+    },
+    renew({ id }) {
+      const { agreement } = deps.membership();
+      const { since } = nodeRecord(committedLedger(agreement), id);
+      const claim: DrbdClaim = { asker: deps.self, target: id, ready: false, outdatedProof: since };
+      if (agreement.isCoordinator) heard(claim);
+      else void deps.forward('drbd-claim', claim);
     },
     heard,
   };

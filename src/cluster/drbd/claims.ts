@@ -15,6 +15,11 @@ export interface DrbdClaim {
   readonly target: NodeId;
   /** Whether the grace period for the link to recover has passed. */
   readonly ready: boolean;
+  /**
+   * Set if the target is already fenced and DRBD needs a newer proof: the `since` of the target's node record. Such a
+   * claim is never `ready`, so that older coordinators do not act on it.
+   */
+  readonly outdatedProof?: Millis;
 }
 
 export type DrbdVerdict =

@@ -16,7 +16,7 @@ import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Drbd, DrbdResource, Files, Millis } from '#src/host/ports.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
@@ -63,6 +63,8 @@ export interface DrbdControllerDeps
   readonly inSyncPath: string | undefined;
   /** Called when the node may be failing, so that its fence devices are checked in advance. */
   readonly suspect: (node: NodeId) => void;
+  /** Whether a fence device reports that the node is on. Unlike `hasPower`, this ignores replies to ping. */
+  readonly readsOn: (node: NodeConfig) => Promise<boolean>;
   /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
   readonly fenceTimes: FenceTimes;
@@ -291,6 +293,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       case 'look':
         if (target !== undefined) void readPower(call, target);
         return;
+      case 'renew':
+        if (target !== undefined) claiming.renew(target);
+        return;
       case 'announce':
       case 'claim': {
         if (target === undefined) return;
@@ -346,8 +351,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       return;
     call.readingPower = true;
     const off = await deps.powerOff(peer, ending.signal);
+    const isFenced = nodeRecord(committedLedger(membership().agreement), peer.id).standing === 'fenced';
+    const isOn = off === undefined && isFenced && (await deps.readsOn(peer));
     call.readingPower = false;
-    call.power = { at: clock.now(), off };
+    call.power = { at: clock.now(), off, isOn };
     call.poke();
   }
 

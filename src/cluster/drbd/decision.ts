@@ -24,6 +24,8 @@ export interface DrbdFacts {
     readonly heard: boolean;
     /** Proof that the peer has been powered off since DRBD was last connected to it; undefined while there is none. */
     readonly proof: string | undefined;
+    /** Whether the peer is recorded as fenced but its device reports on, so that another fence can provide the proof. */
+    readonly isRenewable: boolean;
     /** The peer's power state, as read since DRBD asked; undefined before the first reading. */
     readonly power: { readonly off: string | undefined } | undefined;
   };
@@ -35,9 +37,10 @@ export type DrbdDecision = {
   /**
    * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other
    * kinds wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives
-   * notice of a claim against the peer, and `claim` requests that the peer be fenced.
+   * notice of a claim against the peer, `claim` requests that the peer be fenced, and `renew` requests that a fenced
+   * peer be fenced again.
    */
-  readonly kind: 'fenced' | 'connected' | 'refuse' | 'wait' | 'look' | 'announce' | 'claim';
+  readonly kind: 'fenced' | 'connected' | 'refuse' | 'wait' | 'look' | 'announce' | 'claim' | 'renew';
   /** The reason, phrased as the end of a sentence. */
   readonly why: string;
   /** Event that ends the wait. */
@@ -69,7 +72,7 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
     case 'left':
     case 'never':
     case 'fenced':
-      return aboutOutsider(facts, reconnected);
+      return aboutOutsider(facts, drbd, reconnected);
   }
 }
 
@@ -113,17 +116,29 @@ function aboutMember(
 }
 
 /**
- * Decides about a node that is not a member and so will not be fenced: it has left, or it was fenced and its DRBD has
- * connected since. What runs there outside Picket is unknown, so only its power state is evidence.
+ * Decides about a node that is not a member. What runs there outside Picket is unknown, so only its power state is
+ * evidence. A node that has left is never fenced. A fenced node is fenced again only if its device responds, because a
+ * fence that cannot complete would block the start of every service.
  */
-function aboutOutsider({ peer }: DrbdFacts, reconnected: string): DrbdDecision {
+function aboutOutsider(
+  { peer, graceOver }: DrbdFacts,
+  drbd: DrbdResource,
+  reconnected: string,
+): DrbdDecision {
   const past = peer.standing === 'never' ? 'was never a member' : `is not a member (${peer.standing})`;
   const ends = `${reconnected}, or ${peer.name} is powered off or rejoins`;
   // A node that sends heartbeats is alive, regardless of what its fence device reports.
   if (peer.heard) return decision('wait', `${peer.name} ${past} but is sending heartbeats`, ends);
+  if (peer.power?.off !== undefined) return decision('fenced', `${peer.name} is off: ${peer.power.off}`, '');
+  // A Primary gives the link time to recover. A promotion would fail before that.
+  if (peer.isRenewable && (drbd.role !== 'Primary' || (isFrozen(drbd) && graceOver)))
+    return decision(
+      'renew',
+      `${peer.name} has been powered on since it was fenced`,
+      `${reconnected}, or ${peer.name} is fenced again`,
+    );
   if (peer.power === undefined)
     return decision('look', `${peer.name} ${past}; reading its power state`, ends);
-  if (peer.power.off !== undefined) return decision('fenced', `${peer.name} is off: ${peer.power.off}`, '');
   const manualRemedy = `; if you have verified that it is off, run: picket confirm-down ${peer.name}`;
   return decision(
     'look',

@@ -2,7 +2,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
-import { guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
+import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
 import type { DrbdResource, Millis } from '#src/host/ports.ts';
@@ -39,7 +39,9 @@ export interface DrbdCallFacts {
   readonly before: LastFence;
   /** ID of the proof that was reported for this call. */
   readonly proof: string | undefined;
-  readonly power: { readonly at: Millis; readonly off: string | undefined } | undefined;
+  readonly power:
+    | { readonly at: Millis; readonly off: string | undefined; readonly isOn: boolean }
+    | undefined;
 }
 
 export type LastFence = { readonly id: string; readonly fenced: boolean } | undefined;
@@ -75,6 +77,10 @@ export function drbdFacts(
   const isSure = membership.stallCheck.since === undefined && activeView !== undefined;
   const now = deps.clock.now();
   const isSeen = drbd !== undefined && !('problem' in drbd);
+  const { standing } = nodeRecord(committedLedger(membership.agreement), peer.id);
+  const reading = power !== undefined && now - power.at < POWER_FRESH_MS ? power : undefined;
+  // A fence by timeout would prove nothing, because no watchdog is armed on a host that boots without its daemon.
+  const mayTimeOut = fencesItself(deps.config().nodes, peer.id);
   return {
     resource: note.resource,
     chosen: deps.isChosen(note.resource),
@@ -83,10 +89,11 @@ export function drbdFacts(
     quorum: isSure ? deps.quorum() : undefined,
     peer: {
       name: peer.name,
-      standing: nodeRecord(committedLedger(membership.agreement), peer.id).standing,
+      standing,
       heard: heardAs(membership.peer(peer.id)) !== undefined,
       proof: drbdProof(deps, call)?.words,
-      power: power !== undefined && now - power.at < POWER_FRESH_MS ? { off: power.off } : undefined,
+      isRenewable: standing === 'fenced' && reading?.isOn === true && !mayTimeOut,
+      power: reading && { off: reading.off },
     },
     graceOver: now - askedAt >= peerGrace(deps.config().heartbeat.deadtime),
   };

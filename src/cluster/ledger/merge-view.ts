@@ -60,6 +60,8 @@ export interface MergeContext {
   readonly nodeName: (id: NodeId) => string;
   /** Why a fence of the node was requested, if it was. */
   readonly whyFenced: (id: NodeId) => WhyFenced | undefined;
+  /** Fenced nodes for which DRBD needs a newer proof, each with the `since` of the record that it cannot use. */
+  readonly outdatedProofs?: ReadonlyMap<NodeId, Millis>;
   /** The incarnation of a node that is currently sending heartbeats, whether or not it is a member. */
   readonly heard: (id: NodeId) => Incarnation | undefined;
   /** Why the node is excluded. Undefined if nothing is received from it. */
@@ -181,7 +183,7 @@ function isRecorded(entry: ServiceEntry | undefined, node: NodeId): boolean {
 
 /** Nodes that are lost in a new view of these members. */
 export function lostNodes(input: MergeInput, context: MergeContext, base: Ledger): readonly NodeId[] {
-  return findLost({
+  const lost = findLost({
     known: uniteMembers(...input.acceptances.map((acceptance) => acceptance.known)),
     members: input.members,
     ledger: base,
@@ -192,6 +194,17 @@ export function lostNodes(input: MergeInput, context: MergeContext, base: Ledger
         }
       : undefined,
   });
+  const again = context.config.nodes
+    .map(({ id }) => id)
+    .filter((id) => needsNewProof(id, input, context, base));
+  return [...new Set([...lost, ...again])].sort((a, b) => a - b);
+}
+
+/** Whether a fenced node must be fenced again, because its DRBD may have connected since. */
+function needsNewProof(id: NodeId, { members }: MergeInput, context: MergeContext, base: Ledger): boolean {
+  const { standing, since } = nodeRecord(base, id);
+  const isOutdated = standing === 'fenced' && context.outdatedProofs?.get(id) === since;
+  return isOutdated && context.mayFence && !members.some((member) => member.id === id);
 }
 
 function nodeChanges(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<NodeId, NodeRecord> {
@@ -259,12 +272,10 @@ function isLostToSilence(id: NodeId, input: Merge, context: MergeContext, base: 
   return last === undefined ? knownCause(id, input, context, base) === undefined : isSilent(last);
 }
 
-function knownCause(
-  id: NodeId,
-  { startUp, whyVoid }: Merge,
-  context: MergeContext,
-  base: Ledger,
-): string | undefined {
+function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string | undefined {
+  const { startUp, whyVoid } = input;
+  if (needsNewProof(id, input, context, base))
+    return 'it has been powered on since it was fenced, and DRBD cannot continue until it is off';
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
   if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
@@ -286,7 +297,7 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
     const silent = isLostToSilence(id, input, context, base);
     const how = {
       ...askedFor(id, context, base),
-      lookFirst: input.startUp,
+      lookFirst: input.startUp || needsNewProof(id, input, context, base),
       resumed: mayBePoweredOff(id, base),
       why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
       silent,

@@ -19,6 +19,7 @@ const PEER: DrbdFacts['peer'] = {
   standing: 'member',
   heard: true,
   proof: undefined,
+  isRenewable: false,
   power: undefined,
 };
 const FACTS: DrbdFacts = {
@@ -31,6 +32,14 @@ const FACTS: DrbdFacts = {
   graceOver: true,
 };
 const PROVEN = { ...PEER, standing: 'fenced', heard: false, proof: 'fenced by node1 with ipmi' } as const;
+const BOOTED = {
+  ...PEER,
+  standing: 'fenced',
+  heard: false,
+  isRenewable: true,
+  power: { off: undefined },
+} as const;
+const PROMOTING: DrbdResource = { ...FROZEN, role: 'Secondary', suspended: [] };
 const ONE_BAD = { ...FROZEN, disks: ['UpToDate', 'Consistent'] };
 
 type Row = readonly [what: string, facts: Partial<DrbdFacts>, kind: string, why: string];
@@ -68,6 +77,15 @@ const ROWS: readonly Row[] = [
     { drbd: { ...FROZEN, suspended: ['no-data'] } },
     'wait',
     'not suspended for fencing',
+  ],
+  ['an outdated fence during the grace period', { peer: BOOTED, graceOver: false }, 'look', 'powered on'],
+  ['an outdated fence after the grace period', { peer: BOOTED }, 'renew', 'since it was fenced'],
+  ['an outdated fence, and the peer is heard', { peer: { ...BOOTED, heard: true } }, 'wait', 'heartbeats'],
+  [
+    'a promotion with an outdated fence',
+    { drbd: PROMOTING, peer: BOOTED, graceOver: false },
+    'renew',
+    'since it was fenced',
   ],
   ...(['left', 'never', 'fenced'] as const).flatMap((standing): readonly Row[] => {
     const peer = { ...PEER, standing, heard: false };
