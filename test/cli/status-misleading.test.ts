@@ -18,6 +18,13 @@ test('a service of a lost node is down since the loss, not since its start', () 
   );
 });
 
+test('a fenced node is not shown as late', () => {
+  const shown = (peer: 'up' | 'late'): string =>
+    text(healthy({ nodes: [node(1), node(2, { standing: 'fenced', peer })] }));
+  expect(shown('late')).toMatch(/node2 +fenced since /);
+  expect(shown('up')).toMatch(/node2 +fenced since .*, with recent heartbeats/);
+});
+
 test('the time of a retry is not presented as the end of the wait', () => {
   const wait = { what: 'it fails', since: NOW, until: NOW + 5_000, ends: 'it succeeds' };
   expect(text(healthy({ waits: [wait] }))).toContain('deadline at ');

@@ -41,8 +41,7 @@ export function nodeSentences(status: StatusDocument, palette: Palette): readonl
     if (isHealthy(node)) return [{ text: nameText(node) }, { text: healthy, paint }];
     const isMember = node.standing === 'member';
     const down = node.links.filter(({ up }) => isMember && !up).map(({ name }) => `${name} DOWN`);
-    const standing = standingText(node);
-    const state = isMember ? standing : `${standing} since ${since(node.since, status.at)}`;
+    const state = standingText(node, isMember ? '' : ` since ${since(node.since, status.at)}`);
     const why = [
       ...reasons(node),
       ...(isMember ? linkReasons(node, explained) : unexpectedLinkFaults(node, status)),
@@ -121,13 +120,15 @@ function nodeState(node: NodeStatus): string {
   return node.standby === undefined ? state : `${state}, standby`;
 }
 
-function standingText(node: NodeStatus): string {
-  return isPeerExpected(node) ? node.standing : `${node.standing}, ${node.peer}`;
+function standingText(node: NodeStatus, sinceText = ''): string {
+  const standing = `${node.standing}${sinceText}`;
+  if (isPeerExpected(node)) return standing;
+  return `${standing}, ${node.standing === 'member' ? node.peer : 'with recent heartbeats'}`;
 }
 
 /** Whether the failure detector agrees with the ledger: a member is up, and any other node sends no heartbeats. */
 function isPeerExpected({ standing, peer }: NodeStatus): boolean {
-  return ['self', 'unknown', ...(standing === 'member' ? ['up'] : ['left', 'dead'])].includes(peer);
+  return ['self', 'unknown', ...(standing === 'member' ? ['up'] : ['left', 'late', 'dead'])].includes(peer);
 }
 
 function nodePaint(node: NodeStatus, palette: Palette): Paint {
