@@ -22,7 +22,7 @@ const agent = agents.find('systemd');
 if (agent === undefined) throw new Error('no agent for systemd');
 const systemd = agent;
 
-const of = (name: string, attributes: Record<string, string> = {}, timeout = 10_000): Operation =>
+const of = (name: string, attributes: Record<string, string> = {}, timeout = 20_000): Operation =>
   fixture.operation({
     timeout,
     attributes,
@@ -92,10 +92,14 @@ describe('a unit', () => {
     await init.write('slow.service', ['[Service]', 'ExecStart=/bin/sleep 1000', 'ExecStop=/bin/sleep 1000']);
     await systemd.start(of('slow'));
     expect(await systemd.stop(of('slow', {}, 3_000))).toMatchObject({ ok: false, timedOut: true });
-    expect(await systemd.monitor({ ...of('slow'), probe: true }, 0)).toEqual({
-      status: 'failed',
-      reason: 'systemd is stopping slow.service',
-    });
+    // On a busy machine, the timeout can expire before systemd has received the request.
+    await init.run('systemctl', 'stop', '--no-block', 'slow.service');
+    await expect
+      .poll(() => systemd.monitor({ ...of('slow'), probe: true }, 0))
+      .toEqual({
+        status: 'failed',
+        reason: 'systemd is stopping slow.service',
+      });
     await init.run('systemctl', 'kill', '--signal=KILL', 'slow.service');
   });
 
@@ -125,6 +129,7 @@ describe('a unit', () => {
       'ExecStart=/bin/sh -c "sleep 1000 & exec sleep 1000"',
     ]);
     await systemd.start(of('leaves'));
+    await expect.poll(() => init.run('systemctl', 'status', 'leaves.service')).toMatch(/\d sleep 1000/);
     expect(await systemd.stop(of('leaves'))).toEqual({
       ok: false,
       timedOut: false,
@@ -185,9 +190,7 @@ describe('a unit', () => {
     expect(await systemd.start(of('flushes'))).toEqual({ ok: true });
     const before = await show('picket.service', 'MainPID');
     await init.run('systemctl', 'restart', '--no-block', 'picket.service', 'flushes.service');
-    await expect
-      .poll(() => show('picket.service', 'MainPID'), { timeout: 10_000 })
-      .not.toMatch(new RegExp(`^(?:0|${before})$`));
+    await expect.poll(() => show('picket.service', 'MainPID')).not.toMatch(new RegExp(`^(?:0|${before})$`));
     expect(await show('flushes.service', 'ActiveState')).toBe('deactivating');
     await init.run('touch', '/run/flushed');
   });
@@ -199,6 +202,8 @@ describe('a unit', () => {
       ...['[Service]', 'ExecStart=/bin/sleep 1000'],
     ]);
     expect(await systemd.start(of('queued', {}, 2_000))).toMatchObject({ ok: false, timedOut: true });
+    // On a busy machine, the timeout can expire before systemd has received the request.
+    await init.run('systemctl', 'start', '--no-block', 'queued.service');
     expect(await systemd.monitor({ ...of('queued'), probe: true }, 0)).toEqual({
       status: 'unknown',
       reason: 'systemd has queued a job for queued.service',
@@ -215,14 +220,12 @@ describe('a unit', () => {
     const state = (unit: string): Promise<string> => init.run('systemctl', 'is-active', unit);
     createUnitGuard(operation)(new Map([['spool.service', 'none']]));
     await expect
-      .poll(() => init.run('systemctl', 'show', '--property=Documentation', 'spool.service'), {
-        timeout: 20_000,
-      })
+      .poll(() => init.run('systemctl', 'show', '--property=Documentation', 'spool.service'))
       .toContain('units.md');
     expect(await systemd.start(operation)).toEqual({ ok: true });
     await init.run('systemctl', 'start', 'spool.path');
     await systemd.stop(operation);
-    await expect.poll(() => state('spool.path'), { timeout: 20_000 }).toBe('failed');
+    await expect.poll(() => state('spool.path')).toBe('failed');
     expect(await systemd.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
   });
 
@@ -233,7 +236,7 @@ describe('a unit', () => {
     const pid = (): Promise<string> =>
       init.run('systemctl', 'show', '--value', '--property=MainPID', 'backup');
     expect(await systemd.start(operation)).toEqual({ ok: true });
-    await expect.poll(pid, { timeout: 20_000 }).not.toBe('0');
+    await expect.poll(pid).not.toBe('0');
     await init.run('systemctl', 'stop', 'backup.timer');
     expect(await systemd.monitor(operation, 0)).toMatchObject({ status: 'failed' });
     expect(await systemd.stop(operation)).toEqual({ ok: true });

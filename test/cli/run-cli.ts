@@ -1,6 +1,7 @@
 /** Runs the real executables in bin/ as a user would, against the socket of a test's own server. */
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
+import { missedDeadline } from '#test/deadline.ts';
 
 export interface Ran {
   readonly code: number | null;
@@ -13,7 +14,7 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string;
   readonly uid?: number;
-  /** The time in ms after which the command is killed. The default is 30 s. */
+  /** The time in ms after which the command is killed and the promise rejects. The default is 30 s. */
   readonly deadline?: number;
   /** Called with the accumulated output whenever more arrives. Returning true sends SIGTERM. */
   readonly enough?: (stdout: string) => boolean;
@@ -45,6 +46,10 @@ export function runCli(command: string, args: readonly string[], options: RunOpt
   child.stdin.end(options.input ?? '');
   return new Promise((resolve, reject) => {
     child.on('error', reject);
-    child.on('close', (code) => resolve({ code, stdout, stderr }));
+    child.on('close', (code, signal) => {
+      if (child.killed && signal === 'SIGKILL')
+        reject(missedDeadline(new Error(`${command} ${args.join(' ')} timed out\n${stdout}${stderr}`)));
+      else resolve({ code, stdout, stderr });
+    });
   });
 }

@@ -65,6 +65,8 @@ test('every response matches its schema', async () => {
   await check(422, '/v1/config/restore', { version: 7, who });
   await check(200, '/v1/config');
   await check(200, '/v1/config/history');
+  // The daemons replace the file after the push has returned.
+  await expect.poll(() => readFile(cluster.config, 'utf8')).toBe(next);
   await check(200, '/v1/reload', {});
   await check(200, '/v1/guests/look', {});
   await check(200, '/v1/guests/g1/start');

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 const run = promisify(execFile);
 let home: string;
@@ -60,7 +61,7 @@ test('the bundled programs run', async () => {
 });
 
 test('the bundled daemons form a cluster, start services and respond to the bundled CLI', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [, n2] = await cluster.startPair({ picketd: `${home}/bin/picketd` });
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n1 /)]);
   expect(await installed('picket', '--socket', cluster.socket('n1'), 'status')).toContain('service:a');

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { runCli } from '#test/cli/run-cli.ts';
 import { installReleased } from '#test/released/install.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 const DOMAIN = (node: string): string =>
   `<failoverdomain name="${node}" restricted="1"><failoverdomainnode name="${node}"/></failoverdomain>`;
@@ -92,7 +93,7 @@ test('lists the findings under the name of each node, and reports a node that is
 });
 
 test('reports a node whose version is too old to check its host', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   installReleased(`${cluster.directory}/released`);
   const [n1] = await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
   await writeNext(cluster);

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { type Ran, runCli } from '#test/cli/run-cli.ts';
 import { installReleased } from '#test/released/install.ts';
 import { setFenceMode } from './fence-agent.ts';
-import { createCluster, type TestCluster } from './harness.ts';
+import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 interface Found {
   readonly area: string;
@@ -26,11 +27,12 @@ async function doctor(cluster: TestCluster, node: string) {
 }
 
 test('reports a healthy cluster, then a failing fence device and a frozen service', async () => {
-  const cluster = await createCluster();
-  const [n1] = await cluster.startPair();
-  await n1.statusWhere('the fence devices are checked', ({ nodes }) =>
-    nodes.every(({ fencing }) => fencing?.armed === 'yes'),
-  );
+  const cluster = await createCluster({ heartbeat: TOLERANT });
+  const [n1, n2] = await cluster.startPair();
+  for (const daemon of [n1, n2])
+    await daemon.statusWhere('the fence devices are checked', ({ nodes }) =>
+      nodes.every(({ fencing }) => fencing?.armed === 'yes'),
+    );
   const good = await doctor(cluster, 'n1');
   expect(good).toMatchObject({ code: 0, errors: [] });
   expect(good.well).toContain('fencing: n1 and n2 can be fenced');
@@ -42,7 +44,11 @@ test('reports a healthy cluster, then a failing fence device and a frozen servic
   expect(tested.code).toBe(1);
   const frozen = await runCli('picket', ['freeze', 'a'], { socket: cluster.socket('n1') });
   expect(frozen.code).toBe(0);
-  await n1.statusWhere('the device is reported as broken', ({ nodes }) => nodes[1]?.fencing?.armed === 'no');
+  for (const daemon of [n1, n2])
+    await daemon.statusWhere(
+      'the device is reported as broken',
+      ({ nodes }) => nodes[1]?.fencing?.armed === 'no',
+    );
   const { code, errors, findings } = await doctor(cluster, 'n2');
   expect({ code, first: errors[0] }).toMatchObject({
     code: 1,
@@ -56,14 +62,14 @@ test('reports a healthy cluster, then a failing fence device and a frozen servic
 });
 
 test('detects a mismatched key file before the daemon restarts with it', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const own = `${cluster.directory}/own-key`;
   await writeFile(own, await readFile(cluster.key), { mode: 0o600 });
   const text = await readFile(cluster.config, 'utf8');
   await writeFile(`${cluster.directory}/own.xml`, text.replace(cluster.key, own));
   const n1 = await cluster.start('n1');
-  await cluster.start('n2', { config: `${cluster.directory}/own.xml` });
-  await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
+  const n2 = await cluster.start('n2', { config: `${cluster.directory}/own.xml` });
+  await bothAreMembers(n1, n2);
   await writeFile(own, `1 ${'fedcba9876543210'.repeat(4)}\n`, { mode: 0o600 });
   const { code, errors } = await doctor(cluster, 'n1');
   expect(code).toBe(1);
@@ -78,7 +84,7 @@ test('detects a mismatched key file before the daemon restarts with it', async (
 });
 
 test('both nodes of a half-upgraded cluster report the older daemon', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   installReleased(`${cluster.directory}/released`);
   await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
   for (const node of ['n1', 'n2'])

@@ -26,7 +26,7 @@ const STATES = {
 };
 
 async function fixture(settings: Settings = {}): Promise<Fixture> {
-  const cluster = await createCluster({ fenceTimeout: '2s', ...settings });
+  const cluster = await createCluster(settings);
   const directory = `${cluster.directory}/drbd`;
   await mkdir(directory);
   // The file is replaced atomically, because a concurrent reader would otherwise find no resource.
@@ -54,14 +54,14 @@ async function fixture(settings: Settings = {}): Promise<Fixture> {
     handler: (resource = 'r0', seconds = 25) =>
       runCli('picket-drbd-fence-peer', ['--timeout', String(seconds)], {
         socket: cluster.socket('n1'),
+        deadline: (seconds + 30) * 1_000,
         env: { DRBD_RESOURCE: resource, DRBD_PEERS: 'n2', DRBD_PEER_ADDRESS: '10.99.0.2', DRBD_MINOR: '0' },
       }),
   };
 }
 
 test('a dead peer is fenced once, and the handlers of both resources report it', async () => {
-  // An agent that timed out would be run a second time.
-  const { cluster, kernel, handler } = await fixture({ fenceTimeout: '15s' });
+  const { cluster, kernel, handler } = await fixture();
   await kernel('frozen');
   await cluster.cutPower('n2');
   const ran = await Promise.all([handler('r0'), handler('r1')]);
@@ -100,7 +100,7 @@ test('I/O stays suspended and is shown in the status until fencing succeeds, the
   );
 });
 
-test('a new daemon responds to a handler whose daemon died', { timeout: 90_000 }, async () => {
+test('a new daemon responds to a handler whose daemon died', async () => {
   const { cluster, n1, kernel, handler, start } = await fixture();
   await kernel('frozen');
   await setFenceMode(cluster.directory, 'refuses');

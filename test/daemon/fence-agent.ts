@@ -1,5 +1,5 @@
 /** The fence agent of test/daemon. It is a real program that powers off a node by killing the node's processes. */
-import { writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 
 /** The agent's behavior from its next call on. In any unknown mode it prints garbage and exits with code 3. */
 export type FenceMode = 'works' | 'hangs' | 'refuses' | 'garbage';
@@ -45,6 +45,8 @@ exit 1
   return path;
 }
 
-export function setFenceMode(directory: string, mode: FenceMode): Promise<void> {
-  return writeFile(`${directory}/mode`, mode);
+/** Replaces the file atomically, because a concurrent agent would otherwise read an empty mode. */
+export async function setFenceMode(directory: string, mode: FenceMode): Promise<void> {
+  await writeFile(`${directory}/mode.new`, mode);
+  await rename(`${directory}/mode.new`, `${directory}/mode`);
 }

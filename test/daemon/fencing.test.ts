@@ -52,7 +52,10 @@ test('a missing agent is reported in advance, and a reload with the correct agen
   const cluster = await createCluster({ fence: '/usr/sbin/fence_none' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
-  const { warnings } = await n1.statusWhere('both warnings', (status) => status.warnings.length === 2);
+  const { warnings } = await n1.statusWhere(
+    'both warnings',
+    ({ conditions = [] }) => conditions.filter(({ code }) => code === 'fence.device-failed').length === 2,
+  );
   expect(warnings).toContainEqual(
     expect.stringMatching(
       /^fence device f-n2 of n2 does not work from n1: .*no such program.*fence-agents installed/,

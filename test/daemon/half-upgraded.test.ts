@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { run } from '#test/lab/run.ts';
 import { installReleased } from '#test/released/install.ts';
-import { createCluster, type Daemon } from './harness.ts';
+import { bothAreMembers, createCluster, type Daemon } from './harness.ts';
 
 const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({ owner }) => owner);
 
@@ -60,8 +60,7 @@ test.each([
     for (const service of ['service:a', 'service:b'])
       expect(await cluster.processes(service)).toEqual([expect.stringMatching(`^${survivor} `)]);
     if (victim === 'n1') break;
-    await cluster.start('n2', { ...optionsOf('n2'), boot: 2 });
-    await n1.statusWhere('n2 has rejoined', ({ view }) => view?.members.length === 2);
+    await bothAreMembers(n1, await cluster.start('n2', { ...optionsOf('n2'), boot: 2 }));
   }
   expect((await cluster.powerCommands()).filter((command) => command.startsWith('off'))).toEqual([
     'off n2',

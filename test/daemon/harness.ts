@@ -91,9 +91,9 @@ let clusters = 0;
 export async function createCluster(settings: Settings = {}): Promise<TestCluster> {
   const directory = await mkdtemp(join(tmpdir(), 'picketd-test-'));
   const cluster = directory.slice(-6);
-  const daemons: { child: ChildProcess; node: string; log: () => string }[] = [];
+  const daemons: { child: ChildProcess; node: string; log: () => string; ended: Daemon['ended'] }[] = [];
   // Each test process has its own loopback network, and each cluster its own port.
-  const network = `127.${1 + (process.pid % 120)}.${(process.pid >> 7) % 250}`;
+  const network = `127.${1 + ((process.pid >> 8) % 250)}.${process.pid % 256}`;
   const port = 7000 + (clusters++ % 500);
   const config = `${directory}/cluster.xml`;
   const key = `${directory}/key`;
@@ -143,7 +143,7 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       const daemon = follow(child, node, self.socket(node));
-      daemons.push({ child, node, log: () => daemon.stdout() + daemon.stderr() });
+      daemons.push({ child, node, log: () => daemon.stdout() + daemon.stderr(), ended: daemon.ended });
       await writeFile(`${directory}/${node}/pid`, `${daemon.pid}\n`);
       return daemon;
     },
@@ -157,7 +157,10 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
       return pair;
     },
     async cutPower(node) {
-      for (const daemon of daemons) if (daemon.node === node) daemon.child.kill('SIGKILL');
+      const own = daemons.filter((daemon) => daemon.node === node);
+      for (const { child } of own) child.kill('SIGKILL');
+      // Until it has exited, a killed daemon can still complete a write or the start of a program.
+      await Promise.all(own.map(({ ended }) => ended));
       for (const one of await processesOf(cluster)) if (one.node === node) killQuietly(one.pid);
     },
     async powerCommands() {
@@ -171,6 +174,12 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
   };
   await self.configure(settings);
   return self;
+}
+
+/** Waits for each daemon, because the members activate a view one after the other. */
+export async function bothAreMembers(...daemons: readonly Daemon[]): Promise<void> {
+  for (const daemon of daemons)
+    await daemon.statusWhere('both are members', ({ view }) => view?.members.length === 2);
 }
 
 function follow(child: ChildProcess, node: string, socket: string): Daemon {

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import type { ReloadResult } from '#src/api/types/commands.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 const run = promisify(execFile);
 
@@ -17,7 +18,7 @@ async function pair(): Promise<{
   reload: (daemon: Daemon) => Promise<ReloadResult>;
   takesItsOwn: (node: string) => Promise<void>;
 }> {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const keyOf = (node: string): string => `${cluster.directory}/key-${node}`;
   const text = await readFile(cluster.key, 'utf8');
   const daemons: Daemon[] = [];

@@ -2,9 +2,7 @@
 import { expect, test } from 'vitest';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createCluster } from './harness.ts';
-import { TOLERANT } from './settings.ts';
-
-const SOON = { timeout: 10_000 };
+import { SOON_LATE } from './settings.ts';
 
 test.each([
   ['a member', 'n2'],
@@ -16,11 +14,11 @@ test.each([
     new RegExp(`agent="[^"]*" plug="${name}"`),
     `agent="fence_ipmi" ${login.join(' ')}`,
   ] as const;
-  const cluster = await createCluster({ heartbeat: TOLERANT, spoil: [device] });
+  const cluster = await createCluster({ heartbeat: SOON_LATE, spoil: [device] });
   const late = (await cluster.startPair()).find(({ node }) => node === name);
   late?.signal('SIGSTOP');
-  await expect.poll(() => bmc.sessions(), SOON).toBe(2);
+  await expect.poll(() => bmc.sessions()).toBe(2);
   late?.signal('SIGCONT');
-  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+  await expect.poll(() => bmc.sessions()).toBe(0);
   expect(bmc.chassis.orders).toEqual([]);
 });

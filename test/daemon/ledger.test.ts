@@ -50,9 +50,9 @@ test.each(SPOILERS)('a ledger that is %s is moved aside, and services keep runni
   expect(await running(cluster)).toEqual(before);
   expect(await cluster.powerCommands()).toEqual([]);
   const state = cluster.state('n1');
-  expect((await again.status()).warnings).toEqual([
-    `the ledger file ${state}/ledger was corrupt and has been moved to ${state}/ledger.corrupt.1`,
-  ]);
+  await expect
+    .poll(async () => (await again.status()).warnings)
+    .toEqual([`the ledger file ${state}/ledger was corrupt and has been moved to ${state}/ledger.corrupt.1`]);
   expect(await readFile(`${state}/ledger.corrupt.1`)).toEqual(damaged);
   expect((await readdir(state)).sort()).toContain('ledger');
 });
@@ -80,7 +80,7 @@ test.skipIf(process.getuid?.() !== 0)('a full disk does not block a failover', a
     await daemon.statusWhere('everything runs', ({ services }) =>
       services.every((one) => one.state === 'started'),
     );
-  expect(await readdir(state)).toContain('ballast');
+  await expect.poll(() => readdir(state)).toContain('ballast');
   const a = await cluster.processes('service:a');
   await writeFile(`${state}/core`, Buffer.alloc(4 * 1024 * 1024)).catch((error: NodeJS.ErrnoException) =>
     expect(error.code).toBe('ENOSPC'),

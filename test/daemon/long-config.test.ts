@@ -10,8 +10,7 @@ test('a node with the released version applies a cluster.xml of the maximum size
   const cluster = await createCluster({ heartbeat: TOLERANT });
   installReleased(`${cluster.directory}/released`);
   const released = { picketd: `${cluster.directory}/released/bin/picketd` };
-  const [n1, n2] = await Promise.all([cluster.start('n1'), cluster.start('n2', released)]);
-  await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
+  const [n1, n2] = await cluster.startPair(released, {});
   const before = readFileSync(cluster.config, 'utf8');
   const next = before.replace(/config_version="\d+"/, 'config_version="99"');
   const text = next.replace(

@@ -92,18 +92,22 @@ test('Prometheus scrapes both nodes and alerts when one dies', async ({ skip }) 
   await becomes('sum by (node) (picket_service_owner == 1)', ['n1 2']);
   await becomes('count by (node) (picket_last_failover_seconds)', ['n2 4']);
 
-  const silent: string[] = [];
-  for (const { title, targets } of DASHBOARD.panels) {
-    for (const { expr } of targets) {
-      const text = expr.replaceAll('$cluster', '.*').replaceAll('$__rate_interval', '1m');
-      if ((await query(text)).length === 0) silent.push(title);
+  async function emptyPanels(): Promise<readonly string[]> {
+    const empty: string[] = [];
+    for (const { title, targets } of DASHBOARD.panels) {
+      for (const { expr } of targets) {
+        const text = expr.replaceAll('$cluster', '.*').replaceAll('$__rate_interval', '1m');
+        if ((await query(text)).length === 0) empty.push(title);
+      }
     }
+    return empty;
   }
-  expect(silent).toEqual(['Services not running']);
+  // After a scrape has timed out, the node's series are missing until the next one.
+  await expect.poll(emptyPanels).toEqual(['Services not running']);
 
-  const shown = (await dashboard()).replaceAll(/(<[^>]*>|\s)+/g, ' ');
-  expect(shown).toMatch(/Alerts .*PicketNodeDown n2 .*Nodes n1 member n2 /);
-  expect(shown).toMatch(/Services started n1 2 Services not running none Last failover n2 delay /);
+  const shown = async (): Promise<string> => (await dashboard()).replaceAll(/(<[^>]*>|\s)+/g, ' ');
+  await expect.poll(shown).toMatch(/Alerts .*PicketNodeDown n2 .*Nodes n1 member n2 /);
+  await expect.poll(shown).toMatch(/Services started n1 2 Services not running none Last failover n2 delay /);
 });
 
 test('the daemon starts with an invalid metrics address and shows a warning', async () => {

@@ -7,6 +7,7 @@ import { VERSION } from '#src/wire/version.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { installReleased } from '#test/released/install.ts';
 import { createCluster, type StartOptions, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 const NODES = ['n1', 'n2'] as const;
 
@@ -22,7 +23,7 @@ async function startBoth(
   const status = await n1.statusWhere(
     'both are members, and the services are in the expected states',
     (now) => {
-      return now.view?.members.length === 2 && fits(statesOf(now));
+      return now.view?.members.length === 2 && now.view.mayStart && fits(statesOf(now));
     },
   );
   return [status, n1];
@@ -46,7 +47,7 @@ function writeAsLater(path: string): void {
 }
 
 test('a cluster survives a downgrade and a ledger written by a newer version', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   installReleased(`${cluster.directory}/released`);
   const [first] = await cluster.startPair();
   expect(await first.client.service({ verb: 'disable', service: 'service:b' })).toMatchObject({

@@ -2,6 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { createCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 /** The harness also uses chrt to start the daemon, so only requests for a running process are refused. */
 const REFUSING_CHRT = `#!/bin/sh
@@ -12,7 +13,7 @@ exec "$(PATH=\${PATH#*:}; command -v chrt)" "$@"
 `;
 
 test('a refusal is a warning, and only on the node that opted in', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const bin = `${cluster.directory}/bin`;
   await mkdir(bin, { recursive: true });
   await writeFile(`${bin}/chrt`, REFUSING_CHRT, { mode: 0o755 });

@@ -4,6 +4,7 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { BIN } from '../cli/run-cli.ts';
 import { createCluster, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 /** Installs a fake systemctl that records its arguments and then runs `end`. */
 async function systemctl(directory: string, end = 'exit 0'): Promise<Readonly<Record<string, string>>> {
@@ -34,14 +35,16 @@ function asked(cluster: TestCluster): Promise<string> {
 }
 
 test('the node hands over its services, leaves, reboots and rejoins', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const env = await systemctl(cluster.directory);
   const [n1, n2] = await cluster.startPair({ env });
   const ran = reboot(cluster, 'n2', 'n1');
   expect(await n1.ended).toBe(0);
   expect(await asked(cluster)).toBe('reboot\n');
+  const away = await n2.statusWhere('n1 has left, and everything runs', ({ nodes, services }) => {
+    return nodes[0]?.standing === 'left' && services.every(({ state }) => state === 'started');
+  });
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n2 /)]);
-  const away = await n2.statusWhere('n1 has left', ({ nodes }) => nodes[0]?.standing === 'left');
   expect(away.waits.map(({ what }) => what).join()).toMatch(/n1 is rebooting \(requested by .+\)/);
   await cluster.start('n1', { env, boot: 2 });
   const { code, stdout, stderr } = await ran;
@@ -49,13 +52,12 @@ test('the node hands over its services, leaves, reboots and rejoins', async () =
   expect(stdout).toMatch(/^n1 has rejoined and can run services again\n {2}service:a is running on n2\n/);
   expect(stderr).toContain('n1 has no services left and is leaving the cluster to reboot\n');
   expect(await cluster.powerCommands()).toEqual([]);
-  const { nodes, waits } = await n2.status();
-  expect(nodes[0]?.standby).toBeUndefined();
-  expect(waits).toEqual([]);
+  expect((await n2.status()).nodes[0]?.standby).toBeUndefined();
+  await expect.poll(async () => (await n2.status()).waits).toEqual([]);
 });
 
 test('on the rebooting node itself, the command exits when the daemon does', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const env = await systemctl(cluster.directory);
   const [n1] = await cluster.startPair({ env });
   const { code, stdout, stderr } = await reboot(cluster, 'n1', 'n1');
@@ -66,7 +68,7 @@ test('on the rebooting node itself, the command exits when the daemon does', asy
 });
 
 test('if the reboot fails, the node rejoins, leaves standby, and the cause is reported', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const env = await systemctl(cluster.directory, 'echo "Failed to reboot: Access denied" >&2; exit 1');
   const [n1, n2] = await cluster.startPair({ env });
   const { code, stderr } = await reboot(cluster, 'n2', 'n1');
@@ -74,13 +76,14 @@ test('if the reboot fails, the node rejoins, leaves standby, and the cause is re
   expect(stderr).toContain('picket: n1 could not be rebooted: ');
   const why = '"systemctl reboot" failed: Failed to reboot: Access denied';
   await n2.statusWhere('the reason', ({ nodes }) => nodes[0]?.reboot?.failed === why);
-  await n1.statusWhere('both are members', ({ view, nodes }) => {
-    return view?.members.length === 2 && nodes[0]?.standby === undefined;
-  });
+  for (const daemon of [n1, n2])
+    await daemon.statusWhere('both are members', ({ view, nodes }) => {
+      return view?.members.length === 2 && nodes[0]?.standby === undefined;
+    });
   expect(await asked(cluster)).toBe('reboot\n');
   expect(await cluster.powerCommands()).toEqual([]);
   expect(await n2.client.restrict({ verb: 'online', node: 'n1', who: 'erika' })).toMatchObject({
     code: 'SUCCESS',
   });
-  expect((await n2.status()).waits).toEqual([]);
+  await expect.poll(async () => (await n2.status()).waits).toEqual([]);
 });

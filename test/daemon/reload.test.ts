@@ -1,15 +1,15 @@
 /** SIGHUP and pushes with real daemons. A valid cluster.xml is applied on both nodes, an invalid one on neither. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { createCluster } from './harness.ts';
-import { DOMAINS, SERVICES } from './settings.ts';
+import { bothAreMembers, createCluster } from './harness.ts';
+import { DOMAINS, SERVICES, TOLERANT } from './settings.ts';
 
 const KEPT = 'the active configuration is unchanged';
 const sleeper = (name: string, seconds = 100_000): string =>
   `<process name="${name}" command="exec sleep ${seconds}"/>`;
 
 test('SIGHUP on one node applies a valid file on both nodes, and a rejected file changes nothing', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   const running = [...(await cluster.processes('service:a')), ...(await cluster.processes('service:b'))];
   expect(running).toHaveLength(2);
@@ -35,7 +35,7 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
   expect((await n1.status()).configVersion).toBe(1);
 
   const more = `${SERVICES}<service name="c" domain="second">${sleeper('c')}</service>`;
-  await cluster.configure({ version: 3, rm: more });
+  await cluster.configure({ version: 3, heartbeat: TOLERANT, rm: more });
   n1.signal('SIGHUP');
   await n1.event('service.started', { service: 'service:c', node: 'n2' });
   for (const daemon of [n1, n2]) {
@@ -50,7 +50,7 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
 });
 
 test('a push affects only the changed resources, and both nodes record it in their history', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const other = `${cluster.directory}/n2.xml`;
   await writeFile(other, await readFile(cluster.config));
   const n1 = await cluster.start('n1');
@@ -63,7 +63,7 @@ test('a push affects only the changed resources, and both nodes record it in the
   const rm = `${DOMAINS}
     <service name="b" domain="second">${sleeper('b')}${sleeper('more')}</service>
     <service name="c" domain="first">${sleeper('c')}</service>`;
-  await cluster.configure({ version: 2, rm });
+  await cluster.configure({ version: 2, heartbeat: TOLERANT, rm });
   const text = await readFile(cluster.config, 'utf8');
   const diff = await n2.client.config.diff(text, 'new.xml');
   expect(diff).toMatchObject({ ok: true, objections: [] });
@@ -82,7 +82,8 @@ test('a push affects only the changed resources, and both nodes record it in the
   expect(all).toContain(b);
   for (const daemon of [n1, n2]) {
     await daemon.statusWhere('the change is complete', ({ services, waits }) => {
-      return waits.length === 0 && services.map(({ id }) => id).join() === 'service:b,service:c';
+      const states = services.map(({ id, state }) => `${id} ${state}`);
+      return waits.length === 0 && states.join() === 'service:b started,service:c started';
     });
     const [newest, before] = await daemon.client.config.history();
     expect(newest).toMatchObject({ version: 2, by: 'alice on n2', why: 'a test', inUse: true });
@@ -97,10 +98,10 @@ test('a push affects only the changed resources, and both nodes record it in the
   const after = n2.log().length;
   await n2.client.restart();
   await n2.logged('picketd is ready', after);
-  const { warnings } = await n2.statusWhere('n2 has rejoined', ({ view }) => view?.members.length === 2);
-  expect(warnings).toEqual([
-    expect.stringMatching(/n2\.xml on n2 is ignored, and version 2 \(\w+\) remains active: /),
-  ]);
+  await bothAreMembers(n2, n1);
+  await expect
+    .poll(async () => (await n2.status()).warnings)
+    .toEqual([expect.stringMatching(/n2\.xml on n2 is ignored, and version 2 \(\w+\) remains active: /)]);
   expect((await n2.status()).configVersion).toBe(2);
   expect([...(await cluster.processes('service:b')), ...(await cluster.processes('service:c'))]).toEqual(
     running,
@@ -109,7 +110,10 @@ test('a push affects only the changed resources, and both nodes record it in the
 });
 
 test('passwords survive a push or reload of the masked output of config show, and a restore', async () => {
-  const cluster = await createCluster({ spoil: [['plug="n1"', 'plug="n1" passwd="s3cret"']] });
+  const cluster = await createCluster({
+    heartbeat: TOLERANT,
+    spoil: [['plug="n1"', 'plug="n1" passwd="s3cret"']],
+  });
   const [n1, n2] = await cluster.startPair();
   const shown = (await n1.client.config.show()).text;
   expect(shown).toContain('passwd="***"');
@@ -135,7 +139,7 @@ test('passwords survive a push or reload of the masked output of config show, an
 
   await writeFile(cluster.config, text);
   expect(await n1.client.reload()).toMatchObject({ ok: true });
-  expect(await file()).toContain('s3cret');
+  await expect.poll(file).toContain('s3cret');
 
   expect(await n2.client.config.restore({ version: 1, who, why: '' })).toMatchObject({ ok: true });
   const { digest } = await n2.client.config.show(3);

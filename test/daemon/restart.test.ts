@@ -92,7 +92,7 @@ test('systemctl restart: the daemon exits immediately on SIGTERM, and the peer w
 });
 
 test('systemctl stop: the same signal makes the node leave', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const env = await systemctl(cluster.directory, 'stop');
   const [n1, n2] = await cluster.startPair({ env });
   n2.signal('SIGTERM');

@@ -24,8 +24,13 @@ interface Place {
   readonly addressOf: (node: string) => string;
 }
 
-/** Lets a killed daemon restart within deadtime, even if its startup takes several seconds. */
-export const TOLERANT = 'keepalive="200ms" warntime="1s" deadtime="15s" initdead="20s"';
+/**
+ * For all tests that do not wait for deadtime. A stall on a busy machine causes no warning, and a killed daemon can
+ * restart within deadtime.
+ */
+export const TOLERANT = 'keepalive="200ms" warntime="10s" deadtime="20s" initdead="30s"';
+/** For tests that need a node to be late, but not dead. */
+export const SOON_LATE = 'keepalive="200ms" warntime="1s" deadtime="30s" initdead="30s"';
 /** A healthy daemon can stall for three seconds on a busy machine, which must not exceed deadtime. */
 const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="4s" initdead="8s"';
 
@@ -43,7 +48,7 @@ export function settingsXml(settings: Settings & Place): string {
     `<clusternode name="${name}" nodeid="${name.slice(1)}"><address ip="${settings.addressOf(name)}"/>` +
     `<fence><method name="power"><device name="f-${name}"/></method></fence></clusternode>`;
   const device = (name: string): string =>
-    `<fencedevice name="f-${name}" agent="${settings.fence}" plug="${name}" timeout="${settings.fenceTimeout ?? '5s'}"/>`;
+    `<fencedevice name="f-${name}" agent="${settings.fence}" plug="${name}" timeout="${settings.fenceTimeout ?? '15s'}"/>`;
   const xml = `<?xml version="1.0"?>
 <cluster name="${settings.cluster}" config_version="${settings.version ?? 1}">
   <heartbeat ${settings.heartbeat ?? HEARTBEAT} udpport="${settings.port}" auth="${settings.key}"/>

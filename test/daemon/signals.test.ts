@@ -8,7 +8,7 @@ import { createCluster } from './harness.ts';
 import { DOMAINS, SERVICES, TOLERANT } from './settings.ts';
 
 test('SIGTERM moves the services and exits with 0, and the last node stops them', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');
   n1.signal('SIGTERM');
@@ -29,11 +29,16 @@ test('SIGTERM moves the services and exits with 0, and the last node stops them'
   expect(await cluster.processes('service:a')).toEqual([]);
   expect(await cluster.processes('service:b')).toEqual([]);
   expect(await cluster.powerCommands()).toEqual([]);
-  for (const daemon of [n1, n2]) expect(daemon.log().filter(({ level }) => level !== 'info')).toEqual([]);
+  for (const daemon of [n1, n2]) {
+    const warnings = daemon.log().filter(({ level }) => level !== 'info');
+    // The summary of a CI run shows only the message, not the diff.
+    expect(warnings, warnings.map(({ msg }) => msg).join('; ')).toEqual([]);
+  }
 });
 
 test('SIGTERM stops the survivor after confirm-down, even with disabled and failed services', async () => {
-  const rm = `${SERVICES}<service name="c"><process name="c" command="exit 3"/></service>`;
+  // The check never succeeds, so every start of c fails, however long its program takes to exit.
+  const rm = `${SERVICES}<service name="c"><process name="c" command="exit 3" check="false"/></service>`;
   const cluster = await createCluster({ rm });
   const n1 = await cluster.start('n1');
   const n2 = await cluster.start('n2');
@@ -62,6 +67,7 @@ test('SIGTERM stops the survivor after confirm-down, even with disabled and fail
 test('SIGTERM waits while a service cannot be stopped, and completes once an operator has fixed it', async () => {
   const agent = `/usr/lib/ocf/resource.d/picket-test-${process.pid}/Sticky`;
   const cluster = await createCluster({
+    heartbeat: TOLERANT,
     rm: `${DOMAINS}
     <service name="s" domain="second"><ocf name="s" provider="picket-test-${process.pid}" agent="Sticky"/></service>
     <service name="a" domain="first"><process name="a" command="exec sleep 100000"/></service>`,
@@ -82,8 +88,8 @@ test('SIGTERM waits while a service cannot be stopped, and completes once an ope
 
   // Simulate a manual stop. `disable` then probes whether any part of the service is still running.
   await writeFile(`${cluster.directory}/loose`, '');
-  await rm(`${cluster.directory}/started`);
-  expect(await n2.client.service({ verb: 'disable', service: 'service:s' })).toMatchObject({
+  await rm(`${cluster.directory}/started`, { force: true });
+  expect(await n1.client.service({ verb: 'disable', service: 'service:s' })).toMatchObject({
     code: 'SUCCESS',
   });
   expect(await n2.ended).toBe(0);
@@ -95,7 +101,7 @@ test('SIGTERM waits while a service cannot be stopped, and completes once an ope
 function stickyAgent(directory: string): string {
   return `#!/bin/sh
 case $1 in
-  meta-data) echo '<?xml version="1.0"?><resource-agent name="Sticky"><parameters/><actions><action name="start" timeout="5s"/><action name="stop" timeout="5s"/><action name="monitor" timeout="5s" interval="10s"/></actions></resource-agent>' ;;
+  meta-data) echo '<?xml version="1.0"?><resource-agent name="Sticky"><parameters/><actions><action name="start" timeout="20s"/><action name="stop" timeout="20s"/><action name="monitor" timeout="20s" interval="10s"/></actions></resource-agent>' ;;
   start) touch '${directory}/started' ;;
   stop) [ -e '${directory}/loose' ] || { echo 'it is glued' >&2; exit 1; }; rm -f '${directory}/started' ;;
   monitor) [ -e '${directory}/started' ] || exit 7 ;;

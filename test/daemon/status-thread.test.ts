@@ -27,7 +27,8 @@ test('retries creating the socket until it succeeds, without leaking threads', a
   onTestFinished(() => thread.close());
   // Each attempt starts a thread from the sources, which takes seconds on a busy machine.
   await until('five attempts', () => after.length >= 5 || undefined, 120_000);
-  expect(Math.max(...after.slice(2))).toBeLessThanOrEqual(Math.max(...after.slice(0, 2)));
+  // The kernel may still list a thread that has just exited. A leak would increase every later count.
+  expect(Math.min(...after.slice(3))).toBeLessThanOrEqual(Math.max(...after.slice(0, 2)));
   await mkdir(directory);
   const client = createControlClient(socketPath);
   expect(await until('the status', () => client.status().catch(() => undefined), 60_000)).toEqual(healthy());

@@ -9,6 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 const dice = createDice(Number(process.env['PICKET_SEED'] ?? 1));
 
@@ -66,11 +67,9 @@ function expectQuietSince(daemon: Daemon, from: number): void {
 }
 
 test('garbage on the ports of a running pair causes only two log lines', async () => {
-  // A late heartbeat would be logged too.
-  const cluster = await createCluster({
-    heartbeat: 'keepalive="200ms" warntime="10s" deadtime="15s" initdead="20s"',
-  });
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
+  const epoch = (await n1.status()).view?.epoch;
   const before = await running(cluster);
   for (const daemon of [n1, n2]) await daemon.logged('picketd is ready');
   const lines = [n1.log().length, n2.log().length] as const;
@@ -88,7 +87,7 @@ test('garbage on the ports of a running pair causes only two log lines', async (
   expect(await running(cluster)).toEqual(before);
   for (const [index, daemon] of [n1, n2].entries()) {
     const { view, nodes } = await daemon.status();
-    expect(view?.epoch).toBe(1);
+    expect(view?.epoch).toBe(epoch);
     expect(nodes.every(({ local, peer }) => local || peer === 'up')).toBe(true);
     const events = ['service.frozen', 'service.thawed'];
     const since = daemon
@@ -99,21 +98,23 @@ test('garbage on the ports of a running pair causes only two log lines', async (
   }
 });
 
-/** Prints each datagram sent to the port as a line of hex. On loopback, the kernel shows both directions. */
+/** Prints each datagram for the given port and addresses as a line of hex. Other test files use the same port. */
 const SNIFFER = `
 import socket, struct, sys
 port = int(sys.argv[1])
+hosts = [socket.inet_aton(host) for host in sys.argv[2:]]
 tap = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x0800))
 tap.bind(('lo', 0))
 while True:
     packet = tap.recv(65535)
     head = (packet[0] & 15) * 4
-    if packet[9] == 17 and struct.unpack('!H', packet[head + 2:head + 4])[0] == port:
+    if packet[9] == 17 and packet[16:20] in hosts and struct.unpack('!H', packet[head + 2:head + 4])[0] == port:
         print(packet[head + 8:].hex(), flush=True)
 `;
 
 async function record(cluster: TestCluster, count: number): Promise<readonly Uint8Array[]> {
-  const sniffer: ChildProcess = spawn('python3', ['-c', SNIFFER, String(cluster.port)], {
+  const hosts = ['n1', 'n2'].map(cluster.address);
+  const sniffer: ChildProcess = spawn('python3', ['-c', SNIFFER, String(cluster.port), ...hosts], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   let text = '';
@@ -132,7 +133,7 @@ test.skipIf(process.getuid?.() !== 0)(
   'recorded heartbeats neither disturb a pair nor keep a dead node alive',
   async () => {
     const cluster = await createCluster({
-      heartbeat: 'keepalive="200ms" warntime="4s" deadtime="5s" initdead="20s"',
+      heartbeat: 'keepalive="200ms" warntime="6s" deadtime="7s" initdead="20s"',
     });
     const [n1, n2] = await cluster.startPair();
     const before = await running(cluster);
@@ -177,7 +178,9 @@ test('a daemon with a different key never joins, and both nodes report why', asy
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGTERM');
   expect(await n2.ended).toBe(0);
-  await n1.statusWhere('everything on n1', ({ services }) => services.every(({ owner }) => owner === 'n1'));
+  await n1.statusWhere('everything on n1', ({ services }) =>
+    services.every(({ owner, state }) => owner === 'n1' && state === 'started'),
+  );
   const before = await running(cluster);
 
   const otherKey = `${cluster.directory}/other-key`;

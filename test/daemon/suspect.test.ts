@@ -1,11 +1,10 @@
 /** When a daemon dies, its host reports the closed port, so the peer detects the failure long before deadtime. */
 import { expect, test } from 'vitest';
 import { createCluster } from './harness.ts';
-
-const HEARTBEAT = 'keepalive="200ms" warntime="1s" deadtime="20s" initdead="20s"';
+import { SOON_LATE, TOLERANT } from './settings.ts';
 
 test('a killed daemon is suspect immediately, but is not declared dead before deadtime', async () => {
-  const cluster = await createCluster({ heartbeat: HEARTBEAT });
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGKILL');
   const suspect = await n1.event('peer.suspect', { node: 'n2' });
@@ -18,7 +17,7 @@ test('a killed daemon is suspect immediately, but is not declared dead before de
 });
 
 test('with fast_death, the node is fenced without waiting for deadtime', async () => {
-  const cluster = await createCluster({ heartbeat: `${HEARTBEAT} fast_death="yes"` });
+  const cluster = await createCluster({ heartbeat: `${SOON_LATE} fast_death="yes"` });
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGKILL');
   const dead = await n1.event('peer.dead', { node: 'n2' });
@@ -30,7 +29,7 @@ test('with fast_death, the node is fenced without waiting for deadtime', async (
 
 test('picket status --timing measures the link between two real daemons', async () => {
   const cluster = await createCluster({
-    heartbeat: 'keepalive="20ms" warntime="1s" deadtime="4s" initdead="20s"',
+    heartbeat: 'keepalive="20ms" warntime="1s" deadtime="20s" initdead="20s"',
   });
   const [n1] = await cluster.startPair();
   const { timing } = await n1.statusWhere('enough is measured', (status) => status.timing?.proposal !== null);

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
 import { createCluster } from './harness.ts';
+import { TOLERANT } from './settings.ts';
 
 /** Simulates systemd. Prints one line per message, with the sender's PID as reported by the kernel. */
 const RECEIVER = `
@@ -51,7 +52,7 @@ const isRoot = process.getuid?.() === 0;
 test.skipIf(!isRoot)(
   'systemd receives the ready, status, watchdog, reload and stop notifications from the PID of the daemon',
   async () => {
-    const cluster = await createCluster();
+    const cluster = await createCluster({ heartbeat: TOLERANT });
     const systemd = await receiver(cluster.directory);
     const n1 = await cluster.start('n1', { env: { NOTIFY_SOCKET: systemd.socket, WATCHDOG_USEC: '300000' } });
     const receives = (what: string): Promise<string> =>
@@ -86,7 +87,7 @@ test.skipIf(!isRoot)(
 );
 
 test('services do not inherit NOTIFY_SOCKET', async () => {
-  const cluster = await createCluster();
+  const cluster = await createCluster({ heartbeat: TOLERANT });
   const systemd = await receiver(cluster.directory);
   await cluster.startPair({ env: { NOTIFY_SOCKET: systemd.socket } });
   const [a = ''] = await cluster.processes('service:a');

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { createCluster, type TestCluster } from './harness.ts';
-import { SERVICES, type Settings } from './settings.ts';
+import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
+import { SERVICES, type Settings, TOLERANT } from './settings.ts';
 
 const run = promisify(execFile);
 
@@ -27,7 +27,7 @@ exit 0
 `;
   await writeFile(`${directory}/san`, script, { mode: 0o755 });
   await setMode(cluster, mode);
-  const device = `<fencedevice name="san" agent="${directory}/san" passwd="hush" timeout="5s"/>\n  </fencedevices>`;
+  const device = `<fencedevice name="san" agent="${directory}/san" passwd="hush" timeout="15s"/>\n  </fencedevices>`;
   const unfence = '</fence><unfence><device name="san" plug="lun1"/></unfence></clusternode>';
   return {
     spoil: [
@@ -67,7 +67,7 @@ test('a node unfences itself once per boot, before it starts services', async ()
   const before = n1.log().length;
   await run('bin/picket', ['--socket', cluster.socket('n1'), 'restart-daemon']);
   await n1.logged('picketd is ready', before);
-  await n1.statusWhere('a view of both again', ({ view }) => view?.members.length === 2);
+  await bothAreMembers(n1, n2);
   const { waits } = await n1.status();
   expect(waits.filter(({ what }) => what.includes('is unfencing itself'))).toEqual([]);
   expect(await calls(cluster)).toEqual(ON_ONCE);
@@ -85,15 +85,16 @@ test('while unfencing fails, the node is a member without services, reports why,
   const only = '<failoverdomain name="only" restricted="1"><failoverdomainnode name="n1"/></failoverdomain>';
   const rm = `${SERVICES.replace('</failoverdomains>', `${only}</failoverdomains>`)}
     <service name="c" domain="only"><process name="c" command="exec sleep 100000"/></service>`;
-  await cluster.configure({ ...(await san(cluster, 'refuses')), rm });
+  await cluster.configure({ ...(await san(cluster, 'refuses')), heartbeat: TOLERANT, rm });
   const n1 = await cluster.start('n1');
   const n2 = await cluster.start('n2');
   await Promise.all([n1, n2].map((one) => one.statusWhere('the daemon responds', () => true)));
   const failed = await n1.event('unfence.failed');
   expect(failed.message).toBe('cannot unfence n1 (san): san: no such reservation [exit code 1]');
+  await bothAreMembers(n1, n2);
   const { waits, view } = await n1.statusWhere('unfencing was retried', ({ waits: all }) =>
     all.some(({ what }) =>
-      what.includes('failed twice: san: no such reservation [exit code 1]; next attempt in'),
+      /failed (twice|\d+ times): san: no such reservation \[exit code 1\]; next attempt in/.test(what),
     ),
   );
   expect(view?.members).toEqual(['n1', 'n2']);

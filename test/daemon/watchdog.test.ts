@@ -4,7 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { createCluster, type TestCluster } from './harness.ts';
+import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
+import { type Settings, SOON_LATE, TOLERANT } from './settings.ts';
 
 const run = promisify(execFile);
 
@@ -17,11 +18,11 @@ interface Guarded extends TestCluster {
 }
 
 /** `cman` holds attributes of <cman>. Only n1 gets the file, so the watchdog of n2 cannot be armed. */
-async function guarded(cman = ''): Promise<Guarded> {
+async function guarded(settings: Settings = { heartbeat: TOLERANT }, cman = ''): Promise<Guarded> {
   const cluster = await createCluster();
   const device = `${cluster.directory}/watchdog`;
   const element = `<cman ${cman}/><watchdog device="${device}-of-n2" timeout="40s"/>`;
-  await cluster.configure({ spoil: [['<clusternodes>', `${element}<clusternodes>`]] });
+  await cluster.configure({ ...settings, spoil: [['<clusternodes>', `${element}<clusternodes>`]] });
   await writeFile(device, '');
   const fed = (): Promise<string> => readFile(device, 'latin1');
   const feedings = async (more: number): Promise<void> => {
@@ -32,10 +33,10 @@ async function guarded(cman = ''): Promise<Guarded> {
 }
 
 test('the watchdog is shown in the status, and is fed except while the daemon is stalled', async () => {
-  const cluster = await guarded();
+  const cluster = await guarded({ heartbeat: SOON_LATE });
   const n1 = await cluster.start('n1', { watchdog: cluster.device });
   const n2 = await cluster.start('n2');
-  await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
+  await bothAreMembers(n1, n2);
   await cluster.feedings(5);
   const status = await n1.statusWhere(
     'n2 has reported its watchdog',
@@ -89,6 +90,7 @@ test('a killed daemon does not disarm the watchdog', async () => {
 
 test('the watchdog is no longer fed if a service fails to stop after quorum is lost', async () => {
   const cluster = await guarded(
+    {},
     'no_quorum_policy="stop" no_quorum_grace="1s" expected_votes="3" two_node="0"',
   );
   const stubborn = '<service name="a"><script name="a" file="DIRECTORY/stubborn"/></service>';

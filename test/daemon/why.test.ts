@@ -5,7 +5,7 @@ import type { Why } from '#src/api/types/status.ts';
 import { runCli } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
 import { setFenceMode } from './fence-agent.ts';
-import { createCluster } from './harness.ts';
+import { bothAreMembers, createCluster } from './harness.ts';
 
 test('explains a failed fence, and suggests the failback after the failover', async () => {
   const cluster = await createCluster();
@@ -24,8 +24,7 @@ test('explains a failed fence, and suggests the failback after the failover', as
 
   await setFenceMode(cluster.directory, 'works');
   await n1.event('service.started', { service: 'service:b', node: 'n1' });
-  await cluster.start('n2');
-  await n1.statusWhere('both are members', ({ view }) => view?.members.length === 2);
+  await bothAreMembers(n1, await cluster.start('n2'));
   // A new member can run the service only after it has reported its probes.
   const [program = '', ...args] = await until('a suggestion', async () => {
     const { stdout } = await runCli('picket', ['why', 'b', '--json'], { socket });

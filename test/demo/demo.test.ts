@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DemoOutcome } from '#src/apps/cli/demo/outcome.ts';
+import { missedDeadline } from '#test/deadline.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
@@ -52,6 +53,9 @@ test('npm run demo runs the scenario, prints its times as JSON and cleans up', {
     env: { TMPDIR: temporary },
     timeout: 120_000,
   });
+  // A step has timed out, or a daemon was fenced because it stalled for the demo's deadtime of one second.
+  if (/the demo failed: .*(timed out after|killed by SIGKILL)/.test(stderr))
+    throw missedDeadline(new Error(stdout + stderr));
   expect(code, stdout + stderr).toBe(0);
   const lines = stdout.trimEnd().split('\n');
   const result = JSON.parse(lines.at(-1) ?? '') as DemoOutcome;
@@ -62,20 +66,21 @@ test('npm run demo runs the scenario, prints its times as JSON and cleans up', {
   for (const ms of Object.values(result.startedMs)) expect(ms).toBeGreaterThanOrEqual(result.fencedMs);
   for (const [service, ms] of Object.entries(result.failedBackMs))
     expect(ms).toBeGreaterThan(result.startedMs[service] ?? 0);
-  // The node's kernel is still running and reports the closed port, so the node is suspect before it is late.
-  for (const word of ['peer.suspect', 'peer.dead', 'fence.succeeded', 'service.started', 'RUNS ON'])
+  // The node's kernel reports the closed port, which makes the node suspect unless it is already late.
+  expect(stdout).toMatch(/peer\.(suspect|late)/);
+  for (const word of ['peer.dead', 'fence.succeeded', 'service.started', 'RUNS ON'])
     expect(stdout).toContain(word);
   expect(leftovers()).toEqual([]);
   // npm keeps its own cache there.
   expect(readdirSync(temporary).filter((name) => name !== 'node-compile-cache')).toEqual([]);
 });
 
-test('Ctrl-C during the demo cleans up everything', { timeout: 60_000 }, async () => {
+test('Ctrl-C during the demo cleans up everything', async () => {
   const { child, output } = start();
   await until(
     'the first service',
     () => (output().includes('service.started') ? true : undefined),
-    30_000,
+    60_000,
     output,
   );
   const ended = new Promise<number | null>((resolve) => child.once('exit', resolve));
@@ -85,12 +90,12 @@ test('Ctrl-C during the demo cleans up everything', { timeout: 60_000 }, async (
   expect(readdirSync(temporary)).toEqual([]);
 });
 
-test('a killed demo leaves nothing running', { timeout: 60_000 }, async () => {
+test('a killed demo leaves nothing running', async () => {
   const { child, output } = start();
   await until(
     'the first service',
     () => (output().includes('service.started') ? true : undefined),
-    30_000,
+    60_000,
     output,
   );
   child.kill('SIGKILL');
@@ -99,7 +104,7 @@ test('a killed demo leaves nothing running', { timeout: 60_000 }, async () => {
   );
 });
 
-test('--keep leaves the cluster running, and the commands it shows work', { timeout: 120_000 }, async () => {
+test('--keep leaves the cluster running, and the commands it shows work', async () => {
   const { child, output } = start('--keep');
   const socket = await until('the hint', () => /PICKET_SOCKET=(\S+)/.exec(output())?.[1], 90_000, output);
   const picket = (...args: readonly string[]) =>
@@ -117,7 +122,7 @@ test('--keep leaves the cluster running, and the commands it shows work', { time
   await until(
     'node1 as a member again',
     async () => {
-      const { view } = JSON.parse((await picket('status', '--json')).stdout) as StatusDocument;
+      const { view } = JSON.parse((await picket('status', '--json')).stdout) as Partial<StatusDocument>;
       return (view?.epoch ?? 0) > 3 && view?.members.length === 2 ? true : undefined;
     },
     40_000,

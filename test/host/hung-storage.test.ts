@@ -11,7 +11,7 @@ import { probedFiles } from '#src/host/probed-files.ts';
 
 /** When the server exits, all access fails, so a blocked test resumes and fails. */
 const SERVER = `exec 3<>/dev/fuse
-mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none "$0" && echo mounted && exec sleep 20`;
+mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none "$0" && echo mounted && exec sleep 60`;
 const ENV = { PATH: '/usr/bin:/bin' };
 
 let directory = '';

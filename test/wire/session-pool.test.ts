@@ -81,7 +81,7 @@ test.each([
   ['the peer has only the new key left', [1, 2], [2]],
 ])('while keys change, a session opens: %s', async (_, ours, theirs) => {
   const [one] = await connected({ keyIds: ours }, { keyIds: theirs });
-  expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
+  expect(await one.request(member(2), ASK, 30_000)).toEqual({ type: 'done' });
 });
 
 describe('a session', () => {
@@ -91,8 +91,8 @@ describe('a session', () => {
       result: `hello node ${from.id}`,
     });
     const [one, two] = await connected({ handle }, { handle });
-    expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'forwarded', result: 'hello node 1' });
-    expect(await two.request(member(1), ASK, 5_000)).toEqual({ type: 'forwarded', result: 'hello node 2' });
+    expect(await one.request(member(2), ASK, 30_000)).toEqual({ type: 'forwarded', result: 'hello node 1' });
+    expect(await two.request(member(1), ASK, 30_000)).toEqual({ type: 'forwarded', result: 'hello node 2' });
   });
 
   test('gives each request its own answer, in whatever order they come', async () => {
@@ -104,7 +104,7 @@ describe('a session', () => {
         if (parked.length === 3) for (const answer of parked.toReversed()) answer();
       });
     const [one] = await connected({}, { handle });
-    const asked = ['a', 'b', 'c'].map((argument) => one.request(member(2), { ...ASK, argument }, 5_000));
+    const asked = ['a', 'b', 'c'].map((argument) => one.request(member(2), { ...ASK, argument }, 30_000));
     expect(await Promise.all(asked)).toEqual(
       ['a', 'b', 'c'].map((result) => ({ type: 'forwarded', result })),
     );
@@ -119,16 +119,16 @@ describe('a session', () => {
     };
     const [one, two] = await connected({}, { handle });
     const open = one.remoteOf(2);
-    const inProgress = one.request(member(2), ASK, 5_000);
+    const inProgress = one.request(member(2), ASK, 30_000);
     const later = { type: 'perform', epoch: epoch(1), version: 1, service: 'web', operation: 'defrost' };
-    expect(await one.request(member(2), later as unknown as Request, 5_000)).toEqual({
+    expect(await one.request(member(2), later as unknown as Request, 30_000)).toEqual({
       type: 'refused',
       reason: `Picket ${VERSION} on node 2 does not support this request`,
       promised: 0,
     });
     first.resolve();
     await expect(inProgress).rejects.toThrow('node 2 sent a reply that requires a newer version of Picket');
-    expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
+    expect(await one.request(member(2), ASK, 30_000)).toEqual({ type: 'done' });
     expect([one.remoteOf(2), two.openTo(1)]).toEqual([open, member(1).incarnation]);
   });
 
@@ -147,7 +147,7 @@ describe('a session', () => {
       'did not respond to the forward request within 50 ms',
     );
     answers = true;
-    expect(await one.request(member(2), ASK, 5_000)).toEqual({ type: 'done' });
+    expect(await one.request(member(2), ASK, 30_000)).toEqual({ type: 'done' });
   });
 
   test('fails its pending requests when it closes, and reopens automatically', async () => {

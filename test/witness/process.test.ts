@@ -75,13 +75,14 @@ async function node(
   id: number,
   port: number,
   wanted: () => Wish | undefined,
-  cluster = 'test',
+  // By default, the lease of a vote outlasts any stall of a busy machine.
+  { cluster = 'test', deadtime = 60_000 } = {},
 ): Promise<WitnessClient> {
   const client = createWitnessClient({
     self: member(id),
     address: { host: '127.0.0.1', port },
     keepalive: 50,
-    deadtime: 2_000,
+    deadtime,
     keys: deriveKeys(cluster, [{ id: 1, secret: new Uint8Array(Buffer.from(SECRET, 'hex')) }]),
     datagrams: createDatagrams(),
     random: createRandom(),
@@ -139,7 +140,7 @@ test('a grant expires when the witness is gone', async () => {
   const port = await freePort();
   const witness = await startWitness(port, `${directory}/two`);
   const wish = { epoch: epoch(1, 1), members: [1] };
-  const client = await node(1, port, () => wish);
+  const client = await node(1, port, () => wish, { deadtime: 2_000 });
   await until('it has the vote', () => client.granted(wish.epoch));
   witness.kill('SIGKILL');
   await until('it has it no more', () => !client.granted(wish.epoch));
@@ -149,7 +150,7 @@ test('a grant expires when the witness is gone', async () => {
 test('a node of another cluster gets no answer', async () => {
   const port = await freePort();
   await startWitness(port, `${directory}/three`);
-  const stranger = await node(1, port, () => undefined, 'other');
+  const stranger = await node(1, port, () => undefined, { cluster: 'other' });
   expect(await stranger.ask({ epoch: epoch(1, 1), members: [1] })).toBe(false);
   expect(stranger.state.silentFor).toBeUndefined();
 });

@@ -206,7 +206,7 @@ test('a webhook is sent by POST and retried on server errors, and its path is hi
     kind: 'url',
     target: url,
     events: ['node.lost'],
-    timeout: 5_000,
+    timeout: 30_000,
   }));
   events.emit(LOST, 'cluster');
   await until('it has been told', () => received.length === 2);
@@ -223,7 +223,7 @@ test.each([
     kind: 'url',
     target: url,
     events: ['*'],
-    timeout: 5_000,
+    timeout: 30_000,
   }));
   events.emit(LOST);
   await until('it is known', () => notifier.warnings().length > 0);

@@ -1,6 +1,6 @@
 /** The metadata of every installed agent in Debian's fence-agents is parsed, and its attributes are recognized. */
 import { readdirSync } from 'node:fs';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { agents as registry } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -9,10 +9,7 @@ import { type AgentDescription, describeAgent } from '#src/fencing/agents/catalo
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { type AgentMetadata, parameterNames } from '#src/fencing/agents/metadata.ts';
 import { installHint } from '#src/fencing/agents/packages.ts';
-import { realPorts } from '#test/fencing/support/world.ts';
-
-// The 86 agents each load Python, which is slow on a busy machine.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
+import { patientPorts } from '#test/fencing/support/world.ts';
 
 const AT_A_TIME = 4;
 /** This agent is interactive and has no metadata. */
@@ -30,7 +27,7 @@ beforeAll(async () => {
   const waiting = [...names];
   const worker = async (): Promise<void> => {
     for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
-      described.set(name, await describeAgent(realPorts(), name));
+      described.set(name, await describeAgent(patientPorts(), name));
     }
   };
   await Promise.all(Array.from({ length: AT_A_TIME }, worker));
@@ -144,7 +141,7 @@ ${devices.join('\n')}
 <clusternode name="10.0.0.2" nodeid="2"/></clusternodes><fence_daemon allow_none="1"/></cluster>`;
   const { fencePlaces } = loadConfig(text, 'f', registry);
   const problems = createProblems('f');
-  const ports = { ...realPorts(), exists: () => Promise.resolve(true) };
+  const ports = { ...patientPorts(), exists: () => Promise.resolve(true) };
   await checkAgents(fencePlaces?.uses ?? [], ports, problems);
   expect(fencePlaces?.uses).toHaveLength(asked.length);
   return problems.list;

@@ -1,6 +1,6 @@
 /** How `picket check` validates fence devices, with the real agents of Debian's fence-agents. */
 import { access } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { createProblems } from '#src/config/problems.ts';
@@ -8,10 +8,7 @@ import { formatProblems } from '#src/config/report.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { checkFenceDelay } from '#src/fencing/delay-check.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
-import { realPorts } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
+import { patientPorts } from '#test/fencing/support/world.ts';
 
 let directory: AgentDirectory;
 beforeAll(async () => {
@@ -32,7 +29,7 @@ async function output(
 ): Promise<readonly string[]> {
   const { fencePlaces } = loadConfig(text, 'f', agents);
   const problems = createProblems('f');
-  await checkAgents(fencePlaces?.uses ?? [], { ...realPorts(), exists }, problems);
+  await checkAgents(fencePlaces?.uses ?? [], { ...patientPorts(), exists }, problems);
   return formatProblems(problems.list).map((line) => line.replace(/^f:\d+:\d+: /, ''));
 }
 
@@ -199,7 +196,7 @@ test('problems point to the line and column of the attribute', async () => {
   const problems = createProblems('f');
   await checkAgents(
     fencePlaces?.uses ?? [],
-    { ...realPorts(), exists: () => Promise.resolve(true) },
+    { ...patientPorts(), exists: () => Promise.resolve(true) },
     problems,
   );
   expect(problems.list).toMatchObject([
@@ -312,7 +309,7 @@ test.each([
   const text = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes><fencedevices>
 <fencedevice name="d1" agent="${agent}" ip="10.9.0.1" username="a" passwd="p" lanplus="1"/>
 <fencedevice name="d2" agent="${agent}" ip="10.9.0.2" username="b" passwd="q" ${other}/></fencedevices></cluster>`;
-  const ports = realPorts();
+  const ports = patientPorts();
   const inputs: string[] = [];
   const run: typeof ports.commands.run = (command, cancel) => {
     inputs.push(command.input ?? '');

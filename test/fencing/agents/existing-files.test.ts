@@ -1,7 +1,7 @@
 /** Fence devices in existing cluster.conf files work unchanged, both in the agent input and with real agents. */
 import { readFileSync } from 'node:fs';
 import { chmod, writeFile } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { agents as registry } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { FenceDevice } from '#src/config/model.ts';
@@ -13,10 +13,7 @@ import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agent
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { CONTROLLER_PASSWORD, CONTROLLER_USER, selfSigned } from '#test/fencing/support/management.ts';
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
-import { device, method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
+import { device, method, patientPorts, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
 const RHEL5 = 'test/config/files/rhel5-ilo.conf';
 const RHEL6 = 'test/config/files/rhel6-fence-agents.conf';
@@ -98,7 +95,7 @@ test('an obsolete name does not override the current one, and is not translated 
 
 test.each([RHEL5, RHEL6])('current agents accept %s', async (file) => {
   const problems = createProblems('f');
-  const ports = { ...realPorts(), exists: () => Promise.resolve(true) };
+  const ports = { ...patientPorts(), exists: () => Promise.resolve(true) };
   await checkAgents(uses(file), ports, problems);
   const expected = [
     /fence_virsh rejected its attributes \(Identity file \/root\/.ssh\/id_fence does not exist/,

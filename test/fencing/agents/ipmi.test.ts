@@ -1,13 +1,10 @@
 /** The real fence_ipmilan and ipmitool, with a simulated BMC on loopback. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 let bmc: Bmc;
 beforeEach(async () => {

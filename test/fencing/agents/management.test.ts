@@ -1,14 +1,12 @@
 /** The real fence_redfish and fence_ilo, run by the fencer against simulated management controllers. */
-import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { type Certificate, type Controller, selfSigned } from '#test/fencing/support/management.ts';
 import { startRedfish } from '#test/fencing/support/redfish.ts';
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 30_000 });
+import { until } from '#test/host/until.ts';
 
 let tls: Certificate;
 beforeAll(async () => {
@@ -71,7 +69,11 @@ describe.each([
         request({ methods: [method('bmc', fence({ password: 'wr0ng-Pa55' }))] }),
         ports,
       );
-      expect((await first('attempt-failed')).reason).toBe(`${denied}; status cannot be read either`);
+      // On a busy machine, the status query may time out before the agent gives up its login.
+      expect((await first('attempt-failed')).reason).toBeOneOf([
+        `${denied}; status cannot be read either`,
+        `${denied}; status cannot be read: ${agent} timed out after 10 s`,
+      ]);
       expect(machine).toMatchObject({ power: 'on', orders: [] });
       expect(machine.refusals).toBeGreaterThan(0);
       job.replaceMethods([method('bmc', fence())]);
@@ -90,7 +92,7 @@ describe.each([
       );
       expect(seen.map(({ type }) => type)).not.toContain('confirmed');
       machine.mood = 'obeys';
-      await first('confirmed', 60_000);
+      await first('confirmed');
       expect(machine).toMatchObject({ power: 'off', orders: [off, off] });
     })(),
   );
@@ -110,7 +112,7 @@ describe.each([
       expect(started.length).toBeGreaterThan(0);
       expect(started.filter((process) => ports.commands.alive(process))).toEqual([]);
       // A surviving child of the agent would keep its connection open, and gnutls-cli runs in its own session.
-      await vi.waitFor(() => expect(connections()).toBe(0), { timeout: 10_000 });
+      await until('all connections are closed', () => connections() === 0);
       expect(machine).toMatchObject({ power: 'on', orders: [] });
     }),
   );

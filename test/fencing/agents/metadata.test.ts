@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import { type Commands, pause } from '#src/host/ports.ts';
@@ -6,9 +6,6 @@ import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 import { SILENT } from '#test/host/silent-log.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 test('actions and parameters are read', () => {
   const metadata = parseMetadata(`<?xml version="1.0" ?>

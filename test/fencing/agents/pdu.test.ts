@@ -1,11 +1,8 @@
 /** The real fence_apc_snmp, with a simulated SNMP PDU. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { type Pdu, startPdu } from '#test/fencing/support/pdu.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 30_000 });
 
 let pdu: Pdu;
 beforeEach(async () => {

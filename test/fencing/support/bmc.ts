@@ -8,6 +8,8 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
+import { AS_UNIT } from '#test/lab/as-unit.ts';
+import { until } from '#test/lab/until.ts';
 
 export interface Bmc {
   /** fence_ipmilan for this BMC, with short timeouts. */
@@ -49,7 +51,9 @@ export async function startBmc(): Promise<Bmc> {
   await writeFile(join(dir, 'chassis.sh'), chassis(dir));
   await chmod(join(dir, 'chassis.sh'), 0o755);
   const files = ['-c', join(dir, 'lan.conf'), '-f', join(dir, 'bmc.emu'), '-s', join(dir, 'state')];
-  const process = spawn('ipmi_sim', ['-n', ...files], { stdio: 'ignore' });
+  // The built-in client waits only 2 s for the first response, so the simulator must not wait for a CPU.
+  const [program = '', ...args] = [...AS_UNIT, 'ipmi_sim', '-n', ...files];
+  const process = spawn(program, args, { stdio: 'ignore' });
 
   const fence = (attributes: Readonly<Record<string, string>> = {}): FenceDevice =>
     device({
@@ -100,14 +104,10 @@ export async function startBmc(): Promise<Bmc> {
   };
 }
 
-/** Waits up to 10 s, because responses may be lost while the simulator starts. */
+/** Retries, because responses may be lost while the simulator starts. */
 async function answers(fence: FenceDevice): Promise<void> {
-  const deadline = performance.now() + 10_000;
-  for (;;) {
-    const answer = await callAgent(realPorts(), { ...fence, timeout: 5_000 }, 'status', 'node2');
-    if (answer.kind === 'power') return;
-    if (performance.now() > deadline) throw new Error(`ipmi_sim does not answer: ${JSON.stringify(answer)}`);
-  }
+  const status = () => callAgent(realPorts(), fence, 'status', 'node2');
+  await until('a response from ipmi_sim', async () => (await status()).kind === 'power' || undefined, 60_000);
 }
 
 async function freePort(): Promise<number> {

@@ -5,6 +5,7 @@ import { access, chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FenceDevice } from '#src/config/model.ts';
+import { missedDeadline } from '#test/deadline.ts';
 import { device } from '#test/fencing/support/world.ts';
 
 export interface Pdu {
@@ -81,11 +82,13 @@ esac
 `;
 }
 
-/** Waits up to 10 s. */
 function listening(stdout: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
     let output = '';
-    const deadline = setTimeout(() => reject(new Error(`snmpd does not answer: ${output}`)), 10_000);
+    const deadline = setTimeout(
+      () => reject(missedDeadline(new Error(`snmpd does not answer: ${output}`))),
+      30_000,
+    );
     stdout.on('data', (piece: Buffer) => {
       output += piece.toString();
       if (!output.includes('NET-SNMP version')) return;

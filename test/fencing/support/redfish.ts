@@ -40,6 +40,7 @@ export async function startRedfish(tls: Certificate): Promise<Controller> {
           password: CONTROLLER_PASSWORD,
           ssl_insecure: '1',
           power_timeout: '2',
+          shell_timeout: '15',
           ...attributes,
         },
       }),

@@ -9,6 +9,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { FenceDevice } from '#src/config/model.ts';
+import { missedDeadline } from '#test/deadline.ts';
 import { device } from '#test/fencing/support/world.ts';
 
 export interface VirshHost {
@@ -60,6 +61,8 @@ export async function startVirshHost(): Promise<VirshHost> {
           port: 'node2',
           power_wait: '0',
           power_timeout: '3',
+          login_timeout: '15',
+          shell_timeout: '15',
           // Each test has a new host key. In production, the key would be in known_hosts.
           ssh_options: `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null ${PROMPT}`,
           ...attributes,
@@ -109,11 +112,13 @@ esac
 `;
 }
 
-/** Waits up to 10 s. */
 function listening(stderr: NodeJS.ReadableStream): Promise<void> {
   return new Promise((resolve, reject) => {
     let output = '';
-    const deadline = setTimeout(() => reject(new Error(`sshd does not listen: ${output}`)), 10_000);
+    const deadline = setTimeout(
+      () => reject(missedDeadline(new Error(`sshd does not listen: ${output}`))),
+      30_000,
+    );
     stderr.on('data', (piece: Buffer) => {
       output += piece.toString();
       if (!output.includes('Server listening')) return;

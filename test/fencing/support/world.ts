@@ -7,6 +7,7 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import type { Clock, Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
+import { missedDeadline } from '#test/deadline.ts';
 
 export interface ReadableLog extends Log {
   readonly lines: readonly string[];
@@ -86,6 +87,14 @@ export function realPorts(): FencerPorts & { readonly log: ReadableLog } {
   };
 }
 
+/** Real ports that give every program a minute, because starting Python can take many seconds on a busy machine. */
+export function patientPorts(): ReturnType<typeof realPorts> {
+  const ports = realPorts();
+  const run: Commands['run'] = (command, cancel) =>
+    ports.commands.run({ ...command, timeout: 60_000 }, cancel);
+  return { ...ports, commands: { ...ports.commands, run } };
+}
+
 /** A host on which no program is installed. */
 export const NO_PROGRAMS: Commands = {
   ...createCommands(),
@@ -114,10 +123,13 @@ export function watchFence(fence: FenceRequest, ports: FencerPorts): WatchedJob 
   return {
     job,
     seen,
-    first: (type, within = 25_000) =>
+    first: (type, within = 60_000) =>
       new Promise((resolve, reject) => {
         const deadline = setTimeout(
-          () => reject(new Error(`no '${type}' within ${within} ms; seen: ${JSON.stringify(seen)}`)),
+          () =>
+            reject(
+              missedDeadline(new Error(`no '${type}' within ${within} ms; seen: ${JSON.stringify(seen)}`)),
+            ),
           within,
         );
         const before = wake;

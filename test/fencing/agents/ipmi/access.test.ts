@@ -1,12 +1,9 @@
 /** Direct BMC queries log in like the fence agent, with the same defaults and the same parsing of values. */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { ipmiAccess } from '#src/fencing/drivers/ipmi/inspect.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 30_000 });
 
 let directory: AgentDirectory;
 beforeAll(async () => {

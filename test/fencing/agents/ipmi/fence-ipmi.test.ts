@@ -1,15 +1,12 @@
 /** The built-in fence_ipmi against OpenIPMI's ipmi_sim on loopback. */
 import { createSocket, type Socket } from 'node:dgram';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { callAgent, checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { BMC_ONLOOKER, BMC_PASSWORD, type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
 import { createTap, type Filter, LOSE, only } from '#test/fencing/support/tap.ts';
 import { method, NO_PROGRAMS, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
-
-// These tests run real processes, which can be slow on a busy machine.
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 30_000 });
 
 let bmc: Bmc;
 beforeEach(async () => {

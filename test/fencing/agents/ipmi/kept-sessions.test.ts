@@ -14,7 +14,6 @@ import { createTap } from '#test/fencing/support/tap.ts';
 import { method, request, watchFence } from '#test/fencing/support/world.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
-const SOON = { timeout: 15_000 };
 const [READING, ORDER] = ['0 0x01', '0 0x02'];
 const KEPT = 20_000;
 
@@ -61,7 +60,7 @@ test('a fence needs no login or password_script, and its second reading uses a s
   const [first, second] = sessionsOf(READING);
   expect(sessionsOf(ORDER)).toEqual([first]);
   expect(second).not.toBe(first);
-  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+  await expect.poll(() => bmc.sessions()).toBe(0);
 });
 
 test('no two readings of off come from one session', async () => {
@@ -89,7 +88,7 @@ test('sessions that the BMC has dropped delay a fence by 5 ms, once', async () =
   bmc.forget();
   const before = counts.sent;
   const confirmed = fence();
-  await expect.poll(() => counts.sent, SOON).toBeGreaterThan(before);
+  await expect.poll(() => counts.sent).toBeGreaterThan(before);
   clock.advance(5);
   expect(await confirmed).toMatchObject({ verified: true });
   expect(bmc.chassis.orders).toEqual(['power 0']);
@@ -99,7 +98,7 @@ test('a BMC with a single session is fenced as well', async () => {
   const { bmc, ports, device, fence } = await stage({ slots: 1 });
   await keepSessions(ports, device, KEPT)?.open();
   expect(await fence()).toMatchObject({ verified: true });
-  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+  await expect.poll(() => bmc.sessions()).toBe(0);
 });
 
 test('a fence that starts during the early login uses that session', async () => {
@@ -114,7 +113,7 @@ test('sessions are closed when they expire', async () => {
   const { bmc, tap, clock, ports, device } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   clock.advance(KEPT);
-  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
 });
 
 test('a login with a different password does not reuse sessions', async () => {
@@ -152,10 +151,10 @@ async function watched(attributes = {}) {
 test('two sessions stay open until a late node is back, including the one that its check opened', async () => {
   const { bmc, counts, watch } = await watched();
   watch.checkNow('n2', true);
-  await expect.poll(() => bmc.sessions(), SOON).toBe(2);
+  await expect.poll(() => bmc.sessions()).toBe(2);
   expect(counts.logins).toBe(2);
   watch.checkOpen('n2');
-  await expect.poll(() => bmc.sessions(), SOON).toBe(0);
+  await expect.poll(() => bmc.sessions()).toBe(0);
 });
 
 test.each([
@@ -164,7 +163,7 @@ test.each([
 ])('a late node is only checked %s', async (_, ahead, attributes) => {
   const { bmc, tap, counts, watch } = await watched(attributes);
   watch.checkNow('n2', ahead);
-  await expect.poll(() => watch.knownFaults().length + bmc.heard.length, SOON).toBeGreaterThan(0);
-  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  await expect.poll(() => watch.knownFaults().length + bmc.heard.length).toBeGreaterThan(0);
+  await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
   expect(counts.logins).toBe(1);
 });

@@ -9,10 +9,6 @@ import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap, type Filter, LOSE, only, PASS } from '#test/fencing/support/tap.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
 
-vi.setConfig({ testTimeout: 60_000 });
-
-const SOON = { timeout: 15_000 };
-
 async function stage(options: Parameters<typeof smallBmc>[0] = {}) {
   const bmc = await smallBmc(options);
   const tap = createTap();
@@ -48,7 +44,7 @@ test.each([
     expect(await call('status', attributes)).toMatchObject({ kind: 'power', on: false });
     expect(await call('reboot', attributes)).toMatchObject({ kind: 'ok' });
     expect(bmc.chassis.orders).toEqual(['power 0', 'power 0', 'power 1']);
-    await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+    await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
   },
 );
 
@@ -73,7 +69,7 @@ test.each([
 test('a wrong password leaves no session half open', async () => {
   const { bmc, tap, call } = await stage();
   await call('status', { password: 'wr0ng' });
-  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
 });
 
 describe.each(['toBmc', 'fromBmc'] as const)('a datagram is lost %s', (way) => {
@@ -82,7 +78,7 @@ describe.each(['toBmc', 'fromBmc'] as const)('a datagram is lost %s', (way) => {
     tap[way] = only(number, LOSE);
     expect(await call('off')).toMatchObject({ kind: 'ok', readOff: true });
     expect(bmc.chassis.orders).toEqual(['power 0']);
-    await expect.poll(() => tap.sockets, SOON).toBe(0);
+    await expect.poll(() => tap.sockets).toBe(0);
     // If the response that opens a session is lost, only the BMC has the session ID.
     expect(bmc.sessions()).toBe(way === 'fromBmc' && number === OPENING ? 1 : 0);
   });
@@ -122,13 +118,13 @@ test('a replayed "off" from an earlier session is ignored', async () => {
     pass(packet);
   };
   await call('status');
-  await expect.poll(() => tap.sockets, SOON).toBe(0);
+  await expect.poll(() => tap.sockets).toBe(0);
   bmc.chassis.on = true;
   tap.fromBmc = only(COMMAND, (packet, pass) => {
     for (const one of [...recorded, packet]) pass(one);
   });
   expect(await call('status')).toMatchObject({ kind: 'power', on: true });
-  await expect.poll(() => tap.sockets, SOON).toBe(0);
+  await expect.poll(() => tap.sockets).toBe(0);
 
   // Replay the whole session in place of the BMC.
   tap.fromBmc = (_, pass) => {
@@ -148,7 +144,7 @@ test.each(NUMBERED.slice(0, PRIVILEGE))(
       cancel.abort();
     });
     expect(await call('off', {}, cancel.signal)).toMatchObject({ failure: 'cancelled' });
-    await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+    await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
     expect(bmc.chassis.orders).toEqual([]);
   },
 );
@@ -158,7 +154,7 @@ test('a lost command is not resent once its call is canceled', async () => {
   const cancel = new AbortController();
   tap.toBmc = only(COMMAND, () => cancel.abort());
   expect(await call('off', {}, cancel.signal)).toMatchObject({ failure: 'cancelled' });
-  await expect.poll(() => [bmc.sessions(), tap.sockets], SOON).toEqual([0, 0]);
+  await expect.poll(() => [bmc.sessions(), tap.sockets]).toEqual([0, 0]);
   expect(bmc.chassis.orders).toEqual([]);
 });
 
@@ -170,7 +166,7 @@ test.each(['off', 'status'] as const)(
     const confirmed = async (): Promise<void> => cancel.abort();
     const answer = await callAgent({ ...tap.ports, confirmed }, bmc.ipmi(), action, 'node2', cancel.signal);
     expect(answer).toMatchObject({ failure: 'cancelled' });
-    await expect.poll(() => tap.sockets, SOON).toBe(0);
+    await expect.poll(() => tap.sockets).toBe(0);
     expect(bmc.chassis.orders).toEqual([]);
   },
 );
