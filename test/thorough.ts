@@ -22,6 +22,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'at-3am-lost',
   'installation',
   'npm-package',
+  'pressure',
 ];
 
 /** File name prefixes in test/integration. These tests need no virtual machines. */

@@ -7,6 +7,9 @@ cat >/dev/null
 touch "$lab/closing" 2>/dev/null || exit 0
 prefix=$(cat "$lab/prefix")
 for node; do "$lab/bin/power.sh" "$lab" "$node" off >/dev/null 2>&1; done
+cat "$lab"/nodes/*/cgroups 2>/dev/null | while read -r group; do
+  for _ in $(seq 100); do [ -d "$group" ] && ! rmdir "$group" 2>/dev/null && sleep 0.1 || break; done
+done
 for file in "$lab"/bmc/*/pid; do
   read -r pid 2>/dev/null <"$file" || continue
   case $(tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline") in *"$lab/bmc/"*) kill -9 "$pid" ;; esac

@@ -23,7 +23,7 @@ export const LONG_DEADTIME = '15s';
 export interface LabCluster {
   readonly name: string;
   readonly version?: number;
-  readonly timing: Timing;
+  readonly timing: Partial<Timing>;
   /** The element <rm>. */
   readonly rm: string;
   /** Wrong passwords to write instead of the correct one, by node. */

@@ -20,6 +20,11 @@ fi
 # Otherwise systemd would treat this machine's processes as its own.
 mkdir -p "$cgroup"
 echo $$ >"$cgroup/cgroup.procs"
+# The cgroups and the disk image limit a node that is put under pressure (pressure.ts).
+if [ -e "$dir/cgroups" ]; then
+  while read -r group; do echo $$ >"${cgroup%%/root/*}/root$group/cgroup.procs"; done <"$dir/cgroups"
+  mount -o loop "$dir/system.img" "$dir/system"
+fi
 hostname "$node"
 mkdir -p "$dir/system/changes" "$dir/system/work" "$dir/system/root"
 root=$dir/system/root

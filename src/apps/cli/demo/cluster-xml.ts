@@ -6,7 +6,7 @@ export interface GeneratedCluster {
   readonly nodes: readonly GeneratedNode[];
   readonly keyFile: string;
   readonly port: number;
-  readonly timing: Timing;
+  readonly timing: Partial<Timing>;
   /** The <fence_daemon> element, optionally preceded by a comment. */
   readonly fenceDaemon: string;
   /** The <rm> element and its contents. */
