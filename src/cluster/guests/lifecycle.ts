@@ -16,6 +16,7 @@ import type { GuestLifecycle } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';
 import type { Peers } from './peers.ts';
 import { correctedFile, whyChainIncomplete, whyDisksOutdated } from './start-check.ts';
+import { runsThere } from './start-guard.ts';
 import type { SyncDeps } from './sync-context.ts';
 import { adoptFromOutdated } from './sync-definition.ts';
 import type { SyncResult } from './sync-guest.ts';
@@ -37,11 +38,6 @@ export interface GuestLifecycleDeps {
 export interface NodeGuestLifecycle extends GuestLifecycle {
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
-}
-
-/** The reason for refusing to start a guest that is running on another node. */
-export function runsThere(node: string): string {
-  return `is already running on ${node}, where it was started or moved manually`;
 }
 
 /** How long a start waits for a libvirt that may be restarting. */

@@ -25,9 +25,9 @@ import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes } from './hook-notes.ts';
-import { createGuestLifecycle, type NodeGuestLifecycle, runsThere } from './lifecycle.ts';
+import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
 import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
-import { mayStartHere } from './start-guard.ts';
+import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings } from './warnings.ts';
@@ -60,8 +60,10 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   stop(): void;
 }
 
-/** The timeout for asking a member whether it runs a guest. A start, or libvirt's hook, waits for the reply. */
-const RUNNING_TIMEOUT: Millis = 2_000;
+/** How long Picket's own start waits for a member. After that the ledger decides, so that a hung libvirt blocks no guest. */
+const START_TIMEOUT: Millis = 10_000;
+/** How long a manual start waits for a member. libvirt's hook gives up after 10 s. */
+const HOOK_TIMEOUT: Millis = 6_000;
 
 export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const { node } = deps;
@@ -86,19 +88,16 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
    */
   const replicating = new Map<string, Promise<unknown>>();
 
-  /**
-   * Returns the name of another member whose libvirt runs the guest. A member that does not respond is skipped, which
-   * leaves the decision to the ledger.
-   */
-  async function runsOn(guest: string): Promise<string | undefined> {
-    const replies = await Promise.all(
+  /** Asks the other members whether their libvirt runs the guest. */
+  function askOthers(guest: string, timeout: Millis): Promise<readonly RunningReply[]> {
+    return Promise.all(
       others().map(async (member) => {
-        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, RUNNING_TIMEOUT);
-        const runs = !(answer instanceof Error) && (answer as { readonly runs?: unknown }).runs === true;
-        return runs ? [deps.nodeName(member.id)] : [];
+        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, timeout);
+        const runs =
+          answer instanceof Error ? undefined : (answer as { readonly runs?: unknown }).runs === true;
+        return { node: deps.nodeName(member.id), runs };
       }),
     );
-    return replies.flat()[0];
   }
 
   const { log, ports } = node;
@@ -133,7 +132,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     notes,
     synchronizer,
     peers,
-    runsOn,
+    runsOn: async (guest) => (await askOthers(guest, START_TIMEOUT)).find(({ runs }) => runs)?.node,
     ports,
   });
 
@@ -162,9 +161,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       const verdict = mayStartHere(guest, { ...context, doubt: deps.orderExecutor().doubts() }, coming);
       // An incoming guest is expected to be running on another node. For any other start the members are queried,
       // because the ledger may not reflect a manual move yet.
-      const there = verdict.allowed && !coming && kept().has(guest) ? await runsOn(guest) : undefined;
-      if (there === undefined) return verdict;
-      return { allowed: false, message: `${guest} ${runsThere(there)}. See picket status` };
+      if (!verdict.allowed || coming || !kept().has(guest)) return verdict;
+      return objectionOf(guest, await askOthers(guest, HOOK_TIMEOUT)) ?? verdict;
     },
     async answer(question, argument) {
       const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;

@@ -71,3 +71,25 @@ function whyRefused(
   if (entry.frozen) return advise`it is ${state} and frozen. To start it: ${thaw}${start}`;
   return advise`it is ${state}. To start it here: ${start}`;
 }
+
+/** The reason for refusing to start a guest that is running on another node. */
+export function runsThere(node: string): string {
+  return `is already running on ${node}, where it was started or moved manually`;
+}
+
+export interface RunningReply {
+  readonly node: string;
+  /** Whether the member's libvirt runs the guest. Undefined if the member did not reply. */
+  readonly runs: boolean | undefined;
+}
+
+/** Refuses a manual start unless every other member has confirmed that it does not run the guest. */
+export function objectionOf(guest: string, replies: readonly RunningReply[]): GuestVerdict | undefined {
+  const running = replies.find(({ runs }) => runs === true);
+  if (running !== undefined)
+    return { allowed: false, message: `${guest} ${runsThere(running.node)}. See picket status` };
+  const silent = replies.find(({ runs }) => runs === undefined);
+  if (silent === undefined) return undefined;
+  const message = `cannot verify that ${guest} is not running on ${silent.node}, which did not reply. Try again, or see picket status`;
+  return { allowed: false, message };
+}

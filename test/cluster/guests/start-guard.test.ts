@@ -1,6 +1,6 @@
 /** The verdicts for the libvirt hook: a guest starts only where and when the ledger allows it. */
 import { expect, test } from 'vitest';
-import { mayStartHere } from '#src/cluster/guests/start-guard.ts';
+import { mayStartHere, objectionOf } from '#src/cluster/guests/start-guard.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -91,4 +91,15 @@ test('a guest that is not in cluster.xml is not restricted', () => {
     allowed: true,
     message: 'other is not in cluster.xml',
   });
+});
+
+test.each([
+  [[false, false], undefined],
+  [[undefined, true], /^web0 is already running on n3/],
+  [[undefined, false], /^cannot verify that web0 is not running on n2/],
+])('a manual start requires a denial from every other member: %j', (answers, refusal) => {
+  const replies = answers.map((runs, index) => ({ node: `n${index + 2}`, runs }));
+  expect(objectionOf('web0', replies)).toEqual(
+    refusal && { allowed: false, message: expect.stringMatching(refusal) },
+  );
 });
