@@ -21,6 +21,8 @@ const RERUN = {
   'deadline-with-context': "test('a', () => late().catch((e) => { throw withContext('round 1', e); }));",
   'clean-audit': 'afterAll(registerAudit(() => [])); test("a", late);',
   timeout: "test('a', forever, 1); test('b', () => expect(1).toBe(2));",
+  poll: "test('a', () => expect.poll(() => 1, { timeout: 1 }).toBe(2));",
+  'negated-poll': "test('a', () => expect.poll(() => 1, { timeout: 1 }).not.toBe(1));",
 };
 const FINAL = {
   assertion: "test('a', () => expect(1).toBe(2));",
@@ -63,7 +65,7 @@ describe('a failed test file', () => {
 
   test('is reported with the finding that prevents its rerun, before the final count', () => {
     expect(output).toContain('finding.test.js is not rerun: web ran twice\n');
-    expect(output).toMatch(/\n2 passed, 17 failed, 3 skipped\n$/);
+    expect(output).toMatch(/\n2 passed, 19 failed, 3 skipped\n$/);
   });
 });
 

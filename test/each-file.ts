@@ -1,9 +1,31 @@
 /** Runs before each test file: seeds all property tests, and gives the reporter what it needs to decide on a rerun (again.ts). */
 import fc from 'fast-check';
-import { afterAll, beforeEach } from 'vitest';
+import { afterAll, beforeEach, expect } from 'vitest';
 import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
 
 fc.configureGlobal({ seed: Number(process.env['PICKET_SEED'] ?? 1) });
+
+/** Wraps the matchers of `expect.poll`, including those behind `.not`. They only fail when the timeout expires. */
+function markingTimeouts<T extends object>(matchers: T): T {
+  return new Proxy(matchers, {
+    get(target, name) {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function') return member instanceof Object ? markingTimeouts(member) : member;
+      return (...args: unknown[]) =>
+        member(...args).catch((error: Error) => {
+          // The name of an AssertionError is read-only.
+          throw missedDeadline(new Error(error.message, { cause: error }));
+        });
+    },
+  });
+}
+
+// Test files that share a worker also share `expect`, so each file restores it.
+const { poll } = expect;
+expect.poll = (...args) => markingTimeouts(poll(...args));
+afterAll(() => {
+  expect.poll = poll;
+});
 
 beforeEach(({ signal, skip, task }) => {
   // The other projects compute in simulated time, where a timeout indicates a hang.
