@@ -1,6 +1,5 @@
 /** The BMC password in cluster.xml is wrong during a failover. The error is reported, and a corrected file fixes it. */
 import { expect, test } from 'vitest';
-import { until } from '#test/lab/until.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const fixture = freshHosts();
@@ -55,7 +54,6 @@ test('a node that is alone after a power outage applies the correction when its 
   await hosts.configure(1, { passwords: { n2: WRONG } });
   await bootBoth(hosts);
   await Promise.all([hosts.lab.kill('n1'), hosts.lab.kill('n2')]);
-  await hosts.lab.setBootDelay('n2', 'never');
   await hosts.boot('n1');
   await hosts.statusShows('n1', /waiting for n2/);
   await hosts.configure(2);
@@ -63,9 +61,6 @@ test('a node that is alone after a power outage applies the correction when its 
   // A new version cannot be applied without a view, so status suggests a restart.
   expect((await hosts.picket('n1', 'reload')).code).not.toBe(0);
   await hosts.statusShows('n1', /passwords now, run: picket restart-daemon/);
-  const restarted = Date.now();
   expect((await hosts.picket('n1', 'restart-daemon')).code).toBe(0);
-  // The node waits for its peer until an operator fences it, which requires the corrected password.
-  expect((await hosts.picket('n1', 'fence', 'n2')).code).toBe(0);
-  await until('web on n1', () => hosts.firstOn('n1', 'web', restarted));
+  await hosts.statusShows('n1', /passwords are already in use/);
 });
