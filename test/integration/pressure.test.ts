@@ -93,9 +93,9 @@ test.skipIf(missing)(
     const late = events(/^peer\.late$/);
     console.log(`figure: ${JSON.stringify({ pressures, slowestCommandMs: slowest, late })}`);
     expect(events(HARM)).toEqual([]);
-    for (const { cpuWait, daemonPageIns, diskUse } of pressures) {
+    for (const { cpuWait, reclaims, diskUse } of pressures) {
       expect.soft(cpuWait).toBeGreaterThan(0.8);
-      expect.soft(daemonPageIns).toBeGreaterThan(DURATION_MS / 1_000);
+      expect.soft(reclaims).toBeGreaterThan(DURATION_MS / 100);
       expect.soft(diskUse).toBeGreaterThan(0.7);
     }
     for (const node of lab.nodes) {
