@@ -28,6 +28,11 @@ export interface PowerOffResult {
   readonly readOff: boolean;
 }
 
+/** The node's turn in the fence race ended before the command could be sent. */
+export interface Postponed {
+  readonly kind: 'postponed';
+}
+
 export type Proof = { readonly kind: 'proven' } & Omit<Confirmation, 'shotMs' | 'powerOn' | 'method'>;
 
 /** The result of the precheck, which is `found` if it confirms that the target is off. */
@@ -50,16 +55,22 @@ const DOUBTED = 'the device reported off while the node was alive, so it is not 
 /** Failures in which no command reached the device, and a reading would fail in the same way. */
 const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
 
-/** Sends the power-off command to each device in order. If a command fails, continues only if the device reads off. */
+const POSTPONED: Postponed = { kind: 'postponed' };
+
+/**
+ * Sends the power-off command to each device in order. If a command fails, continues only if the device reads off.
+ * `isInTurn` applies only to the first device, because a turn is long enough for all devices of a method.
+ */
 export async function powerOff(
   ports: AttemptPorts,
   plan: MethodPlan,
   cancel: AbortSignal,
-): Promise<PowerOffResult | AttemptFailure> {
+  isInTurn: () => boolean = () => true,
+): Promise<PowerOffResult | Postponed | AttemptFailure> {
   let commandMs = 0;
   let readMs = 0;
   let readOff = false;
-  for (const { device, command, verifiable, doubted, leavesHostUp } of plan.off) {
+  for (const { device, verifiable, doubted, leavesHostUp } of plan.off) {
     if (cancel.aborted) return failed(device, 'canceled');
     if (doubted === true) {
       const before = await ports.call(device, 'status', cancel);
@@ -73,16 +84,21 @@ export async function powerOff(
       readMs += before.ms;
       if (before.kind === 'failed') return failed(device, before.reason, before);
     }
+  }
+  if (!isInTurn()) return POSTPONED;
+  for (const [index, { device, command, verifiable }] of plan.off.entries()) {
+    if (cancel.aborted) return failed(device, 'canceled');
     ports.report({
       type: 'shot',
       method: plan.method,
       device: device.name,
       action: command,
     });
-    const answer = await ports.call(device, command, cancel);
+    const answer = await ports.call(device, command, cancel, index === 0 ? isInTurn : undefined);
     commandMs += answer.ms;
     if (answer.kind === 'ok') readOff = plan.off.length === 1 && verifiable && answer.readOff === true;
     if (answer.kind !== 'failed') continue;
+    if (answer.failure === 'postponed') return POSTPONED;
     if (!verifiable || NOT_SENT.includes(answer.failure)) return failed(device, answer.reason, answer);
     const reading = await ports.call(
       { ...device, timeout: Math.min(device.timeout, DOUBT_TIMEOUT) },

@@ -30,6 +30,13 @@ export interface Equipment {
 }
 
 const PRECHECK_INTERVAL: Millis = 2_000;
+/** The interval between checks of a postponed attempt. Heartbeats from the target move the turns. */
+const TURN_INTERVAL: Millis = 500;
+/**
+ * After this many postponements, an attempt starts in a turn but is not stopped at its end. Otherwise a device whose
+ * login or status reading takes longer than the margin would never receive its command.
+ */
+const MAX_POSTPONEMENTS = 2;
 
 interface Job extends Equipment {
   readonly plan: (method: FenceMethod) => Promise<MethodPlan | UnusableMethod>;
@@ -88,9 +95,15 @@ const machine = fenceMachine.provide({
     announce: actorOf((_, request) => request.announce?.() ?? Promise.resolve(true)),
     help: actorOf((job, context, cancel) => job.watching.trackPowerOff(askForHelp(job, context, cancel))),
     plan: actorOf(({ plan, track }, method) => track(plan(method))),
-    powerOff: actorOf(({ attempt, watching, track }, plan, cancel) =>
-      track(watching.trackPowerOff(powerOff(attempt, plan, cancel))),
-    ),
+    powerOff: actorOf(({ attempt, request, watching, track }, context, cancel) => {
+      const isInTurn = (): boolean => context.postponements >= MAX_POSTPONEMENTS || untilTurn(request) === 0;
+      return track(watching.trackPowerOff(powerOff(attempt, planned(context), cancel, isInTurn)));
+    }),
+    awaitTurn: actorOf(async ({ attempt, request }, { tolerated }, cancel) => {
+      const isOver = (): boolean => cancel.aborted || (!tolerated && request.comeback?.returned() === true);
+      for (let ms = untilTurn(request); ms > 0 && !isOver(); ms = untilTurn(request))
+        await pause(attempt.clock, Math.min(Math.ceil(ms), TURN_INTERVAL), cancel);
+    }),
     verify: actorOf(({ attempt, track }, context, cancel) =>
       track(verify(attempt, planned(context), context.powerOffResult?.readOff === true, cancel)),
     ),
@@ -105,6 +118,7 @@ const machine = fenceMachine.provide({
     reportWait: reporting(({ delay, delayWhy: why }, now) =>
       delay > 0 ? { type: 'waiting', until: now + delay, why } : undefined,
     ),
+    reportPostponed: reporting((request, now) => ({ type: 'postponed', until: now + untilTurn(request) })),
     reportSkipped: reporting((why) => ({ type: 'delay-skipped', why })),
     reportHeldBack: reporting((why) => ({ type: 'held-back', why })),
     reportFailure: reporting(({ context, wait }, now) =>
@@ -122,6 +136,10 @@ const machine = fenceMachine.provide({
     })),
   },
 });
+
+function untilTurn(request: FenceRequest): Millis {
+  return request.untilTurn?.() ?? 0;
+}
 
 /** Repeats the precheck during the delay, because the target may lose power later, or its device may respond later. */
 async function precheckDuringDelay(

@@ -1,6 +1,6 @@
 /** The context of the fence machine, and the functions that interpret the results of its actors. */
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -23,6 +23,8 @@ export interface FenceContext {
   /** The index of the current method in `methods`. */
   readonly index: number;
   readonly attempts: number;
+  /** How often the current attempt has been postponed. */
+  readonly postponements: number;
   readonly plan: MethodPlan | undefined;
   readonly powerOffResult: PowerOffResult | undefined;
   readonly proof: Proof | undefined;
@@ -36,7 +38,15 @@ export interface FenceContext {
 }
 
 /** Any result of the machine's actors. */
-type Answer = PowerCheck | MethodPlan | UnusableMethod | PowerOffResult | Proof | AttemptFailure | HelpAnswer;
+type Answer =
+  | PowerCheck
+  | MethodPlan
+  | UnusableMethod
+  | PowerOffResult
+  | Postponed
+  | Proof
+  | AttemptFailure
+  | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;
@@ -50,6 +60,7 @@ export function initialContext(request: FenceRequest): FenceContext {
     fruitless: 0,
     index: 0,
     attempts: 0,
+    postponements: 0,
     plan: undefined,
     powerOffResult: undefined,
     proof: undefined,
@@ -90,6 +101,7 @@ export function leadsOn(answer: Answer | undefined): boolean {
     case 'nothing':
     case 'unusable':
     case 'failed':
+    case 'postponed':
     case undefined:
       return false;
   }
@@ -113,6 +125,7 @@ export function kept(
     case 'nothing':
     case 'unusable':
     case 'failed':
+    case 'postponed':
     case undefined:
       return {};
   }

@@ -12,7 +12,8 @@
  * | announcing         | notifies all members                  | planning; unannounced                                |
  * | unannounced        | waits 1 s                             | announcing                                           |
  * | planning           | plans the steps of the method         | shooting; failed (the method is unusable)            |
- * | shooting           | sends the power-off commands          | verifying; failed                                    |
+ * | shooting           | sends the power-off commands          | verifying; postponed; failed                         |
+ * | postponed          | waits for the next turn in the race   | shooting; settling (target is back)                  |
  * | verifying          | polls until status reads off twice    | confirmed; failed                                    |
  * | failed             | (transient)                           | settling; planning (next method); helping; backingOff|
  * | helping            | other members try, one at a time      | confirmed; backingOff; planning (new methods)        |
@@ -32,7 +33,7 @@
  */
 import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
-import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import {
   backOff,
   confirmation,
@@ -44,7 +45,6 @@ import {
   kept,
   leadsOn,
   outputOf,
-  planned,
   restores,
 } from '#src/fencing/fence-context.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
@@ -89,13 +89,15 @@ export const fenceMachine = setup({
     letIn: fromPromise<void, FenceRequest>(notProvided),
     help: fromPromise<HelpAnswer, FenceContext>(notProvided),
     plan: fromPromise<MethodPlan | UnusableMethod, FenceMethod>(notProvided),
-    powerOff: fromPromise<PowerOffResult | AttemptFailure, MethodPlan>(notProvided),
+    powerOff: fromPromise<PowerOffResult | Postponed | AttemptFailure, FenceContext>(notProvided),
+    awaitTurn: fromPromise<void, FenceContext>(notProvided),
     verify: fromPromise<Proof | AttemptFailure, FenceContext>(notProvided),
     powerOn: fromPromise<boolean, FenceContext>(notProvided),
   },
   actions: {
     report: (_, _progress: FenceProgress): void => {},
     reportWait: (_, _request: FenceRequest): void => {},
+    reportPostponed: (_, _request: FenceRequest): void => {},
     reportSkipped: (_, _why: string): void => {},
     reportHeldBack: (_, _why: string): void => {},
     /** `wait` is the delay before the next attempt, or null if the next method follows immediately. */
@@ -128,6 +130,7 @@ export const fenceMachine = setup({
     noteFruitless: assign({ fruitless: ({ context }) => context.fruitless + 1 }),
     beginAttempt: assign({
       attempts: ({ context }) => context.attempts + 1,
+      postponements: 0,
       plan: undefined,
       powerOffResult: undefined,
       helped: undefined,
@@ -274,10 +277,26 @@ export const fenceMachine = setup({
         shooting: {
           invoke: {
             src: 'powerOff',
-            input: ({ context }) => planned(context),
+            input: ({ context }) => context,
             onDone: [
               { guard: 'leadsOn', target: 'verifying', actions: 'keep' },
+              { guard: ({ event }) => event.output.kind === 'postponed', target: 'postponed' },
               { target: 'failed', actions: 'noteFailure' },
+            ],
+            onError: { target: 'failed', actions: 'noteFailure' },
+          },
+        },
+        postponed: {
+          entry: [
+            assign({ postponements: ({ context }) => context.postponements + 1 }),
+            { type: 'reportPostponed', params: ({ context }) => context.request },
+          ],
+          invoke: {
+            src: 'awaitTurn',
+            input: ({ context }) => context,
+            onDone: [
+              { guard: and(['returned', not('tolerated')]), target: 'settling' },
+              { target: 'shooting' },
             ],
             onError: { target: 'failed', actions: 'noteFailure' },
           },

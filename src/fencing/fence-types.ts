@@ -33,6 +33,11 @@ export interface FenceRequest {
    */
   readonly permit?: (cancel: AbortSignal) => Promise<string | undefined>;
   /**
+   * The time until this node may send a power-off command in a fence race, or 0 if it may do so now. It is checked
+   * immediately before each method's first command.
+   */
+  readonly untilTurn?: () => Millis;
+  /**
    * Awaited at the start of each round. Resolves with true once all members have been notified of the fence. After
    * false, no command is sent, and the call is retried after a delay. Must not reject.
    */
@@ -92,6 +97,8 @@ export type HelpAnswer =
 /** `until` and `retryAt` are in wall-clock ms, for display. No field ever contains a secret. */
 export type FenceProgress =
   | { readonly type: 'waiting'; readonly until: Millis; readonly why: string }
+  /** `untilTurn` has stopped a power-off command. The same method is tried again at `until`. */
+  | { readonly type: 'postponed'; readonly until: Millis }
   /** `shortcut` has ended the delay. */
   | { readonly type: 'delay-skipped'; readonly why: string }
   /** `permit` currently forbids the fence. */

@@ -12,6 +12,10 @@
  * | last       | one fence time later            | an unsure node with the higher node ID, as both may be unsure    |
  * | next cycle | a fence time and deadtime later | all turns repeat; an apparently isolated node has its first turn |
  *
+ * A node that could not send its command in its own turn, for example because a method failed, does not wait for the
+ * next cycle. The nodes alternate instead, beginning with the unsure turn for the lower node ID and the last turn for
+ * the higher one.
+ *
  * With short keepalives and fast devices, the first turn is shortened. The second turn then begins earlier but ends at
  * the usual time, so all later turns stay compatible with Picket versions that do not shorten the first turn.
  */
@@ -73,9 +77,15 @@ export function turnOf(self: Contender, peer: Contender, peerName: string): Turn
 
 /**
  * Returns the remaining wait for a node's turn, `elapsed` ms after the loss. A node that appears to be isolated skips
- * its first turn, so that a surviving peer has had all its turns by then.
+ * its first turn, so that a surviving peer has had all its turns by then. `allowance` extends the turn.
  */
-export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Millis): Millis {
+export function untilTurn(
+  pace: Pace,
+  place: Place,
+  cutOff: boolean,
+  elapsed: Millis,
+  allowance: Millis = 0,
+): Millis {
   const { second, longer } = turnsOf(pace);
   const begins = { first: 0, second, unsure: second + longer, last: second + 2 * longer }[place];
   // If only one direction is cut, the nodes may count from heartbeats that are up to a deadtime apart.
@@ -88,19 +98,41 @@ export function untilTurn(pace: Pace, place: Place, cutOff: boolean, elapsed: Mi
   if (place === 'first' && !cutOff && elapsed >= 0 && elapsed <= margin + isolationCheckMs(pace)) return 0;
   if (place === 'second' && !cutOff && pace.peerIsQuick === true && elapsed < second)
     return Math.max(0, second - savedMs(pace) - elapsed);
-  const missed = Math.max(0, Math.ceil((elapsed - begins - margin) / cycle));
+  const missed = Math.max(0, Math.ceil((elapsed - begins - margin - allowance) / cycle));
   return Math.max(0, begins + Math.max(missed, cutOff ? 1 : 0) * cycle - elapsed);
 }
 
+export interface Sender {
+  readonly place: Place;
+  readonly hasLowerId: boolean;
+  /** When `untilTurn` last let this node proceed, in ms after the loss. */
+  readonly permittedAt: Millis;
+}
+
 /**
- * Returns how long the node that went first must wait before a retry, `elapsed` ms after the loss. A command during the
- * peer's turn could cross the peer's command and power off both nodes. After that turn, the race is over.
+ * Returns the remaining wait before a power-off command may be sent, `elapsed` ms after the loss. The command then takes
+ * effect before the peer's next turn.
  */
-export function untilPeerTurnEnds(pace: Pace, elapsed: Millis): Millis {
+export function untilCommand(
+  pace: Pace,
+  { place, hasLowerId, permittedAt }: Sender,
+  elapsed: Millis,
+): Millis {
   const { second, longer } = turnsOf(pace);
   // Without a delay, the peer may fence at any time.
-  const isBefore = second === 0 || elapsed + landsWithin(pace) <= second - savedMs(pace);
-  return isBefore ? 0 : Math.max(0, second + longer - elapsed);
+  if (second === 0) return 0;
+  const begins = second + (hasLowerId ? 1 : 2) * longer;
+  const latest = longer - pace.skew - pace.offMs;
+  const missed = Math.max(0, Math.ceil((elapsed - begins - latest) / (2 * longer)));
+  const alternating = Math.max(0, begins + missed * 2 * longer - elapsed);
+  // The turns of later cycles overlap the alternating ones, so a node uses them only for its first command.
+  if (elapsed >= begins && elapsed - permittedAt > longer) return alternating;
+  return Math.min(alternating, untilTurn(pace, place, false, elapsed, isolationCheckMs(pace)));
+}
+
+/** Returns the earliest time after the loss at which the peer of the first node sends a command. */
+export function firstTurnEnds(pace: Pace): Millis {
+  return turnsOf(pace).second - savedMs(pace);
 }
 
 /** Returns how much the first turn is shortened. The margin is reduced if detection and power-off are both fast. */
@@ -134,7 +166,7 @@ function landsWithin(pace: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
 }
 
 /** The time to check the ping targets and then the devices. */
-function isolationCheckMs({ offMs, asksPings }: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
+export function isolationCheckMs({ offMs, asksPings }: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
   return asksPings ? isolationMs(offMs / CALLS_PER_POWER_OFF) : 0;
 }
 

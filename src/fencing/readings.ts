@@ -10,7 +10,12 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 /** The ports of one attempt. */
 export interface AttemptPorts {
   readonly clock: Clock;
-  readonly call: (device: FenceDevice, action: AgentAction, cancel: AbortSignal) => Promise<AgentAnswer>;
+  readonly call: (
+    device: FenceDevice,
+    action: AgentAction,
+    cancel: AbortSignal,
+    isInTurn?: AgentPorts['isInTurn'],
+  ) => Promise<AgentAnswer>;
   readonly report: (progress: FenceProgress) => void;
   /** Whether an "off" from the device is currently accepted. */
   readonly trust: (device: FenceDevice) => Trust;
@@ -25,7 +30,8 @@ export function attemptPorts(
 ): AttemptPorts {
   return {
     clock: ports.clock,
-    call: (device, action, cancel) => callAgent(ports, device, action, node, cancel),
+    call: (device, action, cancel, isInTurn) =>
+      callAgent(isInTurn ? { ...ports, isInTurn } : ports, device, action, node, cancel),
     trust: (device) => outagesOf(ports.clock, device, node).trust(),
     liveness,
     report,

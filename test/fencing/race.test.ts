@@ -1,13 +1,6 @@
 /** Two nodes that have lost contact never both power each other off, whatever each of them assumes. */
 import { describe, expect, test } from 'vitest';
-import {
-  type Pace,
-  type Place,
-  safeDelays,
-  turnOf,
-  untilPeerTurnEnds,
-  untilTurn,
-} from '#src/fencing/race.ts';
+import { type Pace, type Place, safeDelays, turnOf, untilCommand, untilTurn } from '#src/fencing/race.ts';
 
 const PACE: Pace = {
   configured: 'auto',
@@ -87,13 +80,43 @@ describe('a node waits', () => {
 });
 
 test.each<[string, Partial<Pace>, number, number]>([
-  ['not at all if its command takes effect before the delay of the peer ends', {}, 3_000, 0],
-  ['until that turn is over when it might not', {}, 3_100, 3_900],
-  ['so also in that turn', {}, 5_000, 2_000],
-  ['not at all after it', {}, 7_000, 0],
-  ['not at all if the peer has no configured delay', { configured: 0 }, 100, 0],
-])('after a failed first attempt, a node waits %s', (_, pace, elapsed, wait) => {
-  expect(untilPeerTurnEnds({ ...PACE, ...pace }, elapsed)).toBe(wait);
+  ['not at all during its turn', {}, 1_000, 0],
+  ['until the turn of the peer is over once its own has ended', {}, 1_100, 5_900],
+  ['not at all in its next turn', {}, 7_000, 0],
+  ['for at most two turns after that', {}, 8_100, 5_900],
+  ['not at all if the peer has no configured delay', { configured: 0 }, 5_000, 0],
+])('before a command, the first node waits %s', (_, pace, elapsed, wait) => {
+  const sender = { place: 'first', hasLowerId: true, permittedAt: 0 } as const;
+  expect(untilCommand({ ...PACE, ...pace }, sender, elapsed)).toBe(wait);
+});
+
+test.each<Partial<Pace>>([{}, { offMs: 5_000, asksPings: true }, { configured: 30_000 }, QUICK])(
+  'commands of the two nodes never cross, whenever they become ready: %j',
+  (more) => {
+    const pace = { ...PACE, ...more };
+    const sent = (place: Place, hasLowerId: boolean): readonly number[] =>
+      Array.from({ length: 400 }, (_, index) => 330 * index).map(
+        (ready) => ready + untilCommand(pace, { place, hasLowerId, permittedAt: -Infinity }, ready),
+      );
+    const lower = (['first', 'second', 'unsure'] as const).map(
+      (place) => [place, sent(place, true)] as const,
+    );
+    const higher = (['first', 'second', 'last'] as const).map(
+      (place) => [place, sent(place, false)] as const,
+    );
+    for (const [one, mine] of lower)
+      for (const [other, its] of higher.filter(([place]) => place !== one)) {
+        const gaps = mine.map((at) => Math.min(...its.map((peerAt) => Math.abs(at - peerAt))));
+        expect(Math.min(...gaps), `${one}, ${other}`).toBeGreaterThanOrEqual(pace.offMs + pace.skew);
+      }
+  },
+);
+
+test('a turn of a later cycle is valid for the command that waited for it', () => {
+  const begins = untilTurn(PACE, 'first', true, 0);
+  const sender = { place: 'first', hasLowerId: true } as const;
+  expect(untilCommand(PACE, { ...sender, permittedAt: begins }, begins + 100)).toBe(0);
+  expect(untilCommand(PACE, { ...sender, permittedAt: 0 }, begins + 100)).toBeGreaterThan(0);
 });
 
 /** When the node sends its command, measured from the time at which the first node detects the loss. */

@@ -242,13 +242,27 @@ export const FENCING: readonly Sabotage[] = [
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/fencing/controller.ts',
-        find: 'return isInContact ? undefined',
-        replace: 'return isInContact || node > 0 ? undefined',
+        file: 'cluster/fencing/race-controller.ts',
+        find: 'return landsFirst(turn().place) ||',
+        replace: 'return unheardFor >= 0 ||',
       },
     ],
     seeds: 1,
     scenario: 'drbd-claim-obeys-the-race',
+  },
+  {
+    name: 'command-ignores-the-turn',
+    what: 'A power-off command is sent although the turn of the node has ended since its fence began.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'fencing/attempt.ts',
+        find: 'if (!isInTurn()) return POSTPONED;',
+        replace: '',
+      },
+    ],
+    seeds: 1,
+    scenario: 'race-after-both-devices-failed',
   },
   {
     name: 'cut-off-goes-first',

@@ -33,6 +33,16 @@ import { type RestoringDeps, restoreAll } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
 
+/** The turns of a two-node race. A fence is requested if an operator or DRBD asked for it. */
+export interface Turns {
+  /** See FenceRequest.untilTurn. */
+  untilPowerOff(isRequested: boolean): Millis;
+  /** Resolves with whether a requested fence needs no turn, which takes a few keepalives at most. */
+  isUncontested(cancel: AbortSignal): Promise<boolean>;
+  /** See WatchdogController. */
+  feedBeforeFence(): Promise<void>;
+}
+
 export interface FenceControllerDeps
   extends Pick<NodeContext, 'clock' | 'config' | 'emit'>,
     Pick<RestoringDeps, 'ledger' | 'agentsGone' | 'powerOn' | 'submit'> {
@@ -45,8 +55,7 @@ export interface FenceControllerDeps
   readonly delay: (node: NodeId) => Delay;
   /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
-  /** Awaited before each retry, after all methods have failed. */
-  readonly againPermitted: () => Promise<void>;
+  readonly turns?: Turns;
   /** Whether the lost node could rejoin if it were not fenced. */
   readonly returned: (node: NodeId) => boolean;
   /** The other members of the view, which are asked to fence if this node fails to. */
@@ -55,8 +64,6 @@ export interface FenceControllerDeps
   readonly asked: (node: NodeId) => RequestedFenceAction | undefined;
   /** The time since the node's last heartbeat. */
   readonly silentFor: (node: NodeId) => Millis;
-  /** The time since the node last received a heartbeat from this node, as far as known. */
-  readonly unheardFor: (node: NodeId) => Millis;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -121,7 +128,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   /** When each node was confirmed off, monotonic ms. */
   const offAt = new Map<NodeId, Millis>();
   let stopped = false;
-  const ended = new AbortController();
   /** Whether the agents of earlier views have exited. */
   let quiet = false;
   const begun = deps.clock.now();
@@ -189,8 +195,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const { why, ...wait } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
     const waits = wait.delay > 0 ? 'during-delay' : 'none';
     const precheck = run.record.lookFirst && asked === undefined ? 'first' : waits;
-    // DRBD requests its fences like an operator, but the record does not attribute them to one.
-    const claimPermit = asked !== undefined && !run.record.asked ? permitForClaim(node) : undefined;
+    const { turns } = deps;
     const request: FenceRequest = {
       id: run.id,
       target: { id: node, name: nameOf(node) },
@@ -200,14 +205,14 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       delayWhy: why,
       precheck,
       async announce() {
-        if (run.record.attempts > 0 && asked === undefined) await deps.againPermitted();
-        if (run.record.attempts > 0) await claimPermit?.(ended.signal);
+        if (run.record.attempts > 0 && asked === undefined) await turns?.feedBeforeFence();
         return !stopped && announce(run);
       },
+      ...(turns && { untilTurn: () => turns.untilPowerOff(asked !== undefined) }),
       resumed: run.record.resumed === true,
       ...(asked === undefined
         ? { ...withPermit(deps.permit(node)), comeback: comebackOf(node) }
-        : withPermit(claimPermit)),
+        : withPermit(turns && permitForRequest(node, run, turns))),
       ...withHelp(helpFor(node, run, wishFor(node, run))),
     };
     run.job = deps.startFence(request, (progress) => void observe(node, run, progress));
@@ -215,16 +220,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   }
 
   /**
-   * A target that is in contact with this node is not fencing it, so the command can be sent immediately. Any other
-   * target may be about to detect the loss, so the rules for a lost node apply, including the turns of the race.
+   * DRBD requests its fences like an operator, but the record does not attribute them to one. If the target may be about
+   * to fence this node, the rules for a lost node apply to them. An operator's fence only waits for `untilTurn`.
    */
-  function permitForClaim(node: NodeId): NonNullable<FenceRequest['permit']> {
-    return async (cancel) => {
-      // An echo is as old as the heartbeat that it answers.
-      const echoAge = deps.unheardFor(node) - deps.config().heartbeat.keepalive;
-      const isInContact = isRecent(deps.silentFor(node)) && isRecent(echoAge);
-      return isInContact ? undefined : deps.permit(node)?.(cancel);
-    };
+  function permitForRequest(node: NodeId, run: Run, turns: Turns): FenceRequest['permit'] {
+    return async (cancel) =>
+      (await turns.isUncontested(cancel)) || run.record.asked ? undefined : deps.permit(node)?.(cancel);
   }
 
   function wishFor(node: NodeId, { record }: Run): RequestedFenceAction {
@@ -293,6 +294,10 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
         run.orderedAt ??= deps.clock.now();
         break;
       }
+      case 'postponed':
+        // The wait is not part of the power-off time.
+        run.orderedAt = undefined;
+        break;
       case 'attempt-failed': {
         const { method, device, reason, unreachable, retryAt } = progress;
         run.orderedAt = undefined;
@@ -445,7 +450,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async stop() {
       stopped = true;
-      ended.abort();
       // A confirmed fence is already recorded, and its job only has to power the target on again.
       const open = [...runs.values()].filter(({ record }) => record.state !== 'fenced');
       await Promise.all(open.map(async ({ job }) => job?.cancel()));

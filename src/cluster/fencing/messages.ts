@@ -42,6 +42,11 @@ export function fenceEvent(
         'fence.waiting',
         `waiting ${inSeconds(progress.until - now)} before fencing ${node}: ${progress.why}`,
       );
+    case 'postponed':
+      return event(
+        'fence.waiting',
+        `waiting ${inSeconds(progress.until - now)} before fencing ${node}: it is not this node's turn in the fence race, and the peer may be fencing now if it is alive`,
+      );
     case 'delay-skipped':
       return event(
         'fence.delay-skipped',

@@ -6,17 +6,20 @@ import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import {
+  firstTurnEnds,
+  isolationCheckMs,
   MARGIN,
   type Pace,
   type Place,
   stepOf,
   type Turn,
-  untilPeerTurnEnds,
+  untilCommand,
   untilTurn,
 } from '#src/fencing/race.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
-import type { Delay } from './controller.ts';
+import type { Delay, Turns } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
 import { inSeconds } from './messages.ts';
 import { type LossTimes, paceOf, type RaceInput, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
@@ -40,12 +43,10 @@ export interface RaceControllerDeps
   readonly permit: FenceRequest['permit'];
 }
 
-export interface RaceController {
+export interface RaceController extends Turns {
   recheck(): Promise<void>;
   delay(): Delay;
   readonly permit: NonNullable<FenceRequest['permit']>;
-  /** Waits before a retry, so that the two nodes cannot send their power-off commands at the same time. */
-  againPermitted(): Promise<void>;
 }
 
 const STALLED =
@@ -79,6 +80,8 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   let isFresh = false;
   /** The time of the BMC query that showed that the peer cannot fence, monotonic ms. */
   let unopposedAt: Millis = -Infinity;
+  /** See Sender. */
+  let permittedAt: Millis = -Infinity;
 
   function elapsed(place: Place): Millis {
     const times = deps.times();
@@ -107,8 +110,35 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
    * Whether this node may skip its fence delay. It must have fed its own watchdog continuously since before it queried
    * the peer's BMC, so that the peer cannot reach the same conclusion.
    */
-  function isUnopposed(): boolean {
-    return clock.now() <= unopposedAt + MARGIN && deps.stalledUntil() <= unopposedAt;
+  function isUnopposed(allowance: Millis = 0): boolean {
+    return clock.now() <= unopposedAt + MARGIN + allowance && deps.stalledUntil() <= unopposedAt;
+  }
+
+  /** Whether a command takes effect before the peer can send one, given the last heartbeat that the peer acknowledged. */
+  function landsFirst(place: Place): boolean {
+    const peerElapsed = (deps.times()?.unheardFor ?? Infinity) - silenceOf(config().heartbeat) - deps.grace();
+    const isFirst = place === 'first' && sign === undefined && delayAfterStall() === 0;
+    return Math.max(peerElapsed, elapsed(place)) + pace().offMs <= (isFirst ? firstTurnEnds(pace()) : 0);
+  }
+
+  /** The maximum age of an acknowledged heartbeat while the nodes are in contact. */
+  const echoTimeout = (): Millis => (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive;
+
+  /**
+   * Whether a requested fence needs no turn. If the deadtime is shorter than a power-off, the best available evidence is
+   * that the peer has acknowledged a heartbeat since the request.
+   */
+  function needsNoTurn(): boolean {
+    const unheardFor = deps.times()?.unheardFor ?? Infinity;
+    return landsFirst(turn().place) || unheardFor <= Math.min(clock.now() - begun, echoTimeout());
+  }
+
+  function untilPowerOff(isRequested: boolean): Millis {
+    const { place } = turn();
+    if (isRequested ? needsNoTurn() : place === 'first' && landsFirst(place)) return 0;
+    if (isUnopposed(isolationCheckMs(pace()))) return 0;
+    const sender = { place, hasLowerId: deps.self < deps.peer, permittedAt };
+    return Math.max(delayAfterStall(), untilCommand(pace(), sender, elapsed(place)));
   }
 
   function peerSilence(): PeerSilence | undefined {
@@ -153,12 +183,12 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       const delay = Math.max(owed, inTurn);
       return { delay, why, ...(delay > 0 && { shortcut }) };
     },
-    async againPermitted() {
-      const { place } = turn();
-      if (place === 'first') await pause(clock, untilPeerTurnEnds(pace(), elapsed(place)));
-      await deps.feedBeforeFence();
-      const owed = delayAfterStall();
-      if (owed > 0) await pause(clock, owed);
+    untilPowerOff,
+    feedBeforeFence: deps.feedBeforeFence,
+    async isUncontested(cancel) {
+      while (untilPowerOff(true) > 0 && clock.now() - begun < echoTimeout() && !cancel.aborted)
+        await pause(clock, config().heartbeat.keepalive / 4, cancel);
+      return needsNoTurn();
     },
     async permit(cancel) {
       const { place } = turn();
@@ -168,6 +198,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       };
       for (let ms = await wait(); ms > 0 && !cancel.aborted; ms = await wait())
         await pause(clock, Math.max(ms, 1), cancel);
+      permittedAt = elapsed(place);
       const isKnown = isFresh && place === 'first';
       isFresh = false;
       return isKnown ? undefined : deps.permit?.(cancel);

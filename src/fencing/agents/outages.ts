@@ -55,7 +55,7 @@ function createOutages(clock: Clock): Outages {
     record(action, answer) {
       const now = clock.now();
       if (answer.kind === 'failed') {
-        if (answer.failure === 'cancelled' || answer.failure === 'missing') return;
+        if (['cancelled', 'missing', 'postponed'].includes(answer.failure)) return;
         if (action === 'off' && answer.failure === 'refused' && answer.ms < PROMPT) return;
         hasFailed ||= now - acceptedAt >= CAUSED_WITHIN;
         off = undefined;

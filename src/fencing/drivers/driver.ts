@@ -104,6 +104,8 @@ export interface AgentPorts extends ProgramPorts {
   readonly random: Random;
   /** A built-in driver must await this before it sends a power command or returns a result; see StallCheck. */
   readonly confirmed?: () => Promise<void> | undefined;
+  /** A built-in driver must check this after its login, and fail with `postponed` instead of sending a command. */
+  readonly isInTurn?: () => boolean;
 }
 
 export type AgentFailure =
@@ -117,6 +119,8 @@ export type AgentFailure =
   | 'refused'
   /** The response is inconsistent or violates the protocol. */
   | 'garbage'
+  /** The node's turn in the fence race ended during the call. */
+  | 'postponed'
   | 'signal'
   | 'cancelled';
 
@@ -149,6 +153,7 @@ export function failed(failure: AgentFailure, reason: string): Failed {
 }
 
 export const CALLED_OFF = failed('cancelled', 'canceled');
+export const OUT_OF_TURN = failed('postponed', 'postponed until the next turn in the fence race');
 
 /** Runs a program in the environment of fence agents, and reports its process to `agentStarted`. */
 export function runTool(

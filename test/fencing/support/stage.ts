@@ -88,7 +88,7 @@ export function stage(over: Partial<FenceRequest>) {
     actors: {
       checkPower: actorFor('checkPower', () => '') as never,
       plan: actorFor('plan', (input: { name: string }) => input.name) as never,
-      powerOff: actorFor('powerOff', (input: MethodPlan) => input.method) as never,
+      powerOff: actorFor('powerOff', (input: FenceContext) => input.plan?.method ?? '') as never,
       verify: actorFor('verify', (input: FenceContext) => input.plan?.method ?? '') as never,
       powerOn: actorFor(
         'powerOn',

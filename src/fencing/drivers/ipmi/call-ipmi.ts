@@ -17,6 +17,7 @@ import {
   CALLED_OFF,
   type Failed,
   failed,
+  OUT_OF_TURN,
   runTool,
 } from '#src/fencing/drivers/driver.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
@@ -195,6 +196,7 @@ async function runIpmitool(
   const { ports, settings, learned, left, cancel } = call;
   const given = await call.password();
   if (given.kind === 'failed') return given;
+  if (order !== 'status' && ports.isInTurn?.() === false) return OUT_OF_TURN;
   const password = given.text;
   const { args, env, input } = ipmitoolCall(settings, password, suite, listening, order, !learned.noShell);
   const timeout = left();

@@ -1,6 +1,6 @@
 /** Sends one power command or takes one reading with the built-in IPMI client. */
 
-import { CALLED_OFF, failed } from '#src/fencing/drivers/driver.ts';
+import { CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
@@ -42,7 +42,8 @@ export async function runLan(
     : sendCommand(call, session, listening, order));
   const outcome = run.kind === 'ran' ? run.session : undefined;
   // A session is not reused after a command or an "off" reading, so two "off" readings never come from one session.
-  if (outcome?.kind === 'power' && outcome.on) call.keeper.keep(got);
+  // After a postponed command, the session saves a login in the next turn.
+  if (run === OUT_OF_TURN || (outcome?.kind === 'power' && outcome.on)) call.keeper.keep(got);
   else session.close();
   await call.ports.confirmed?.();
   if (call.cancel?.aborted === true) return CALLED_OFF;
@@ -82,6 +83,9 @@ async function sendCommand(
     const run = await read(call, session, listening);
     return run.kind === 'ran' && run.session.kind === 'power' ? run.session.on : undefined;
   };
+  await call.ports.confirmed?.();
+  // Repetitions are not postponed, because a slow BMC may already be executing the command.
+  if (call.ports.isInTurn?.() === false) return OUT_OF_TURN;
   const send = session.order(chassisControl(order));
   call.keeper.ordered();
   for (let within: Millis = listening.seconds * 1_000; ; within *= BACKOFF_FACTOR) {

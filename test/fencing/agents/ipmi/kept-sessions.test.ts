@@ -63,6 +63,33 @@ test('a fence needs no login or password_script, and its second reading uses a s
   await expect.poll(() => bmc.sessions()).toBe(0);
 });
 
+test('a turn that ends during the login postpones the command, and the next turn uses that session', async () => {
+  const { bmc, clock, ports, device, counts } = await stage();
+  keepSessions(ports, device, KEPT);
+  const nextTurn = clock.now() + 100;
+  const untilTurn = (): number => (counts.logins === 0 ? 0 : Math.max(0, nextTurn - clock.now()));
+  const fence = watchFence(request({ methods: [method('ipmi', device)], untilTurn }), ports);
+  await fence.first('postponed');
+  expect(bmc.chassis.orders).toEqual([]);
+  clock.advance(100);
+  await fence.first('confirmed');
+  expect([bmc.chassis.orders.length, counts.logins]).toEqual([1, 2]);
+});
+
+test('a device that never fits into a turn receives its command after two postponements', async () => {
+  const { bmc, ports, device, counts } = await stage();
+  // Every login ends a turn, and the next turn begins immediately.
+  let turns = 0;
+  const untilTurn = (): number => {
+    const isOver = counts.logins > turns;
+    turns = counts.logins;
+    return Number(isOver);
+  };
+  await watchFence(request({ methods: [method('ipmi', device)], untilTurn }), ports).first('confirmed');
+  expect(turns).toBe(2);
+  expect(bmc.chassis.orders).toHaveLength(1);
+});
+
 test('no two readings of off come from one session', async () => {
   const { bmc, ports, device, call, sessionsOf } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
