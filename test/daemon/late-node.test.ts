@@ -11,7 +11,7 @@ function logins({ heard }: TestBmc): number {
   const closed = new Set(
     heard.filter(({ command }) => command === CLOSE_SESSION).map(({ session }) => session),
   );
-  return new Set(heard.map(({ session }) => session)).difference(closed).size;
+  return new Set(heard.map(({ session }) => session).filter((session) => !closed.has(session))).size;
 }
 
 test.each([
