@@ -6,6 +6,7 @@ import { HostError } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
 import { attribute, NFS_LOCK, needless } from './mapped/attribute-kinds.ts';
 import { EXPORT_FSID, EXPORT_PATH } from './mapped/nfs.ts';
+import { recheck } from './recheck.ts';
 import { stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 
@@ -37,7 +38,7 @@ export function createNfsExport(): Agent {
     timing: TIMING,
     start,
     stop: async () => ({ ok: true }),
-    monitor,
+    monitor: (operation) => recheck(operation, () => monitor(operation)),
   };
 }
 

@@ -5,6 +5,7 @@ import { parseDuration } from '#src/config/duration.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import { type Interface, readInterfaces } from '../interfaces.ts';
+import { recheck } from '../recheck.ts';
 import { ipOf } from './addresses.ts';
 import { isOn } from './attribute-kinds.ts';
 import { given } from './mapped-type.ts';
@@ -42,8 +43,10 @@ export function withLink(agent: Agent): Agent {
       const result = await agent.monitor(operation, depth);
       // A probe only locates the address, so the link state is irrelevant.
       if (result.status !== 'running' || !monitorsLink(operation) || operation.probe === true) return result;
-      const problem = await linkProblem(operation, await interfaceOf(operation));
-      return problem === '' ? result : { status: 'failed', reason: problem };
+      return recheck(operation, async () => {
+        const problem = await linkProblem(operation, await interfaceOf(operation));
+        return problem === '' ? result : { status: 'failed', reason: problem };
+      });
     },
   };
 }
