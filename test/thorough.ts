@@ -11,6 +11,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guest-definitions',
   'guest-agent',
   'guest-stalls',
+  'guest-operations',
   'guests-drbd-discarded',
   'membership-3',
   'membership-5',

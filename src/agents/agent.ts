@@ -220,8 +220,12 @@ export interface Operation {
   readonly periodic?: boolean;
   /** With `probe`: an earlier daemon started the resource here, and it has not been monitored since. */
   readonly unseen?: boolean;
+  /** The resource was last known to be running on this host, and the cluster still records it here. */
+  readonly expected?: boolean;
   /** With `probe`: the resource is not expected here. The monitor must not change anything or wait for a transition. */
   readonly passive?: boolean;
+  /** The cluster records no migration of the service, so no other node is sending it to this host. */
+  readonly migrationEnded?: boolean;
   /** With a start: the systemd units of all resources that start together with this one. */
   readonly units?: readonly string[];
   /** With `probe`: the target of a migration from this host that was in progress. */

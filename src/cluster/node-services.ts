@@ -39,6 +39,7 @@ export function createNodeServices(
     bootId: incarnation.boot,
     maxParallel: () => configManager.localConfig.config.maxParallel,
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
+    migrationEnded: (service) => serviceEntry(ledger(), service)?.migration === undefined,
     isUnmanaged: (service) => isUnmanaged(ledger(), service),
     coordinatorResumes: () =>
       (membership().agreement.activeView?.members ?? []).every(

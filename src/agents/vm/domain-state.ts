@@ -11,7 +11,7 @@ export type DomainKind =
   /** The guest has no QEMU process or Xen domain on this host. */
   | 'off'
   | 'running'
-  /** Paused with `virsh suspend`, or in a sleep state. A command can resume it. */
+  /** Paused with `virsh suspend`, reverted to a paused snapshot, or in a sleep state. A command can resume it. */
   | 'suspended'
   /** An incoming copy that is still receiving memory. It is not executing and may disappear. */
   | 'copy'
@@ -53,12 +53,14 @@ const POST_COPY_FAILED = 'post-copy failed';
 
 const PAUSED: Readonly<Record<string, DomainKind>> = {
   user: 'suspended',
+  'from snapshot': 'suspended',
+  // libvirt did not request the pause. See `explainPause` in guest.ts.
+  unknown: 'held',
   migrating: 'copy',
   'starting up': 'copy',
   'post-copy': 'source',
   saving: 'passing',
   dumping: 'passing',
-  'from snapshot': 'passing',
   'creating snapshot': 'passing',
   'shutting down': 'passing',
 };
@@ -69,10 +71,24 @@ const SHUTOFF_REASONS: Readonly<Record<string, string>> = {
   destroyed: 'the guest was destroyed',
   crashed: 'the guest or its QEMU process crashed',
   migrated: 'the guest was migrated away',
-  saved: 'the guest was saved and stopped (virsh managedsave or libvirt-guests)',
+  saved: 'the guest was saved and stopped (virsh save, virsh managedsave or libvirt-guests)',
   failed: 'QEMU failed',
   daemon: 'libvirt terminated the guest',
 };
+
+/**
+ * Judges a guest that should be running here, but that an operator has saved or is reverting. That is not a failure,
+ * and a recovery would boot the guest and discard its memory. Returns undefined for any other state.
+ */
+export function judgeOperatorStop(domain: GuestState, name: string): MonitorResult | undefined {
+  if (kindOf(domain) !== 'off') return undefined;
+  const remedy = {
+    saved: `resume it with virsh restore, or with virsh start ${name} after virsh managedsave`,
+    'from snapshot': 'if it stays off, boot it with picket restart',
+  }[domain.reason];
+  if (remedy === undefined) return undefined;
+  return { status: 'degraded', reason: `the guest is ${stateText(domain)}; ${remedy}` };
+}
 
 /** `name` is the guest's name, for use in suggested commands. */
 export function judgeState(domain: GuestState, name: string): MonitorResult {

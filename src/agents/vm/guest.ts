@@ -9,7 +9,7 @@ import { isAmbiguous } from './attributes.ts';
 import { type DomainKind, type GuestState, kindOf, stateText } from './domain-state.ts';
 import { type Driver, driverOf } from './driver.ts';
 import { readHandoverNote } from './handover-note.ts';
-import { isBusy } from './job-info.ts';
+import { isBusy, isOutgoing } from './job-info.ts';
 import { hypervisorUri } from './settings.ts';
 
 export type Observation =
@@ -53,7 +53,9 @@ export async function openGuest(operation: Operation): Promise<Guest> {
       // libvirt's previous error is more informative than a timeout.
       if (left() <= 0 && lastError !== undefined)
         return { kind: 'silent', message: lastError, missing: false };
-      const observation = driver.finalStates ? await queryState(guest) : await queryStableState(guest);
+      const observation = driver.finalStates
+        ? await explainPause(guest, await queryState(guest))
+        : await queryStableState(guest);
       lastError = observation.kind === 'silent' ? observation.message : undefined;
       return markUnaccepted(operation, observation);
     },
@@ -87,6 +89,34 @@ async function markUnaccepted(operation: Operation, observation: Observation): P
 
 async function queryState(guest: Guest): Promise<Observation> {
   return toObservation(await guest.call(['domstate', '--reason', guest.name]), guest.name);
+}
+
+/**
+ * libvirt reports `paused (unknown)` whenever QEMU stops the CPUs without being asked to. That is normal at the end of a
+ * live snapshot or dump, but it also follows a fatal KVM error, which only QEMU can report.
+ */
+async function explainPause(guest: Guest, observation: Observation): Promise<Observation> {
+  if (observation.kind !== 'known' || !guest.driver.hasMonitor) return observation;
+  const { domain } = observation;
+  if (domain.state !== 'paused' || domain.reason !== 'unknown') return observation;
+  const info = await guest.call(['domjobinfo', guest.name]);
+  if (info.kind !== 'done' || info.job === undefined || isOutgoing(info.job)) return observation;
+  const kind = isBusy(info.job) ? 'passing' : await queryRunState(guest);
+  return kind === undefined ? observation : { kind: 'known', domain: { ...domain, kind } };
+}
+
+/** The keys are values of QEMU's RunState. A guest that is `running` has been resumed since libvirt was queried. */
+const RUN_STATES: Readonly<Record<string, DomainKind>> = {
+  running: 'passing',
+  paused: 'suspended',
+  'internal-error': 'halted',
+  'guest-panicked': 'halted',
+};
+
+async function queryRunState(guest: Guest): Promise<DomainKind | undefined> {
+  const answer = await guest.call(['qemu-monitor-command', guest.name, '{"execute":"query-status"}']);
+  if (answer.kind !== 'done') return undefined;
+  return RUN_STATES[/"status":\s*"([\w-]+)"/.exec(answer.stdout)?.[1] ?? ''];
 }
 
 /**

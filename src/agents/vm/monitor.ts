@@ -5,7 +5,7 @@ import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
 import { busyWith } from './busy.ts';
-import { type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
+import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type FullDisks, hasIoError } from './full-disk.ts';
 import { type Guest, isHere, type Observation, openGuest } from './guest.ts';
@@ -134,7 +134,8 @@ async function judgeStaying(guest: Guest): Promise<MonitorResult> {
 
 /** A periodic monitor tolerates a guest that may still start or disappear, but a probe needs a definite result. */
 function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResult {
-  const result = judgeState(domain, name);
+  const isExpected = operation.periodic === true || operation.expected === true;
+  const result = (isExpected ? judgeOperatorStop(domain, name) : undefined) ?? judgeState(domain, name);
   const kind = operation.probe === true ? kindOf(domain) : undefined;
   if (kind === 'busy' || kind === 'source') return { ...result, status: 'unknown', migrating: true };
   // A guest whose memory is still on the source dies with the source, although libvirt may report it as running.

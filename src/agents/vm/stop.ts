@@ -6,7 +6,7 @@ import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent, isJobLockTimeout, isOff } from '#src/libvirt/refusal.ts';
 import { busyWith } from './busy.ts';
-import { judgeState, kindOf, stateText } from './domain-state.ts';
+import { type DomainKind, type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isMovedExternally, MOVED_EXTERNALLY } from './moved-externally.ts';
@@ -46,6 +46,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   const { clock } = operation.ports;
   const began = clock.now();
   let observation = await guest.observe();
+  await discardManagedSave(guest, observation);
   let seen = false;
   let ready = false;
   let unanswered = 0;
@@ -59,7 +60,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       return timedOutResult('the guest is off, but libvirt did not confirm that no start is pending');
     }
     if (over !== undefined) return over;
-    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
+    const kind = observation.kind === 'known' ? kindForStop(operation, observation.domain) : undefined;
     seen ||= kind !== undefined;
     if (kind === 'busy' && clock.now() - began >= JOB_TIMEOUT_MS) {
       await endJob(guest);
@@ -87,6 +88,24 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
     await guest.call(['destroy', guest.name], DESTROY_MS);
   }
+}
+
+/**
+ * The guest may run on another node after this stop, and a later `virsh start` here would resume the outdated image.
+ * Picket's own starts discard the image too, so a failure does not fail the stop.
+ */
+async function discardManagedSave(guest: Guest, observation: Observation): Promise<void> {
+  if (observation.kind === 'known' && observation.domain.reason === 'saved')
+    await guest.call(['managedsave-remove', guest.name]);
+}
+
+/**
+ * A guest whose post-copy source is gone cannot shut down, because the rest of its memory never arrives. libvirt reports
+ * it as running until the connection times out.
+ */
+function kindForStop({ migrationEnded }: Operation, domain: GuestState): DomainKind {
+  const isStranded = migrationEnded === true && domain.state === 'running' && domain.reason === 'post-copy';
+  return isStranded ? 'halted' : kindOf(domain);
 }
 
 /** Time available for a clean shutdown. With a short configured timeout, less is reserved for the destroy. */

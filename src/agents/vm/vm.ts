@@ -96,10 +96,12 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
   return { ok: true };
 }
 
-/** Whether the guest stays paused until it is resumed. libvirt ends the other kinds of pause automatically. */
+/** Whether the guest stays paused until it is resumed. libvirt may end the other kinds of pause automatically. */
 function isPaused(observation: Observation): boolean {
   if (observation.kind !== 'known' || observation.domain.state !== 'paused') return false;
-  return hasIoError(observation) || ['suspended', 'held'].includes(kindOf(observation.domain));
+  const { domain } = observation;
+  const isSuspended = domain.reason === 'user' && kindOf(domain) === 'suspended';
+  return hasIoError(observation) || isSuspended || domain.kind === 'held';
 }
 
 /** Watches guests with one shared event listener per libvirt connection. */

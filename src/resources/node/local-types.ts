@@ -219,6 +219,8 @@ export interface LocalDeps {
   readonly forbidsPrerequisites?: () => string | undefined;
   /** Called when the obstacles to running a service on this node change. See LocalServices.prerequisites. */
   readonly prerequisitesChanged?: () => void;
+  /** See Operation.migrationEnded. Defaults to false. */
+  readonly migrationEnded?: (service: string) => boolean;
   /** See Operation.coordinatorResumes. Defaults to true. */
   readonly coordinatorResumes?: () => boolean;
   /** The maximum number of services with an operation in progress. Defaults to 8. */

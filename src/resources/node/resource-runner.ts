@@ -38,7 +38,6 @@ export interface ProbeKind {
   readonly probe: boolean;
   readonly periodic?: boolean;
   readonly unseen?: boolean;
-  /** The service was last known to be running on this node. */
   readonly expected?: boolean;
   readonly passive?: boolean;
   readonly leftFor?: MigrationTarget | undefined;
@@ -92,6 +91,7 @@ export interface RunnerDeps
     | 'runDirectory'
     | 'needsReset'
     | 'coordinatorResumes'
+    | 'migrationEnded'
   > {
   readonly unnoted?: (service: string) => boolean;
 }
@@ -136,6 +136,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       cancel,
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,
+      migrationEnded: deps.migrationEnded?.(service) === true,
       coordinatorResumes: deps.coordinatorResumes?.() ?? true,
     };
   }
@@ -279,6 +280,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         periodic,
         unseen,
         passive,
+        expected: check.expected === true,
         ...(leftFor !== undefined && { leftFor }),
       };
       const overdue = (): MonitorResult => unknown(`the agent timed out after ${seconds(check.timeout)}`);

@@ -153,13 +153,13 @@ export async function monitorResource(
   service: string,
   resource: ResourceConfig,
   cancel: AbortSignal,
-  { probe, unseen = false, passive = false, leftFor }: ProbeKind,
+  { probe, unseen = false, expected = false, passive = false, leftFor }: ProbeKind,
 ): Promise<MonitorResult> {
   const { monitors } = await deps.runner.timing(service, resource);
   const timeout = monitors.find(({ depth }) => depth === 0)?.timeout ?? 20_000;
   return deps.runner.monitor(
     resource,
-    { service, depth: 0, timeout, probe, unseen, passive, leftFor },
+    { service, depth: 0, timeout, probe, unseen, expected, passive, leftFor },
     cancel,
   );
 }

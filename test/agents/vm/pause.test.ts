@@ -7,6 +7,8 @@ it.each([
   ['running (booted)', false],
   // libvirt resumes this guest automatically when the job ends.
   ['paused (saving)', false],
+  ['paused (unknown)', false],
+  ['paused (from snapshot)', false],
 ])('after a suspend that timed out, a guest that is %s is reported as paused: %s', async (state, ok) => {
   const { agent, operation, during } = scriptLibvirt(
     { suspend: [LATE], domstate: [state] },

@@ -161,6 +161,21 @@ describe('a migration in its post-copy phase', () => {
     expect(calls.filter((call) => !call.startsWith('domstate'))).toEqual([]);
   });
 
+  it.each([
+    ['is destroyed on the target once its source is gone', true, 0],
+    ['may shut down on the target while its source is still sending', false, 120],
+  ])('%s', async (_, migrationEnded, seconds) => {
+    let state = 'running (post-copy)';
+    const destroy = (): string => {
+      state = 'shut off (destroyed)';
+      return '';
+    };
+    const script = { domstate: [() => state], domjobinfo: [NO_JOB], destroy: [destroy] };
+    const { agent, operation, during, now } = scriptLibvirt(script, {}, { migrationEnded });
+    expect(await during(agent.stop(operation))).toEqual({ ok: true });
+    expect(Math.round(now() / 1000)).toBe(seconds);
+  });
+
   it('is never aborted on the source', async () => {
     const { agent, operation, calls, during } = scriptLibvirt({ domstate: [HERE] });
     expect(await during(agent.stop(operation))).toMatchObject({
