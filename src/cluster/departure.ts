@@ -12,6 +12,7 @@ import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/se
 import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
+import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
@@ -195,8 +196,22 @@ export function createDeparture(deps: DepartureDeps): Departure {
     return (activeView?.members.length ?? 1) > 1 ? indispensable(deps.self, ledger, deps.config()) : [];
   }
 
+  /** Whether the peers still count this node as a member, and this daemon may be about to join them. */
+  function isRejoining(): boolean {
+    const membership = deps.membership();
+    if (membership.state !== 'joining') return false;
+    if (nodeRecord(membership.agreement.ledger, deps.self).standing !== 'member') return false;
+    const isNew =
+      deps.clock.now() - membership.waiting.since < MISSED_KEEPALIVES * deps.config().heartbeat.keepalive;
+    return isNew || membership.peers().some(({ state }) => isHeard(state));
+  }
+
   async function leave(): Promise<string | undefined> {
     foreign = [];
+    // Only a member's departure can be recorded. The `left` heartbeat is no substitute, because a daemon without a view
+    // sends it even if a lockspace is still mounted. The peers would therefore fence a node that exits before it joins.
+    const joinBy = deps.clock.now() + deps.config().heartbeat.deadtime;
+    while (isRejoining() && deps.clock.now() < joinBy) await deps.nextChange();
     const kept = onlyHere();
     if (kept.length > 0) return `these services can run only here: ${textOf(kept)}`;
     leaving = true;

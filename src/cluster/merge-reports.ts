@@ -1,6 +1,6 @@
 /** Builds the ledger of a view that this node forms, using the current state of peers, fences and operator requests. */
 
-import { type Doubt, findDoubts, mergeView } from '#src/cluster/ledger/merge-view.ts';
+import { type Doubt, findDoubts, mergeView, needsNewTimeout } from '#src/cluster/ledger/merge-view.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import { isOnThisHost } from '#src/config/address-conflicts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -17,10 +17,14 @@ export interface Merged {
   readonly before: Ledger;
 }
 
-export function mergeReports(input: MergeInput, parts: NodeParts): Merged {
+export function mergeReports(proposal: MergeInput, parts: NodeParts): Merged {
   const { membership, quorum, operators, nodeName } = parts;
   const self = parts.node.self.id;
   const config = parts.config();
+  const missing = config.nodes.filter(({ id }) => !proposal.members.some((member) => member.id === id));
+  const renewsProofs =
+    membership.state === 'joining' && missing.some(({ id }) => needsNewTimeout(config, id));
+  const input = { ...proposal, startUp: proposal.startUp || renewsProofs };
   const confirmed = operators.confirmed(input.acceptances);
   const ledger = mergeView(input, {
     config,

@@ -279,12 +279,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     path: `${deps.runDirectory}/alive`,
     boot: deps.boot,
     clock,
-    mayAct() {
-      // With a witness, the timestamps are needed only if there is also a watchdog.
-      const { quorum, watchdog } = config();
-      const isRead = quorum.twoNode || (quorum.witness !== undefined && watchdog !== undefined);
-      return isRead && epoch() !== undefined && deps.quorate();
-    },
+    mayAct: () => epoch() !== undefined && deps.quorate(),
     silence: () => silenceOf(config().heartbeat),
   });
 

@@ -154,7 +154,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     // After this node has announced its departure, the other nodes continue without it, even if it returns quickly.
     const left = nodeRecord(ledger, self.id).standing === 'left';
     // A peer whose datagrams are unreadable is alive but uses a different key, so it must not be treated as lost.
-    const canResume = !decides && deps.resumes() && !left && unread.length === 0;
+    const canResume = deps.resumes() && !left && unread.length === 0;
     const heard = detector.peers(now).filter(({ state }) => isHeard(state));
     return decideStartUp({
       self: self.id,
@@ -171,8 +171,8 @@ export function createProposer(deps: ProposerDeps): Proposer {
       quorateByVotes: decides && judgeQuorum({ ...votes, twoNode: false }, here, promised).quorate,
       quorate: judgeQuorum(votes, here, promised).quorate,
       startupFencing: config.startupFencing,
-      resumes: canResume ? { ...config, refusing: refusing(now) } : undefined,
-      wasWitnessed: votes.witness !== undefined && deps.resumes() && !left && unread.length === 0,
+      quorateWithWitness: votes.witness !== undefined && judgeQuorum(votes, here, true).quorate,
+      resumes: canResume ? { ...config, isTwoNode: !decides, refusing: refusing(now) } : undefined,
     });
   }
 

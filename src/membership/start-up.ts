@@ -1,10 +1,11 @@
 /**
  * Decides whether a node without a view forms one with all nodes, continues alone as the last survivor, or waits.
  *
- * No service starts until each missing node has joined, been fenced during this startup, or been confirmed down. Stored
- * state only decides whether this node may fence on its own. If an old record were enough to continue, two disconnected
- * nodes would both continue after a power outage. The state of a daemon that restarted quickly within one boot is not
- * stale, so it may fence just as its predecessor could, and it keeps the proofs that its predecessor relied on.
+ * After a boot, no service starts until each missing node has joined, been fenced during this startup, or been confirmed
+ * down. Stored state only decides whether this node may fence on its own. If an old record were enough to continue, two
+ * disconnected nodes would both continue after a power outage. The state of a daemon that restarted quickly within one
+ * boot is not stale, so it keeps the proofs that its predecessor relied on. In a two-node cluster, it may also fence just
+ * as its predecessor could.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from './ledger.ts';
@@ -35,13 +36,15 @@ export interface StartUpInput {
   /** Whether the view could fence, by votes or the two-node rule. Only then may it form without the missing nodes. */
   readonly quorate?: boolean;
   readonly startupFencing: boolean;
-  /** Set if this daemon replaces one that could have continued without the missing nodes a moment ago. */
+  /** Whether the present nodes would have quorum with the witness's vote. */
+  readonly quorateWithWitness?: boolean;
+  /** Set if this daemon replaces one that was in a view with quorum a moment ago. */
   readonly resumes?: Resumed | undefined;
-  /** Whether this daemon replaces one that held the witness's vote a moment ago. */
-  readonly wasWitnessed?: boolean;
 }
 
 export interface Resumed {
+  /** Whether the two-node rule applies, under which that daemon could have fenced its peer on its own. */
+  readonly isTwoNode: boolean;
   readonly keepalive: Millis;
   readonly deadtime: Millis;
   readonly restartHold: Millis;
@@ -58,9 +61,11 @@ export type StartUpDecision =
       readonly missing: readonly NodeId[];
       readonly timeout: Millis;
       readonly alone: boolean;
+      /** This node then requests the witness's vote, and continues if it is granted. */
+      readonly needsVote?: true;
     }
-  /** This wait ends only when the missing nodes join or an operator intervenes. */
-  | { readonly kind: 'wait-for-all'; readonly missing: readonly NodeId[] };
+  /** This wait ends only when the missing nodes join, the witness grants its vote, or an operator intervenes. */
+  | { readonly kind: 'wait-for-all'; readonly missing: readonly NodeId[]; readonly keepsProofs?: true };
 
 export function decideStartUp(input: StartUpInput): StartUpDecision {
   const here = new Set([input.self, ...input.joining, ...input.confirmedDown]);
@@ -68,37 +73,40 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   if (missing.length === 0) return { kind: 'form', why: 'all nodes are present' };
   // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
-  const resumed = arriving || input.quorate === false ? undefined : input.resumes;
-  if (resumed && missing.every((id) => wasGone(input, id))) return resumeAlone(input, missing, resumed);
-  // Nodes that were down a moment ago are not expected, and the watchdog is not fed until the witness is queried.
-  const wasAlone = !arriving && input.wasWitnessed === true && missing.every((id) => wasGone(input, id));
-  const initdead = wasAlone ? 0 : (arriving ? 2 : 1) * input.initdead;
-  const timeout = resumed ? resumeTimeout(resumed, missing) : initdead;
-  const then = withoutMissing(input, missing, resumed !== undefined);
-  return input.waited < timeout
-    ? { kind: 'wait-initdead', missing, timeout, alone: then.kind === 'form' }
-    : then;
+  const resumed = arriving ? undefined : input.resumes;
+  // Only a start-up view records confirmations.
+  if (resumed && input.confirmedDown.length === 0 && missing.every((id) => wasGone(input, id)))
+    return resumeWithProofs(input, missing, resumed);
+  const mayFence = resumed?.isTwoNode === true && input.quorate !== false;
+  const timeout = mayFence ? resumeTimeout(resumed, missing) : (arriving ? 2 : 1) * input.initdead;
+  const then = withoutMissing(input, missing, mayFence);
+  if (input.waited >= timeout) return then;
+  const alone = then.kind === 'form';
+  const needsVote = !alone && input.startupFencing && input.quorateWithWitness === true;
+  return { kind: 'wait-initdead', missing, timeout, alone, ...(needsVote && { needsVote }) };
 }
 
 /**
- * Continues the view of a previous daemon that ran alone, with proof that its peer had left or was fenced.
+ * Continues the view of a previous daemon, which had proof that the missing nodes had left or were fenced.
  *
- * The peer cannot have started anything since. A view with this node requires a promise, which would be in `known`. A
- * view without this node, in any version and even with an empty ledger, requires that this host is fenced or confirmed
- * down, but the host is still in the same boot. The peer cannot resume alone either, because its last view included
- * this node. The previous daemon would have relied on the same facts during a partition.
+ * They cannot have started anything since. A view with this node requires a promise, which would be in `known`. A view
+ * without this node, in any version and even with an empty ledger, requires that this host is fenced or confirmed down,
+ * but the host is still in the same boot. A missing node cannot resume either, because its last view included this node.
+ * The previous daemon would have relied on the same facts during a partition. A fence by timeout needs no reboot, so the
+ * merge checks for that as it does in every view.
  *
- * The short wait detects a peer that is alive despite the proof. It must stay well below a deadtime, because a strict
- * watchdog is not fed without a view.
+ * The short wait detects a node that is alive despite the proof. It must stay well below a deadtime, and the witness's
+ * vote is requested immediately, because a strict watchdog is not fed without a view.
  */
-function resumeAlone(
-  { waited }: StartUpInput,
+function resumeWithProofs(
+  { waited, quorate }: StartUpInput,
   missing: readonly NodeId[],
   { keepalive }: Resumed,
 ): StartUpDecision {
+  if (quorate === false) return { kind: 'wait-for-all', missing, keepsProofs: true };
   const timeout = MISSED_KEEPALIVES * keepalive;
   if (waited < timeout) return { kind: 'wait-initdead', missing, timeout, alone: true };
-  return { kind: 'form', why: 'the previous daemon ran alone', keepsProofs: true };
+  return { kind: 'form', why: 'the previous daemon ran without the missing nodes', keepsProofs: true };
 }
 
 function withoutMissing(

@@ -19,7 +19,8 @@ const ALONE: StartUpInput = {
 const fenced = (...ids: readonly number[]) =>
   ledgerOf(...ids.map((id) => record(`node:${id}`, nodeEntry('fenced'))));
 
-const RESUMES = { keepalive: 1_000, deadtime: 10_000, restartHold: 30_000, refusing: [] };
+const RESUMES = { isTwoNode: true, keepalive: 1_000, deadtime: 10_000, restartHold: 30_000, refusing: [] };
+const WITNESSED = { resumes: { ...RESUMES, isTwoNode: false }, quorateWithWitness: true };
 
 const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
   ['all nodes present: form immediately', { joining: [2], waited: 0 }, { kind: 'form' }],
@@ -71,17 +72,27 @@ const cases: readonly (readonly [string, Partial<StartUpInput>, object])[] = [
   ],
   [
     'recently alone with the witness: the vote is requested immediately',
-    { ledger: fenced(2), known: [member(1)], wasWitnessed: true, quorate: false, waited: 5 },
+    { ledger: fenced(2), known: [member(1)], ...WITNESSED, quorate: false, waited: 5 },
+    { kind: 'wait-for-all', missing: [2], keepsProofs: true },
+  ],
+  [
+    'recently alone with the witness, and the vote is granted: the proof is kept',
+    { ledger: fenced(2), ...WITNESSED, quorate: true, waited: 2_000 },
+    { kind: 'form', keepsProofs: true },
+  ],
+  [
+    'recently with the witness and the peer: the two-node shortcut does not apply',
+    { ...WITNESSED, quorate: true, startupFencing: false },
     { kind: 'wait-for-all', missing: [2] },
   ],
   [
     'recently with the witness, but not alone',
-    { known: [member(1), member(2)], wasWitnessed: true, quorate: false, waited: 5 },
-    { kind: 'wait-initdead', missing: [2] },
+    { known: [member(1), member(2)], ...WITNESSED, quorate: false, waited: 5 },
+    { kind: 'wait-initdead', missing: [2], needsVote: true },
   ],
   [
     'recently alone with the witness, but the peer now sends heartbeats',
-    { ledger: fenced(2), known: [member(1)], wasWitnessed: true, arriving: [2], waited: 5 },
+    { ledger: fenced(2), known: [member(1)], ...WITNESSED, arriving: [2], waited: 5 },
     { kind: 'wait-initdead', missing: [2] },
   ],
   [

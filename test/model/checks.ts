@@ -137,6 +137,7 @@ export const CHECKS: readonly Check[] = [
   three('26 24 13 12 16', STALE_PROOF),
   three('5 5 13', EARLY_CONFIRMATION, ', an operator confirmation before the first view'),
   three('3 5', WITHDRAWN_LEAVE, ', a node that leaves, or cancels its departure'),
+  three('3 5', WITHDRAWN_LEAVE, ', a majority keeps its proofs after a restart', 'TRUST_OLD'),
   three('13 13', BLANK, ', a lost ledger after a withdrawn leave announcement'),
   three('16 13', { CRASHES: 1, LATE: 1 }, ', late power-offs and activations'),
   three('3 26', DUEL, ', no mutual fencing (L2)'),

@@ -7,6 +7,7 @@
 
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { withDescendants } from '#src/config/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
@@ -77,17 +78,21 @@ export interface MergeContext {
 interface Merge extends MergeInput {
   /** Why old proofs about missing nodes are void, although this is not the first view after a start. */
   readonly whyVoid: string | undefined;
+  /** See keptDepartures. */
+  readonly departed: readonly NodeId[];
 }
 
 export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const isReplaced = !proposal.startUp && mayHaveBeenReplaced(proposal, given);
+  const startUp = proposal.startUp || isReplaced || mayHaveForgotten(proposal, given.config);
+  const nodes = given.config.nodes.map(({ id }) => id);
+  const base = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
   const input: Merge = {
     ...proposal,
-    startUp: proposal.startUp || isReplaced || mayHaveForgotten(proposal, given.config),
+    startUp,
     whyVoid: isReplaced ? "it may have had the witness's vote and started services" : undefined,
+    departed: startUp ? keptDepartures(proposal, given.config, base) : [],
   };
-  const nodes = given.config.nodes.map(({ id }) => id);
-  const base = withHighestConfig(mergeWithDirectives(input, nodes), input.acceptances);
   const config = withRetired(given.config, base);
   const context = { ...given, config };
   const changes = new Map<string, unknown>();
@@ -161,6 +166,31 @@ function mayHaveBeenReplaced(
   return present.some((id) => fencesItself(config.nodes, id));
 }
 
+/**
+ * The nodes whose departure is still valid at startup, however long the daemons were down. This requires a majority of
+ * members that have not rebooted, without the witness. Any later view that could start services included one of them, so
+ * the merged ledger shows whether a node has returned. After a reboot, an operator may have overridden the quorum.
+ */
+function keptDepartures({ acceptances }: MergeInput, config: ClusterConfig, base: Ledger): readonly NodeId[] {
+  const sameBoot = acceptances.flatMap(({ member, ledger }) => (hasBooted(member, ledger) ? [] : member.id));
+  if (config.quorum.twoNode || !judgeQuorum(votesOf(config), sameBoot).quorate) return [];
+  return config.nodes.flatMap(({ id }) =>
+    nodeRecord(base, id).standing === 'left' && !needsNewTimeout(config, id) ? id : [],
+  );
+}
+
+/**
+ * Whether a new daemon must fence the missing node again. DRBD accepts no proof from an earlier daemon, and no device can
+ * report this node's power state instead. Such a fence is only a wait, and does not affect the node.
+ */
+export function needsNewTimeout({ nodes, services }: ClusterConfig, node: NodeId): boolean {
+  const methods = nodes.find(({ id }) => id === node)?.fence ?? [];
+  if (methods.length === 0 || methods.some(({ self }) => self !== true)) return false;
+  return services.some(({ resources }) =>
+    resources.flatMap(withDescendants).some(({ type }) => type === 'drbd'),
+  );
+}
+
 /** A member may be running a service that the merged ledger does not assign to it. This blocks starts elsewhere. */
 export interface Doubt {
   readonly service: string;
@@ -182,14 +212,14 @@ function isRecorded(entry: ServiceEntry | undefined, node: NodeId): boolean {
 }
 
 /** Nodes that are lost in a new view of these members. */
-export function lostNodes(input: MergeInput, context: MergeContext, base: Ledger): readonly NodeId[] {
+function lostNodes(input: Merge, context: MergeContext, base: Ledger): readonly NodeId[] {
   const lost = findLost({
     known: uniteMembers(...input.acceptances.map((acceptance) => acceptance.known)),
     members: input.members,
     ledger: base,
     startUp: input.startUp
       ? {
-          configured: context.config.nodes.map((node) => node.id),
+          configured: context.config.nodes.flatMap(({ id }) => (input.departed.includes(id) ? [] : id)),
           confirmedDown: [...context.confirmedDown.keys()],
         }
       : undefined,
@@ -395,7 +425,7 @@ function withoutReturn(
 function applyReports(
   entry: ServiceEntry,
   service: string,
-  input: MergeInput,
+  input: Merge,
   context: MergeContext,
   base: Ledger,
 ): ServiceEntry {
@@ -439,8 +469,9 @@ function isStopped(event: ServiceEvent, node: NodeId): boolean {
   return event.type === 'reported' && event.node === node && event.state === 'stopped';
 }
 
-/** A node that left or was fenced runs nothing. At startup, only a confirmation given during this startup is valid. */
-function isProven(id: NodeId, record: NodeRecord, input: MergeInput, context: MergeContext): boolean {
+/** A node that left or was fenced runs nothing. At startup, it must be confirmed down or have a kept departure. */
+function isProven(id: NodeId, record: NodeRecord, input: Merge, context: MergeContext): boolean {
+  if (input.departed.includes(id)) return true;
   if (input.startUp) return context.confirmedDown.has(id);
   return record.standing === 'fenced' || record.standing === 'left';
 }

@@ -115,9 +115,11 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     }
     const { decision } = waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return undefined;
-    const { missing } = decision.decision;
+    const { missing, keepsProofs } = decision.decision;
     const members = deps.config().nodes.flatMap(({ id }) => (missing.includes(id) ? [] : id));
-    return deps.config().quorum.startupFencing ? useful({ epoch: next(), members }) : undefined;
+    return keepsProofs || deps.config().quorum.startupFencing
+      ? useful({ epoch: next(), members })
+      : undefined;
   }
 
   function promised(): boolean {

@@ -131,6 +131,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let unfedUntil: Millis = -Infinity;
   /** Why the watchdog is shut or starving. */
   let why = '';
+  /** Whether the current period of starving has been reported. */
+  let isReported = false;
   let openAt: Millis = 0;
   /** Whether the device is being opened or closed. */
   let isBusy = false;
@@ -208,7 +210,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (watchdog === undefined) {
       if (!verdict.feed) why = verdict.why;
       else if (!isBusy && now >= openAt) pendingOpen = open(settings);
-    } else if (!verdict.feed) starve(verdict.why);
+    } else if (!verdict.feed) starve(verdict.why, isStarting(watchdog));
     else if (pendingFeed === undefined) {
       // Without a fresh acknowledgment, feeding is allowed for another reason, which does not expire.
       const expires =
@@ -247,7 +249,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     }
     // Feeding may have been forbidden while the write was pending.
     if (state !== before) return;
-    if (state === 'starving')
+    if (state === 'starving' && isReported)
       emit({ name: 'watchdog.fed', message: 'feeding the watchdog again; this node will not be reset' });
     state = 'fed';
     why = '';
@@ -281,11 +283,18 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     await pause(clock, left, finished.signal);
   }
 
-  function starve(text: string): void {
+  /** A new daemon normally needs a few keepalives to form its view, which is no cause for alarm. */
+  function isStarting({ timeout }: Watchdog): boolean {
+    return deps.joining() && clock.now() - fedAt < timeout / 2;
+  }
+
+  function starve(text: string, isExpected = false): void {
     const left = settings === undefined ? 0 : fedAt + settings.timeout - clock.now();
     why = text;
-    if (state === 'starving') return;
+    if (state !== 'starving') isReported = false;
     state = 'starving';
+    if (isReported || isExpected) return;
+    isReported = true;
     log.error({ why: text }, 'stopped feeding the watchdog');
     const message = `the watchdog will reset this node in ${seconds(left)}: ${text}`;
     emit({ name: 'watchdog.starving', message, data: { until: clock.wall() + left } });
@@ -397,7 +406,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       return { armed: isArmed, timeout, fed: isArmed ? clock.wall() - (clock.now() - fedAt) : null, why };
     },
     waits() {
-      if (state !== 'starving' || settings === undefined) return [];
+      if (state !== 'starving' || !isReported || settings === undefined) return [];
       const since = clock.wall() - (clock.now() - fedAt);
       return [condition('watchdog.expiring', { cause: why, since, until: since + settings.timeout })];
     },

@@ -68,11 +68,16 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     const until = Math.max(since + decision.decision.timeout, now);
     // The power state of the missing nodes is unknown until initdead expires, so no confirmation is offered yet.
     const unpowered = missing.filter((id) => signOfPower(id, input) === undefined);
-    const after = decision.decision.alone
-      ? 'the wait expires and this node continues alone'
-      : unpowered.length === 0
+    const confirmation =
+      unpowered.length === 0
         ? ''
         : `the wait expires and an operator confirms that ${namesOf(unpowered, input)} is powered off`;
+    const { alone, needsVote } = decision.decision;
+    const after = alone
+      ? 'the wait expires and this node continues alone'
+      : needsVote
+        ? `the wait expires and this node fences ${namesOf(missing, input)}, if the witness grants its vote`
+        : confirmation;
     const ends = [joined([untilJoined(missing, input), advise`${after}`], '; or ')];
     // The deadline is omitted if nothing happens when it expires.
     return [condition('view.missing-nodes', { ...facts, until: after === '' ? null : until, ends })];

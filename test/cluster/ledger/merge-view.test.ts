@@ -311,19 +311,22 @@ describe('a node that is missing', () => {
     expect(serviceEntry(merge([acceptance(1, 'stopped', lost('lost'))]), WEB)).toMatchObject({ owner: 3 });
   });
 
-  test.each(['fenced', 'left'] as const)(
-    'at startup is treated as lost, even if it was recorded as %s',
-    (standing) => {
-      const ledger = ledgerOf(
-        web(entry('started', { owner: 3 })),
-        ...known(1, 2),
-        record('node:3', nodeEntry(standing)),
-      );
-      const merged = merge(both(ledger), { startUp: true });
-      expect(nodeRecord(merged, 3).standing).toBe('lost');
-      expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'started', owner: 3 });
-    },
-  );
+  test.each([
+    ['fenced', 'no member has rebooted', 'lost'],
+    ['left', 'no member has rebooted', 'left'],
+    ['left', 'a member has rebooted', 'lost'],
+  ] as const)('at startup, if it was recorded as %s and %s, is %s', (before, boots, standing) => {
+    const earlier = boots === 'a member has rebooted' ? { boot: 'earlier' } : {};
+    const ledger = ledgerOf(
+      web(entry('started', { owner: 3 })),
+      ...known(1),
+      record('node:2', nodeEntry('member', { ...incarnation(2), ...earlier })),
+      record('node:3', nodeEntry(before)),
+    );
+    const merged = merge(both(ledger), { startUp: true });
+    expect(nodeRecord(merged, 3).standing).toBe(standing);
+    expect(serviceEntry(merged, WEB)).toMatchObject({ owner: standing === 'lost' ? 3 : 0 });
+  });
 
   test("at startup is fenced by an operator's confirmation, which is recorded", () => {
     const context = { confirmedDown: new Map([[3, 'confirmed down by root']]) };
