@@ -19,6 +19,8 @@ export interface AdmissionDeps {
   readonly barred: (peer: Member) => string | undefined;
   /** The state announced in the peer's last heartbeat. */
   readonly reportedState: (peer: NodeId) => Heartbeat['state'] | undefined;
+  /** Whether the peer's daemon has started, but has not probed its services yet. */
+  readonly isStarting: (peer: NodeId) => boolean;
   /** Whether the cluster is waiting for the peer's daemon to restart. */
   readonly held: (peer: NodeId) => boolean;
   /** See Detector.steadySince. */
@@ -105,6 +107,8 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     hasLeft,
     waits: (peer, now) => void waitingSince.set(peer, now),
     unable(peer, askedAt, why) {
+      // A new daemon cannot reply for its predecessor. It has initdead to become ready.
+      if (deps.isStarting(peer)) return;
       const known = unable.get(peer);
       const since = Math.max(askedAt, waitingSince.get(peer) ?? askedAt, deps.steadySince(peer));
       if (known === undefined || askedAt - known.since >= FORGIVE_AFTER_MS) unable.set(peer, { since, why });

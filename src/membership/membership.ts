@@ -128,6 +128,7 @@ export class Membership {
       session: (peer) => this.#sessions.openTo(peer),
       barred: (peer) => delegate.barred(peer),
       reportedState: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
+      isStarting: (peer) => this.peer(peer)?.heartbeat?.ready === false,
       held: (peer) => this.held(peer) !== undefined,
       steadySince: (peer) => this.#detector.steadySince(peer, this.#now()),
     });

@@ -19,6 +19,7 @@ function node1() {
     session: () => incarnation(2),
     barred: () => undefined,
     reportedState: () => undefined,
+    isStarting: () => false,
     held: () => false,
     steadySince: () => 0,
   });
