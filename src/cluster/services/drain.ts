@@ -159,6 +159,8 @@ export function createDrain(deps: DrainDeps): Drain {
   }
 
   function move(node: NodeId, standby: DirectiveRecord): void {
+    // A reboot that is over keeps the node in standby until all members have stored that.
+    if (standby.reboot !== undefined && directives.reboot(node) === undefined) return;
     const name = nameOf(node);
     for (const service of inDrainOrder()) {
       if ([...moves.values()].filter((from) => from === node).length >= deps.config().maxParallel) return;
