@@ -10,6 +10,8 @@ export interface Counts {
   readonly startsRefused: number;
   /** Hosts powered off by a fence device. */
   readonly fences: number;
+  /** The fences to which no exemption from L2 applied. */
+  readonly fencesJudged: number;
   /** Hosts reset by their watchdog. */
   readonly bites: number;
   /** Services that an operator had to clean up at the end because a stop had failed. */
@@ -21,7 +23,7 @@ export interface Counts {
 export interface Counter {
   readonly counts: Counts;
   started(): void;
-  fenced(): void;
+  fenced(isJudged: boolean): void;
   bitten(): void;
   migrated(): void;
   freed(services: number): void;
@@ -33,13 +35,25 @@ export interface Counter {
 }
 
 export function createCounter(): Counter {
-  const counts = { starts: 0, failovers: 0, startsRefused: 0, fences: 0, bites: 0, freed: 0, migrations: 0 };
+  const counts = {
+    starts: 0,
+    failovers: 0,
+    startsRefused: 0,
+    fences: 0,
+    fencesJudged: 0,
+    bites: 0,
+    freed: 0,
+    migrations: 0,
+  };
   const owners = new Map<string, number>();
   const orphans = new Map<string, number>();
   return {
     counts,
     started: () => void counts.starts++,
-    fenced: () => void counts.fences++,
+    fenced(isJudged) {
+      counts.fences++;
+      if (isJudged) counts.fencesJudged++;
+    },
     bitten: () => void counts.bites++,
     migrated: () => void counts.migrations++,
     freed(services) {

@@ -55,6 +55,8 @@ export interface WorldParts {
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
+  /** Called with each version of cluster.xml that the daemon reads. */
+  readonly configured: (config: ClusterConfig) => void;
 }
 
 export interface DaemonParts extends WorldParts {
@@ -84,7 +86,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   const directory = createDurableDirectory(files, STATE, log);
   const store = createLedgerStore(files, directory, log);
   const { state, problem } = await store.load();
-  const configuration = await openConfiguration(files, log, `${STATE}/config`, parts.config(), state);
+  const configuration = await openConfiguration(files, log, `${STATE}/config`, parts, state);
   const own = state.known.filter(({ id }) => id === self.id).map((member) => member.incarnation);
   const incarnation = await nextIncarnation(files, directory, parts.bootId, own);
   const events = createEventLog({
@@ -162,16 +164,21 @@ export function configText(config: ClusterConfig): string {
   return JSON.stringify(config);
 }
 
-/** `world` is the configuration to use until the file has been written. */
+/** The world's configuration is used until the file has been written. */
 async function openConfiguration(
   files: Files,
   log: Log,
   directory: string,
-  world: ClusterConfig,
+  { config, configured }: WorldParts,
   { records }: DurableState,
 ): Promise<ConfigurationSource> {
   const store = createConfigStore(files, directory, log);
-  const given = made(world, configText(world));
+  const given = made(config(), configText(config()));
+  const parse = (text: string): ReadFile => {
+    const read = parseText(text);
+    if (read.configuration !== undefined) configured(read.configuration.config);
+    return read;
+  };
   const readFile = async (): Promise<ReadFile> => {
     const bytes = await files.read(PATH);
     return bytes === undefined
@@ -194,7 +201,7 @@ async function openConfiguration(
   };
 }
 
-function parse(text: string): ReadFile {
+function parseText(text: string): ReadFile {
   try {
     return { configuration: made(JSON.parse(text) as ClusterConfig, text), problems: [] };
   } catch {

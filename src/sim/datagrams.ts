@@ -14,6 +14,8 @@ export interface Packet {
 export interface Wires {
   readonly network: Network;
   readonly sockets: Map<string, (packet: Uint8Array, from: Address) => void>;
+  /** See Contact.sent. */
+  readonly sent: (from: number, to: number, link: number) => () => void;
   readonly record: (node: number, packet: Packet) => void;
   /** Whether the host's kernel is running and can report closed ports to senders. */
   readonly answers: (node: number) => boolean;
@@ -71,10 +73,13 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
           if (!network.fits(place.link, packet.length)) return;
           record(node, { bytes: packet, from: local, to, place: target.place });
           const { node: there } = target.place;
+          const arrived = wires.sent(node, there, place.link);
           network.carry(node, there, place.link, () => {
             const take = sockets.get(target.key);
-            if (take !== undefined) take(packet, local);
-            else if (answers(there) && network.passes(there, node, place.link))
+            if (take !== undefined) {
+              arrived();
+              take(packet, local);
+            } else if (answers(there) && network.passes(there, node, place.link))
               life.enter(() => refused?.(to), 'input');
           });
         },

@@ -55,8 +55,7 @@ const NOTHING = new Uint8Array();
 
 const FLIPPED_BITS = 3;
 
-/** `changes` is called right before the mode changes. */
-export function createDisk(changes: () => void = () => {}): Disk {
+export function createDisk(): Disk {
   const files = new Map<string, Content>();
   const damaged = new Set<string>();
   const inProgress = new Set<{ readonly path: string; readonly data: Uint8Array }>();
@@ -84,7 +83,6 @@ export function createDisk(changes: () => void = () => {}): Disk {
     },
     become(mode) {
       const before = { writes: this.writes, room: this.room };
-      changes();
       this.writes = WRITES[mode];
       if (mode === 'full') this.fill();
       else this.room = Infinity;

@@ -1,83 +1,151 @@
 /**
- * Checks L2 on every fence. With three or more nodes, only a quorate view that all of its members have stored may
- * fence. In a cluster of any size with working devices, two nodes never power each other off.
+ * Checks L2 on every fence:
+ *
+ * - With three or more nodes, only a quorate view that all of its members have stored may fence.
+ * - A running host is fenced only if it recently lost contact with a member, or could not work with it.
+ * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
+ * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { DeviceMode } from './action.ts';
+import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
+import type { ContactHistory } from './contact.ts';
 import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
+import { readLedger } from './ledger-file.ts';
 
 export interface FencingInvariants {
-  /** Exempts a fence that an operator requested. */
-  asked(target: number): void;
-  fired(by: number, target: number): void;
-  /** Called right before the device cuts the power. */
-  landed(by: number, target: number): void;
+  /** Records that the node has completed its departure. */
+  left(node: number): void;
+  /** Records that a daemon has started on the node. */
+  began(node: number): void;
+  /** Call this several times per second. */
+  sample(): void;
+  /** An agent on `by` starts a power-off command. Call the result right before the device cuts the power. */
+  fired(by: number, target: number): Landed;
 }
 
+/** Returns whether the fence was judged, which means that no exemption applied to it. */
+type Landed = () => boolean;
+
 export interface FencingInvariantsDeps {
-  readonly config: () => ClusterConfig;
+  readonly config: ClusterConfig;
   readonly host: (id: number) => SimHost;
-  readonly mode: (node: number) => DeviceMode;
-  /** Delay of the node's device after its answer, 0 unless it is `late`. */
-  readonly lateness: (node: number) => Millis;
+  readonly contact: ContactHistory;
+  readonly isRequested: (target: number) => boolean;
+  /** When the node's storage last needed a fence, because it lost its replication link or withdrew. */
+  readonly lastStorageFault: (node: number) => Millis;
   readonly now: () => Millis;
   readonly report: ReportViolation;
   /** See ViewInvariants. */
   readonly weakness: (node: number, target: number) => string | undefined;
 }
 
-/**
- * How long an earlier fault excuses the outcome of a fence race. A node that stalled or was slow to store its view may
- * fence later than the rules intend, and a failed device may recover in the middle of a race.
- */
-const RACE_MS = 30_000;
-/** The longest device delay that the race allows for. Many BMCs hold the power button this long after replying. */
-const HELD_MS = 4_000;
+/** The power-off time that `fence_delay="auto"` must allow for until it has measured the devices. */
+const UNMEASURED_MS = 5_000;
+/** The longest power-off time of a device without a fault. */
+const PROMPT_MS = 700;
+/** How many deadtimes after a fault its fence may still be sent. A view change and a rejoin take that long. */
+const DEADTIMES_TO_RECOVER = 3;
+
+interface Hit {
+  readonly by: number;
+  /** How often the target has lost power, including this time. */
+  readonly losses: number;
+  readonly firedAt: Millis;
+  readonly isRequested: boolean;
+  readonly isSlow: boolean;
+}
 
 export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInvariants {
-  const { config, host, mode, now, report, weakness } = deps;
-  /** How often each target had lost power when its fence was requested. The next power loss ends the exemption. */
-  const requested = new Map<number, number>();
-  const fired = new Map<string, { readonly losses: number; readonly isJudged: boolean }>();
-  const lastHit = new Map<
-    number,
-    { readonly by: number; readonly losses: number; readonly asked: boolean }
-  >();
-  const failedAt = new Map<number, Millis>();
-  /** Whether a device is late within the race's limits. A custom `fence_delay` must account for the devices itself. */
-  const isCommon = (node: number): boolean =>
-    mode(node) === 'late' && deps.lateness(node) <= HELD_MS && config().fencing.fenceDelay === 'auto';
-  const works = (node: number): boolean => {
-    if (mode(node) !== 'ok' && !isCommon(node)) failedAt.set(node, now());
-    return now() - (failedAt.get(node) ?? -Infinity) > RACE_MS;
-  };
-  /** Whether both devices work. Both are always checked, so that either failure is recorded. */
-  const working = (one: number, other: number): boolean => [works(one), works(other)].every(Boolean);
-  const isRequested = (id: number): boolean => requested.get(id) === host(id).losses;
-  const steady = (id: number): boolean => now() - Math.max(host(id).lastStill, host(id).lastSlow) > RACE_MS;
+  const { config, host, contact, now, report } = deps;
+  const { deadtime, keepalive } = config.heartbeat;
+  /** For each node that has left, when it did, and the nodes that have known this ever since. */
+  const proofs = new Map<number, { readonly at: Millis; readonly holders: Set<number> }>();
+  /** The nodes whose current daemon has been in a view. */
+  const joined = new Set<number>();
+  const lastHit = new Map<number, Hit>();
+  /** The longest time that each node's device has taken to power it off. */
+  const measured = new Map<number, Millis>();
+
+  /** The longest power-off time for which the turns of the race are long enough. */
+  function allowedTime(): Millis {
+    const { fenceDelay } = config.fencing;
+    if (config.nodes.length > 2) return UNMEASURED_MS;
+    // The nodes may detect the loss two keepalives apart.
+    if (fenceDelay !== 'auto') return fenceDelay - 2 * keepalive;
+    const times = config.nodes.map(({ id }) => measured.get(id) ?? UNMEASURED_MS);
+    return Math.min(UNMEASURED_MS, Math.max(PROMPT_MS, ...times));
+  }
+
+  /** Returns a member whose proof that the target has left is still valid in a view of these members. */
+  function findProof(members: readonly number[], target: number): number | undefined {
+    const proof = proofs.get(target);
+    if (proof === undefined) return undefined;
+    // A member without a ledger may have met the target in a view that only a majority would remember.
+    const intact = members.filter((id) => contact.lastBlank(id) < proof.at);
+    const votes = config.nodes.reduce((sum, node) => sum + (intact.includes(node.id) ? node.votes : 0), 0);
+    if (intact.length < members.length && 2 * votes <= config.quorum.expectedVotes) return undefined;
+    return intact.find((id) => proof.holders.has(id));
+  }
+
+  /** Reports a needless fence. Returns false if a fault of the host or its sessions prevents a verdict. */
+  function judgeNeed(by: number, target: number): boolean {
+    const members = host(by).daemon?.activeView?.members.map(({ id }) => id) ?? [by];
+    const holder = findProof(members, target);
+    if (holder !== undefined)
+      report('L2', `node ${by} is fencing node ${target} although node ${holder} saw it leave cleanly`);
+    const since = now() - DEADTIMES_TO_RECOVER * deadtime;
+    const others = members.filter((id) => id !== target);
+    if (others.some((id) => contact.lastSilent(id, target) >= since)) return true;
+    if (deps.lastStorageFault(target) >= since) return true;
+    if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
+    report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
+    return true;
+  }
 
   return {
-    asked: (target) => void requested.set(target, host(target).losses),
-    fired(by, target) {
-      const asked = isRequested(target);
-      fired.set(`${by}>${target}`, { losses: host(by).losses, isJudged: working(by, target) && !asked });
-      if (asked || config().nodes.length < 3 || !host(by).hasDaemon) return;
-      const reason = weakness(by, target);
-      if (reason !== undefined) report('L2', `node ${by} is fencing node ${target} although ${reason}`);
+    left(node) {
+      // The record of a daemon that never joined is from an earlier departure.
+      if (!joined.has(node)) return;
+      const hasProof = (id: number): boolean =>
+        nodeRecord(toLedger(readLedger(host(id).disk)?.records ?? []), node).standing === 'left';
+      const holders = config.nodes.map(({ id }) => id).filter((id) => id !== node && hasProof(id));
+      if (hasProof(node)) proofs.set(node, { at: now(), holders: new Set(holders) });
     },
-    landed(by, target) {
-      const attempt = fired.get(`${by}>${target}`);
-      const hit = lastHit.get(by);
-      lastHit.set(target, { by, losses: host(target).losses + 1, asked: isRequested(target) });
-      const { nodes, fencing } = config();
-      const takesTurns = nodes.length > 2 || fencing.fenceDelay === 'auto' || fencing.fenceDelay > 0;
-      if (!takesTurns || hit?.asked === true || attempt?.isJudged !== true || !working(by, target)) return;
-      // The node was fenced by its target after sending its own power-off command, so both are off.
-      const both = host(by).losses > attempt.losses && hit?.by === target && hit.losses === host(by).losses;
-      if (both && !host(by).powered && steady(by) && steady(target))
-        report('L2', `nodes ${by} and ${target} fenced each other, and both are off`);
+    began(node) {
+      proofs.delete(node);
+      joined.delete(node);
+    },
+    sample() {
+      for (const { id } of config.nodes) if (host(id).daemon?.activeView !== undefined) joined.add(id);
+      // Stored proof is not trusted after a boot or a long absence, because the departed node may have returned since.
+      for (const { holders } of proofs.values())
+        for (const id of holders)
+          if (!host(id).powered || now() - host(id).lastLife > deadtime / 2) holders.delete(id);
+    },
+    fired(by, target) {
+      const firedAt = now();
+      const { losses, hasDaemon } = host(by);
+      const isRequested = deps.isRequested(target);
+      const weakness = config.nodes.length > 2 && hasDaemon ? deps.weakness(by, target) : undefined;
+      if (weakness !== undefined && !isRequested)
+        report('L2', `node ${by} is fencing node ${target} although ${weakness}`);
+      const isJudged = !isRequested && (!host(target).powered || judgeNeed(by, target));
+      return () => {
+        const took = now() - firedAt;
+        const isSlow = took > allowedTime();
+        measured.set(target, Math.max(took, measured.get(target) ?? 0));
+        const hit = lastHit.get(by);
+        lastHit.set(target, { by, losses: host(target).losses + 1, firedAt, isRequested, isSlow });
+        // The node was fenced by its target after it had sent its own command.
+        const crossed = hit?.by === target && hit.losses > losses && hit.losses === host(by).losses;
+        if (crossed && !host(by).powered && !isRequested && !hit.isRequested) {
+          const wasFirstSlow = hit.firedAt < firedAt ? hit.isSlow : isSlow;
+          if (!wasFirstSlow) report('L2', `nodes ${by} and ${target} fenced each other, and both are off`);
+        }
+        return isJudged && !isSlow;
+      };
     },
   };
 }

@@ -31,11 +31,11 @@ export interface SimHost extends Powered {
   readonly still: boolean;
   /** When the host or its daemon was last stalled: now during a stall, or -Infinity if never. */
   readonly lastStill: Millis;
-  /** When the disk was last slow, hung or failing. */
-  readonly lastSlow: Millis;
   readonly losses: number;
   /** Key file of the host; a daemon reads it when it starts. */
   keyFile: KeyFile;
+  /** Whether the last daemon read the cluster's key. */
+  readonly hasClusterKey: boolean;
   /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
   copyKey(): void;
   /** Installs a new system on an empty disk, with a key file of its own. */
@@ -66,6 +66,8 @@ export interface HostDeps extends WorldParts {
   /** Records a ground-truth event in the scenario's log. */
   readonly fact: (text: string) => void;
   readonly began: () => void;
+  /** Called with each new daemon before it starts. */
+  readonly made: (daemon: Node) => void;
   /** The watchdog resets the host now. */
   readonly bitten: () => void;
   /** Called when a power loss terminates everything on the host. */
@@ -91,10 +93,7 @@ export function createHost(deps: HostDeps): SimHost {
   const { self, timeline, log } = deps;
   const { network } = deps.sessions;
   const dice = deps.dice.fork();
-  let lastSlow = -Infinity;
-  const disk = createDisk(() => {
-    if (disk.writes !== 'ok') lastSlow = timeline.now;
-  });
+  const disk = createDisk();
   const hostGate = createStallGate(timeline);
   const processes = createProcesses(timeline, deps.programs, hostGate);
   const watchdog = createSimWatchdog(timeline, () => {
@@ -153,6 +152,7 @@ export function createHost(deps: HostDeps): SimHost {
     };
     const made = (node: Node): void => {
       daemon = node;
+      deps.made(node);
     };
     runDaemon(parts, mine, made).catch((error: unknown) => {
       if (!(error instanceof HostError) || isOneLinkFine(error)) return deps.failed(error);
@@ -222,8 +222,8 @@ export function createHost(deps: HostDeps): SimHost {
     get lastStill() {
       return host.still ? timeline.now : lastStill;
     },
-    get lastSlow() {
-      return disk.writes === 'ok' ? lastSlow : timeline.now;
+    get hasClusterKey() {
+      return keyRead === 'shared';
     },
     get losses() {
       return losses;

@@ -3,14 +3,14 @@
  * service runs, and where it has not been proven stopped. The daemons' own state is ignored.
  *
  * The other rules are checked in view-invariants.ts and frame-invariants.ts (S3, S4), directive-invariants.ts
- * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), ending.ts (L1), drbd.ts (S5, S6).
+ * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), stop-invariants.ts (L3), ending.ts (L1), drbd.ts (S5, S6).
  */
 import type { Millis } from '#src/host/ports.ts';
 
 /** A violation of a safety or liveness rule. */
 export class Violation extends Error {
   override readonly name = 'Violation';
-  /** `S1` .. `S9`, `L1`, `L2`. */
+  /** `S1` .. `S9`, `L1` .. `L3`. */
   readonly rule: string;
   /** Simulated time. */
   readonly at: Millis;
@@ -65,7 +65,8 @@ export interface Invariants {
 /** Resources by service, then node. */
 type Table = Map<string, Map<number, Set<string>>>;
 
-export function createInvariants(now: () => Millis): Invariants {
+/** Violations of the `ignored` rules are not reported. */
+export function createInvariants(now: () => Millis, ignored: readonly string[] = []): Invariants {
   const running: Table = new Map();
   const mayRun: Table = new Map();
   const manual: Table = new Map();
@@ -94,8 +95,9 @@ export function createInvariants(now: () => Millis): Invariants {
       unstoppable.delete(`${service}@${node}`);
     }
   };
-  const report: ReportViolation = (rule, description) =>
-    void broken.push(new Violation(rule, now(), description));
+  const report: ReportViolation = (rule, description) => {
+    if (!ignored.includes(rule)) broken.push(new Violation(rule, now(), description));
+  };
 
   return {
     startedManually(service, node, resource) {

@@ -10,7 +10,6 @@ import { LOCK, MAINTENANCE, standbyKey } from '#src/cluster/ledger/directive-rec
 import type { Step } from '#src/conditions/step.ts';
 import type { Action } from './action.ts';
 import type { DirectiveInvariants } from './directive-invariants.ts';
-import type { FencingInvariants } from './fencing-invariants.ts';
 import type { SimHost } from './host.ts';
 import type { World } from './world-type.ts';
 
@@ -22,7 +21,6 @@ export type Typed = Of<'operator' | 'standby' | 'restrict' | 'reboot' | 'fence' 
 export interface OperatorParts {
   readonly world: World;
   readonly directives: DirectiveInvariants;
-  readonly fencing: FencingInvariants;
   /** Called with the result of a service command. */
   readonly answered?: (result: CommandResult) => void;
   /** The commands suggested by the last error on each node, kept until an operator follows one. */
@@ -67,7 +65,6 @@ function command(
       // The result only confirms that the reboot has started, so there is nothing for an invariant to check.
       return daemon.restrict({ verb: 'reboot', node: nameOf(parts, what.target), who: 'root' });
     case 'fence':
-      parts.fencing.asked(what.target);
       return daemon.fence({ node: nameOf(parts, what.target), action: what.action });
     case 'confirm-down':
       return confirmDown(parts, daemon, what, overrides);

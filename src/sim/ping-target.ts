@@ -10,6 +10,7 @@ export const PING_PROGRAM = 'ping';
 
 export interface PingTarget {
   readonly setUp: Reach['setUp'];
+  readonly isReachable: Reach['includes'];
   /** The program `ping` as that host runs it. */
   program(node: number): Program;
 }
@@ -29,6 +30,7 @@ export function createPingTarget(
   const reach = createReach();
   return {
     setUp: reach.setUp,
+    isReachable: reach.includes,
     program: (node) => (run) => {
       const address = run.command.args.at(-1) ?? '';
       const interval = run.command.args.includes('-i') ? INTERVAL_MS : TIMEOUT_MS;

@@ -34,8 +34,6 @@ export interface PowerWorld {
    * Sets a device's mode and returns true if it changed. `late` is the delay for `late` or the outage for `restarts`.
    */
   setMode(node: number, mode: DeviceMode, late?: Millis): boolean;
-  /** Delay between the device's answer and its switch; 0 unless it is `late`. */
-  lateness(node: number): Millis;
   mode(node: number): DeviceMode;
   /** Whether `by` can reach the device of `node`. True if that changed. */
   setPath(node: number, by: number, up: boolean): boolean;
@@ -50,10 +48,8 @@ export interface PowerWorld {
 
 /** Observes the fence devices on behalf of the invariants. */
 export interface PowerWitness {
-  /** Called when an agent starts a power-off command. */
-  fired(by: number, target: number): void;
-  /** The device of `target` is cutting the power at the request of an agent on `by`. */
-  landed(by: number, target: number): void;
+  /** Called when an agent starts a power-off command. The result is called right before the device cuts the power. */
+  fired(by: number, target: number): () => void;
   /** An agent has correctly read that the target is off. */
   readOff(target: number): void;
   /** From now on the target's device may read off although the host has power. */
@@ -93,6 +89,8 @@ interface AgentCall {
   readonly by: number;
   readonly action: string;
   readonly isQuery: boolean;
+  /** Called right before the command cuts the power. */
+  readonly landed: (() => void) | undefined;
 }
 
 export interface PowerParts {
@@ -137,17 +135,14 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
 
   /** Switches the power. The device does so even if the agent has exited, and may reply before it has finished. */
   function switchPower(
-    run: Run,
-    target: Powered,
-    action: string,
-    by: number,
+    { run, target, action, landed }: AgentCall,
     took = dice.between(0, LONGEST_SWITCH_MS),
   ): void {
     switching.add(target.id);
     timeline.after(took, () => {
       switching.delete(target.id);
       if (action !== 'on' && target.powered) {
-        witness.landed(by, target.id);
+        landed?.();
         target.powerOff('shot');
       }
       if (action !== 'off' && (target.mains || mode(target.id) !== 'shares-power')) target.powerOn();
@@ -164,8 +159,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     return mode(node) === 'slow' ? dice.between(SLOW_MS, VERY_SLOW_MS) : 0;
   }
 
-  function act(run: Run, target: Powered, action: string, by: number): void {
-    const isQuery = action === 'status' || action === 'monitor';
+  function act(call: AgentCall): void {
+    const { run, target, action, by } = call;
     const restart = restarts.get(target.id);
     const isRestarting = restart !== undefined && timeline.now < restart.backAt;
     if (isRestarting || isSilent(by, target)) {
@@ -179,7 +174,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     }
     if (action === 'off' && !MUTE.includes(mode(target.id)))
       commandedAt.set(`${by}>${target.id}`, timeline.now);
-    BEHAVIORS[mode(target.id)]({ run, target, by, action, isQuery });
+    BEHAVIORS[mode(target.id)](call);
   }
 
   function lie({ run, target, by, isQuery }: AgentCall): void {
@@ -195,7 +190,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
 
   const honest = (call: AgentCall): void => {
     if (call.isQuery) answer(call.run, call.target);
-    else switchPower(call.run, call.target, call.action, call.by);
+    else switchPower(call);
   };
 
   const BEHAVIORS: Readonly<Record<DeviceMode, (call: AgentCall) => void>> = {
@@ -207,16 +202,14 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     'wrong-password': ({ run }) => run.exit(1, '', 'Unable to connect/login to fencing device\n'),
     lies: lie,
     restarts: lie,
-    late({ run, target, isQuery, action, by }) {
+    late(call) {
+      const { run, target, isQuery } = call;
       if (isQuery) return answer(run, target);
       const took = delays.get(target.id) ?? LATE_MS;
-      switchPower(run, target, action, by, took);
+      switchPower(call, took);
       if (took > LONGEST_SWITCH_MS) run.exit(0);
     },
-    'reads-on': ({ run, target, isQuery, action, by }) => {
-      if (isQuery) run.exit(0, 'Status: ON\n');
-      else switchPower(run, target, action, by);
-    },
+    'reads-on': (call) => (call.isQuery ? call.run.exit(0, 'Status: ON\n') : switchPower(call)),
     'does-nothing': ({ run, target, isQuery }) => (isQuery ? answer(run, target) : run.exit(0)),
   };
 
@@ -231,7 +224,6 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       return before !== next;
     },
     mode,
-    lateness: (node) => (mode(node) === 'late' ? (delays.get(node) ?? LATE_MS) : 0),
     setPath(node, by, up) {
       const path = `${by}>${node}`;
       const was = !blocked.has(path);
@@ -264,10 +256,13 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       if (action === 'metadata') return run.exit(0, METADATA);
       const target = hosts().find(({ name }) => name === given.get('nodename'));
       if (target === undefined) return run.exit(1, '', 'no such plug\n');
-      if (action !== 'status' && action !== 'monitor') commands.push(`${action} ${target.name}`);
-      if (action === 'off' || action === 'reboot') witness.fired(by, target.id);
+      const isQuery = action === 'status' || action === 'monitor';
+      if (!isQuery) commands.push(`${action} ${target.name}`);
+      const landed = action === 'off' || action === 'reboot' ? witness.fired(by, target.id) : undefined;
       const more = slowness(target.id);
-      run.after(dice.between(FASTEST_MS, SLOWEST_MS) + more, () => act(run, target, action, by));
+      run.after(dice.between(FASTEST_MS, SLOWEST_MS) + more, () =>
+        act({ run, target, by, action, isQuery, landed }),
+      );
     },
   };
 }

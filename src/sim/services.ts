@@ -22,6 +22,8 @@ export interface ServiceWorld {
   /** Sets the behavior of the service's operations on that node, optionally for one resource only. */
   behave(service: string, node: number, how: Manners, resource?: string): void;
   manners(service: string, node: number): Manners;
+  /** Whether a monitor or stop has found a withdrawn resource on the node since it booted. */
+  needsReset(node: number): boolean;
   /** Crashes a running service, or only that resource. */
   crash(service: string, node: number, resource?: string): void;
   /** Migrates a guest without Picket. Returns false if it is already migrating or the target has a copy. */
@@ -46,6 +48,14 @@ export interface ServiceWorld {
 /** Observes the real state changes of services. */
 export interface ServiceWitness {
   startBegins(service: string, node: number): void;
+  /** An agent begins to stop a service whose resources are all active. */
+  stopBegins(service: string, node: number): void;
+  /** An operation has failed, or the service was started or moved without Picket. */
+  failed(service: string, node: number): void;
+  /** A monitor has found a resource running. */
+  seenRunning(service: string, node: number): void;
+  /** A monitor hangs until its caller gives up. */
+  monitorHangs(service: string, node: number): void;
   /** A stop has ended the service's last resource on that node. */
   stoppedThere(service: string, node: number): void;
   /** The service's first resource on the node has started, or its last one has stopped. */
@@ -93,6 +103,7 @@ export function createServiceWorld(
 ): ServiceWorld {
   const manners = new Map<string, Manners>();
   const starting = new Map<string, number>();
+  const withdrawn = new Set<number>();
   const starts: string[] = [];
   const stops: string[] = [];
   /** Resources of each service, including those of later configurations. */
@@ -141,6 +152,7 @@ export function createServiceWorld(
     starting.set(key, (starting.get(key) ?? 0) + 1);
     const over = (): void => void starting.set(key, (starting.get(key) ?? 1) - 1);
     run.onKill(over);
+    run.onKill(() => witness.failed(service, node));
     if (manner === 'hang') return;
     run.after(dice.between(20, 300) + (manner === 'slow' ? SLOW_MS : 0), () => {
       const error = guests.hasCopy(service, node)
@@ -150,6 +162,7 @@ export function createServiceWorld(
           : READ_ONLY;
       if (error !== undefined) {
         over();
+        witness.failed(service, node);
         run.exit(1, '', error);
         return;
       }
@@ -157,6 +170,7 @@ export function createServiceWorld(
       if (manner !== 'fail' || dice.chance(0.5)) setActive(service, node, true, resource);
       run.after(dice.between(0, 50), () => {
         over();
+        if (manner === 'fail') witness.failed(service, node);
         run.exit(manner === 'fail' ? 1 : 0, '', manner === 'fail' ? 'simulated start failure' : '');
       });
     });
@@ -165,7 +179,11 @@ export function createServiceWorld(
   function stop(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).stop ?? 'ok';
     stops.push(`${service}@${node}`);
+    const resources = [resource, ...(ids.get(service) ?? [])];
+    if (resources.every((name) => invariants.isActive(service, node, name)))
+      witness.stopBegins(service, node);
     const failed = (): void => {
+      witness.failed(service, node);
       invariants.stopFailed(service, node);
       witness.stopFailed();
     };
@@ -176,6 +194,7 @@ export function createServiceWorld(
     run.after(dice.between(20, 200) + (manner === 'slow' ? SLOW_MS : 0), () => {
       if (isWithdrawn(service, node, resource)) {
         failed();
+        withdrawn.add(node);
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
@@ -222,8 +241,12 @@ export function createServiceWorld(
 
   function monitor(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
-    if (manner === 'hang') return;
+    if (manner === 'hang') {
+      witness.monitorHangs(service, node);
+      return;
+    }
     if (manner === 'fail') {
+      witness.failed(service, node);
       run.exit(FAILED, '', 'simulated monitor failure');
       return;
     }
@@ -237,10 +260,14 @@ export function createServiceWorld(
         return;
       }
       if (isWithdrawn(service, node, resource)) {
+        witness.failed(service, node);
+        withdrawn.add(node);
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
       const here = invariants.isActive(service, node, resource);
+      if (here) witness.seenRunning(service, node);
+      else witness.failed(service, node);
       if (!here && !starting.get(`${service}@${node}/${resource}`))
         invariants.proven(service, node, resource);
       run.exit(here ? 0 : NOT_RUNNING, !here && guests.hasLeft(service, node) ? HAS_LEFT : '');
@@ -251,6 +278,7 @@ export function createServiceWorld(
     behave: (service, node, how, resource) =>
       void manners.set(`${service}@${node}${resource === undefined ? '' : `/${resource}`}`, how),
     manners: (service, node) => of(service, node),
+    needsReset: (node) => withdrawn.has(node),
     crash(service, node, resource) {
       if (resource === undefined) allGone(service, node);
       else setActive(service, node, false, resource);
@@ -265,6 +293,7 @@ export function createServiceWorld(
         invariants.proven(service, node, resource);
       }
       witness.migratedManually(service, to);
+      witness.failed(service, to);
       return true;
     },
     startManually(service, node, only) {
@@ -272,6 +301,7 @@ export function createServiceWorld(
       for (const resource of only === undefined ? (known.get(service) ?? []) : [only])
         invariants.startedManually(service, node, resource);
       witness.activeChanged(service, node, true);
+      witness.failed(service, node);
       return true;
     },
     cleanUp(service, node) {
@@ -309,6 +339,7 @@ export function createServiceWorld(
     },
     powerLost(node) {
       guests.powerLost(node);
+      withdrawn.delete(node);
       for (const service of known.keys()) allGone(service, node);
       for (const key of starting.keys()) if (key.includes(`@${node}/`)) starting.delete(key);
       for (const [key, how] of manners)

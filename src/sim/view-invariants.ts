@@ -23,6 +23,8 @@ export interface ViewInvariants {
   comesTo(service: string, node: number): void;
   /** Returns the reason if the node may not fence the target (L2). */
   weakness(node: number, target: number): string | undefined;
+  /** Whether the node has an active view with quorum. The witness's vote is ignored unless `withWitness` is set. */
+  hasQuorum(node: number, withWitness: boolean): boolean;
   /** How often any node has activated a view that differs from its previous one. */
   readonly changes: number;
 }
@@ -93,14 +95,14 @@ export function createViewInvariants({
       report('S4', `node ${node} is not a member of its active view ${key}`);
   }
 
-  function quorate(view: View): boolean {
+  function quorate(view: View, withWitness = true): boolean {
     const { nodes, quorum } = config();
     const ids = new Set(view.members.map(({ id }) => id));
     if (quorum.twoNode && nodes.length === 2) return ids.size > 0;
     const sum = (all: typeof nodes): number => all.reduce((total, { votes }) => total + votes, 0);
     const witness = quorum.witness?.votes ?? 0;
     const expected = Math.max(quorum.expectedVotes, sum(nodes) + witness);
-    const present = sum(nodes.filter(({ id }) => ids.has(id))) + (granted(view) ? witness : 0);
+    const present = sum(nodes.filter(({ id }) => ids.has(id))) + (withWitness && granted(view) ? witness : 0);
     return present * 2 > expected;
   }
 
@@ -212,6 +214,10 @@ export function createViewInvariants({
       if (view.members.some(({ id }) => id === target)) return 'the target is in its view';
       if (!quorate(view)) return `its view ${showEpoch(view.epoch)} has no quorum`;
       return notStored(view, () => undefined);
+    },
+    hasQuorum(node, withWitness) {
+      const view = hosts.find(({ id }) => id === node)?.daemon?.activeView;
+      return view !== undefined && quorate(view, withWitness);
     },
     get changes() {
       return changes;

@@ -16,6 +16,7 @@ import { createReach, type Reach } from './reach.ts';
 
 export interface SimWitness {
   readonly setUp: Reach['setUp'];
+  readonly isReachable: Reach['includes'];
   /** Restarts the witness. Its stored vote is kept, and the lease restarts. */
   restart(): void;
   /** Whether the view holds the witness's vote, or held it so recently that the grant is still valid. */
@@ -59,6 +60,7 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
 
   return {
     setUp: reach.setUp,
+    isReachable: reach.includes,
     restart() {
       server = start();
     },

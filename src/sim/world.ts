@@ -12,6 +12,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { apply } from './apply-action.ts';
 import { createTimeline } from './clock.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
+import { createContact } from './contact.ts';
 import { createCounter } from './counts.ts';
 import type { Wires } from './datagrams.ts';
 import { createDirectiveInvariants } from './directive-invariants.ts';
@@ -37,9 +38,11 @@ import { createPowerWorld, FENCE_PROGRAM } from './power.ts';
 import type { Program } from './processes.ts';
 import { createDice } from './random.ts';
 import { createRelationInvariants } from './relation-invariants.ts';
+import { createRequests } from './requests.ts';
 import { createSharedSealers } from './sealers.ts';
 import { createServiceWorld, SERVICE_PROGRAM } from './services.ts';
 import type { SessionWorld } from './sessions.ts';
+import { createStopInvariants } from './stop-invariants.ts';
 import { createViewInvariants } from './view-invariants.ts';
 import { createSimWitness } from './witness.ts';
 import type { Fault, World, WorldEvent } from './world-type.ts';
@@ -52,6 +55,8 @@ const DRBD_SALT = 0xd4bd;
 const LOCKS_SALT = 0x10c5;
 /** The interval for checking that nodes without a daemon are no longer considered up. */
 const PEERS_EVERY_MS = 1_000;
+/** The interval for sampling the faults that justify a fence or a stop. */
+const SAMPLE_EVERY_MS = 100;
 
 /** Additional programs of a node's host, by name. */
 export type MorePrograms = (node: number) => ReadonlyMap<string, Program>;
@@ -68,6 +73,8 @@ export interface WorldOptions {
   readonly heard?: (node: number, event: ClusterEvent, scope: EventScope) => void;
   /** Set to false to skip the safety checks, which assume the short timeouts of the simulator's own agents. */
   readonly judged?: boolean;
+  /** Rules whose violation does not end the run. */
+  readonly ignored?: readonly string[];
 }
 
 export function createWorld(seed: number, plan: ClusterPlan, more?: MorePrograms): World {
@@ -79,7 +86,7 @@ export function createWorldFrom(
   config: ClusterConfig,
   seed: number,
   more?: MorePrograms,
-  { agents, bootTime, activeChanged, heard, judged = true }: WorldOptions = {},
+  { agents, bootTime, activeChanged, heard, judged = true, ignored }: WorldOptions = {},
 ): World {
   const timeline = createTimeline();
   const dice = createDice(seed);
@@ -90,8 +97,9 @@ export function createWorldFrom(
   const count = (kind: Fault): void => void faults.set(kind, (faults.get(kind) ?? 0) + 1);
   const counter = createCounter();
   const log = createWorldLog(now, counter.logged);
-  const invariants = createInvariants(now);
+  const invariants = createInvariants(now, ignored);
   const network = createNetwork(timeline, dice.fork(), config.nodes);
+  const contact = createContact({ config, hosts: () => hosts, network, now });
   const keys = createKeyFiles(config.name);
   const sealers = createSharedSealers();
   const host = (id: number): SimHost => {
@@ -116,7 +124,16 @@ export function createWorldFrom(
     {
       startBegins(service, node) {
         if (!locks.isContinuingStart(service, node)) checkStart(service, node);
+        if (!invariants.where(service).includes(node)) stops.began(service, node);
         counter.started();
+      },
+      stopBegins: (service, node) => stops.stopBegins(service, node),
+      failed: (service, node) => stops.failed(service, node),
+      seenRunning: (service, node) => stops.seenRunning(service, node),
+      monitorHangs(service, node) {
+        stops.timedOut(service, node);
+        // A daemon joins only after it has probed its services.
+        if (host(node).daemon?.activeView === undefined) contact.impaired(node);
       },
       stoppedThere: (service, node) => relations.stoppedThere(service, node),
       activeChanged(service, node, is) {
@@ -141,6 +158,7 @@ export function createWorldFrom(
         witness: {
           switched(service, from, to) {
             counter.migrated();
+            stops.began(service, to);
             views.comesTo(service, to);
             recordEvent(
               'world',
@@ -157,20 +175,25 @@ export function createWorldFrom(
     dice: dice.fork(),
     hosts: () => hosts,
     witness: {
-      fired: (by, target) => fencing.fired(by, target),
-      landed(by, target) {
-        fencing.landed(by, target);
-        counter.fenced();
-        recordEvent(
-          'world',
-          `the fence device powers off ${host(target).name}, requested by ${host(by).name}`,
-        );
+      fired(by, target) {
+        const landed = fencing.fired(by, target);
+        return () => {
+          counter.fenced(landed());
+          recordEvent(
+            'world',
+            `the fence device powers off ${host(target).name}, requested by ${host(by).name}`,
+          );
+        };
       },
       readOff: (target) => invariants.nodeProven(target),
       lies: falseReadings.watch,
       readFalseOff: falseReadings.read,
     },
   });
+  const replicates = (): boolean =>
+    network.passes(1, 2, 0) &&
+    network.passes(2, 1, 0) &&
+    hosts.every(({ id, answers }) => !hasDrbd(id) || answers);
   const drbd = createDrbdWorld(
     {
       timeline,
@@ -179,10 +202,7 @@ export function createWorldFrom(
       handshakeMs: seed % 4 === 0 ? 300 : 0,
       hosts: () => hosts,
       report: invariants.report,
-      reaches: () =>
-        network.passes(1, 2, 0) &&
-        network.passes(2, 1, 0) &&
-        hosts.every(({ id, answers }) => !hasDrbd(id) || answers),
+      reaches: replicates,
       isActive: (service, node) => invariants.where(service).includes(node),
       excused: () => invariants.excused.size > 0,
     },
@@ -199,6 +219,7 @@ export function createWorldFrom(
   const wires: Wires = {
     network,
     sockets: new Map(),
+    sent: contact.sent,
     record(node, packet) {
       intruders.record(node, packet);
       falseReadings.sent(node, packet.place);
@@ -269,9 +290,15 @@ export function createWorldFrom(
       fact(text) {
         recordEvent('world', text);
       },
-      began: () => void lives.set(self.id, (lives.get(self.id) ?? 0) + 1),
+      began() {
+        lives.set(self.id, (lives.get(self.id) ?? 0) + 1);
+        fencing.began(self.id);
+      },
+      made: (daemon) => requests.watch(host(self.id), daemon),
+      configured: (version) => stops.configured(version),
       powerLost() {
         counter.lost(self.id);
+        contact.powerLost(self.id);
         services.powerLost(self.id);
         drbd.powerLost(self.id);
         locks.powerLost(self.id);
@@ -280,7 +307,10 @@ export function createWorldFrom(
         // The fence method `self` relies on elapsed time, so the check uses the real power loss as proof.
         if (self.fence.some((method) => method.self === true)) invariants.nodeProven(self.id);
       },
-      bitten: () => counter.bitten(),
+      bitten() {
+        stops.watchdogExpired(self.id);
+        counter.bitten();
+      },
       rebooting() {
         for (const { id } of config.services)
           if (invariants.where(id).includes(self.id))
@@ -300,14 +330,34 @@ export function createWorldFrom(
   );
   const { report } = invariants;
   const views = createViewInvariants({ config: () => config, hosts, now, report, granted: witness.granted });
+  const requests = createRequests({
+    hosts: () => hosts,
+    now,
+    left: (node) => fencing.left(node),
+  });
+  const storageFaults = new Map<number, Millis>();
   const fencing = createFencingInvariants({
-    config: () => config,
+    config,
     host,
-    mode: (node) => power.mode(node),
-    lateness: (node) => power.lateness(node),
+    contact,
+    isRequested: requests.isFenceRequested,
+    lastStorageFault: (node) => Math.max(storageFaults.get(node) ?? -Infinity, requests.lastHandlerCall()),
     now,
     report,
     weakness: (node, target) => views.weakness(node, target),
+  });
+  const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
+  const stops = createStopInvariants({
+    config,
+    hosts: () => hosts,
+    now,
+    invariants,
+    contact,
+    requests,
+    hasQuorum: (node) => views.hasQuorum(node, reachesWitness(node)),
+    needsReset: services.needsReset,
+    reachesWitness,
+    reachesPingTarget: pings.isReachable,
   });
   const directives = createDirectiveInvariants({ hosts, now, report });
   const frames = createFrameInvariants(host, report);
@@ -351,6 +401,16 @@ export function createWorldFrom(
     timeline.after(PEERS_EVERY_MS, checkPeers);
   }
   checkPeers();
+
+  function sample(): void {
+    for (const { id } of hosts) {
+      const isDisconnected = drbd.devices.length > 0 && hasDrbd(id) && !replicates();
+      if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
+    }
+    for (const part of [contact, requests, fencing, stops]) part.sample();
+    timeline.after(SAMPLE_EVERY_MS, sample);
+  }
+  if (judged) sample();
 
   const world: World = {
     get now() {
@@ -414,7 +474,6 @@ export function createWorldFrom(
     world,
     invariants,
     directives,
-    fencing,
     intruders,
     connections: sessions.connections,
     refusals: new Map(),

@@ -1,8 +1,8 @@
 /** The simulator detects a violation of each rule when the world or the disk of a daemon is tampered with. */
 import { describe, expect, test } from 'vitest';
 import type { View } from '#src/membership/types.ts';
-import type { DeviceMode } from '#src/sim/action.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import type { Action } from '#src/sim/action.ts';
+import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { createFencingInvariants } from '#src/sim/fencing-invariants.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import { createInvariants, Violation } from '#src/sim/invariants.ts';
@@ -13,7 +13,8 @@ import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster } from '#test/cluster/support/cluster.ts';
 import { entryOn, stepUntil, tamper } from './support.ts';
 
-const THREE = { nodes: 3, services: [{ name: 'a' }] };
+const TWO = { nodes: 2, services: [{ name: 'a' }] };
+const THREE = { ...TWO, nodes: 3 };
 
 async function violationOf(run: Promise<unknown>): Promise<Violation> {
   const error = await run.then(
@@ -35,6 +36,18 @@ function startManually(
     exit: () => {},
     onKill: () => {},
   };
+}
+
+/** Runs the fence agent on node `by` without its daemon. */
+function powerOff(world: World, by: number, target: number): void {
+  world.power.program(by)(startManually([], `nodename=node${target}\naction=off\n`));
+}
+
+/** Returns a cluster whose startup is too long ago to justify anything. */
+async function settledCluster(plan: ClusterPlan): Promise<World> {
+  const world = await runningCluster(plan);
+  await world.run(20_000);
+  return world;
 }
 
 /** Returns a cluster with the service on node 1 and with node 3 isolated. */
@@ -263,71 +276,126 @@ describe('L1', () => {
 describe('L2', () => {
   test('is violated if an isolated node fences another node', async () => {
     const world = await isolatedThird();
-    world.power.program(3)(startManually([], 'nodename=node1\naction=off\n'));
+    powerOff(world, 3, 1);
     const { rule, detail } = await violationOf(world.run(10));
     expect(rule).toBe('L2');
     expect(detail).toMatch(/node 3 is fencing node 1 although its view .* has no quorum/);
   });
 
+  test('is violated if one of two nodes fences its healthy peer', async () => {
+    const world = await settledCluster(TWO);
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).detail).toMatch(/node 2 .* healthy and in contact/);
+  });
+
+  test('is violated by a fence after a silence that is shorter than the deadtime', async () => {
+    const world = await settledCluster(TWO);
+    world.apply({ kind: 'isolate', node: 2 });
+    await world.run(3_000);
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).rule).toBe('L2');
+  });
+
+  test('is violated if a node that left cleanly is fenced', async () => {
+    const world = await settledCluster(TWO);
+    await asked(world, world.host(2).leave());
+    world.apply({ kind: 'restart-daemon', node: 1 });
+    await world.run(30_000);
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).detail).toMatch(/node 1 saw it leave cleanly/);
+  });
+
+  test("exempts an operator's fence, but no later fence", async () => {
+    const world = await settledCluster(TWO);
+    await asked(world, world.host(1).daemon?.fence({ node: 'node2', action: 'reboot' }));
+    await world.run(60_000);
+    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 0 });
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).rule).toBe('L2');
+  });
+
+  test("does not exempt the target of an operator's fence that was refused", async () => {
+    const world = await settledCluster({ ...TWO, unfenced: [2] });
+    const refused = await asked(world, world.host(1).daemon?.fence({ node: 'node2', action: 'reboot' }));
+    expect(refused.code).toBe('INVAL');
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).rule).toBe('L2');
+  });
+
+  test('judges the fence that ends a partition', async () => {
+    const world = await settledCluster(TWO);
+    world.apply({ kind: 'isolate', node: 2 });
+    await world.run(30_000);
+    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 1 });
+  });
+
   test.each([
-    ['is violated if two nodes power each other off', 'ok', 0],
-    ['is violated if they do so through devices with a typical delay', 'late', 4_000],
-  ] as const)('%s', (_, mode, lateness) => {
-    expect(bothSwitchedOff(mode, lateness)).toThrow('L2 violated');
+    [2, 300],
+    [2, 4_400],
+    [3, 300],
+  ])('is violated if two of %i nodes power each other off within %i ms', (nodes, took) => {
+    expect(bothSwitchedOff(nodes, took)).toThrow('L2 violated');
   });
 
-  test('exempts nodes whose devices have a longer delay', () => {
-    expect(bothSwitchedOff('late', 9_000)).not.toThrow();
+  test('exempts nodes whose commands take longer than a turn allows', () => {
+    expect(bothSwitchedOff(2, 9_000)).not.toThrow();
   });
 
-  test('is violated if two of three nodes power each other off', () => {
-    expect(bothSwitchedOff('ok', 0, { nodes: 3 })).toThrow('L2 violated');
-  });
-
-  test.each([1, 2])("exempts an operator's fence of node %i, but no later fence", (node) => {
-    expect(bothSwitchedOff('ok', 0, { requested: node })).not.toThrow();
-    expect(bothSwitchedOff('ok', 0, { requested: node, earlier: true })).toThrow('L2 violated');
-  });
-
-  /** `requested` is the target of an operator's fence. With `earlier`, that fence has already been completed. */
-  function bothSwitchedOff(
-    mode: DeviceMode,
-    lateness: number,
-    { nodes = 2, requested = 0, earlier = false } = {},
-  ): () => void {
-    const invariants = createInvariants(() => 100_000);
-    const made = [1, 2].map((id) => ({
-      id,
-      name: `node${id}`,
-      powered: true,
-      losses: 0,
-      lastStill: -Infinity,
-      lastSlow: -Infinity,
-    }));
+  /** Nodes 1 and 2 have lost contact and send their commands simultaneously. */
+  function bothSwitchedOff(nodes: number, took: number): () => void {
+    let now = 100_000;
+    const invariants = createInvariants(() => now);
+    const made = [1, 2].map((id) => ({ id, powered: true, losses: 0 }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
-    const config = clusterConfig({ nodes, services: [] });
     const fencing = createFencingInvariants({
-      config: () => config,
+      config: clusterConfig({ nodes, services: [] }),
       host,
-      mode: () => mode,
-      lateness: () => lateness,
-      now: () => 100_000,
+      contact: { lastSilent: () => now, lastImpaired: () => -Infinity, lastBlank: () => -Infinity },
+      isRequested: () => false,
+      lastStorageFault: () => -Infinity,
+      now: () => now,
       report: invariants.report,
       weakness: () => undefined,
     });
-    if (requested > 0) fencing.asked(requested);
-    if (earlier) Object.assign(host(requested), { losses: 1 });
-    fencing.fired(1, 2);
-    fencing.fired(2, 1);
-    for (const [by, target] of [
-      [1, 2],
-      [2, 1],
-    ] as const) {
-      fencing.landed(by, target);
-      Object.assign(host(target), { powered: false, losses: host(target).losses + 1 });
+    const commands = [1, 2].map((target) => ({ target, landed: fencing.fired(3 - target, target) }));
+    now += took;
+    for (const { target, landed } of commands) {
+      landed();
+      Object.assign(host(target), { powered: false, losses: 1 });
     }
     return invariants.check;
   }
+});
+
+describe('L3', () => {
+  const SERVICE = 'service:a';
+
+  /** Runs the agent's stop on the owner, and returns the rule that is violated. */
+  async function ruleAfterStop(world: World): Promise<string> {
+    const [owner = 0] = world.where(SERVICE);
+    world.services.program(owner)(startManually(['stop', SERVICE]));
+    return (await violationOf(world.run(10))).rule;
+  }
+
+  test('is violated if a healthy service is stopped', async () => {
+    expect(await ruleAfterStop(await runningCluster(THREE))).toBe('L3');
+  });
+
+  test.each<[string, (owner: number) => Action]>([
+    ['a crash from which it has recovered', () => ({ kind: 'crash', service: SERVICE })],
+    ['a completed relocation', (node) => ({ kind: 'operator', node, verb: 'relocate', service: SERVICE })],
+    ['a restart of the daemon', (node) => ({ kind: 'restart-daemon', node })],
+    ['the loss of another node', (node) => ({ kind: 'power-off', node: (node % 3) + 1 })],
+    [
+      'a monitor that hangs',
+      (node) => ({ kind: 'behave', service: SERVICE, node, operation: 'monitor', manner: 'hang' }),
+    ],
+  ])('does not accept %s as a reason', async (_, action) => {
+    const world = await settledCluster(THREE);
+    world.apply(action(world.where(SERVICE)[0] ?? 0));
+    await world.run(30_000);
+    expect(await ruleAfterStop(world)).toBe('L3');
+  });
 });
 
 test('a device that falsely reports off exempts its node only until the node is really off', () => {

@@ -17,6 +17,7 @@ interface Summary {
   readonly faults: Readonly<Record<string, number>>;
   readonly failovers: number;
   readonly startsRefused: number;
+  readonly judgedShare: number;
 }
 
 interface Ended {
@@ -50,6 +51,7 @@ describe('random scenarios', () => {
     expect(summary).toMatchObject({ seeds: Number(SEEDS), violations: 0 });
     expect(summary.failovers).toBeGreaterThan(summary.seeds);
     expect(summary.startsRefused).toBeGreaterThan(0);
+    expect(summary.judgedShare).toBeGreaterThan(0.6);
     // This includes the kinds of faults that rarely have an effect.
     expect(Object.keys(summary.faults).length).toBeGreaterThanOrEqual(28);
     // S7 needs stops that really fail, which happens in about every second scenario.

@@ -3,6 +3,7 @@ import { ADVICE } from './advice.ts';
 import { AGREEMENT } from './agreement.ts';
 import { DISKS } from './disks.ts';
 import { FENCING } from './fencing.ts';
+import { HARM } from './harm.ts';
 import { HEARING } from './hearing.ts';
 import { LOCKS } from './locks.ts';
 import { MIGRATIONS } from './migrations.ts';
@@ -28,6 +29,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...ADVICE,
   ...WAITING,
   ...WATCHDOGS,
+  ...HARM,
 ];
 
 /** Throws if no sabotage has this name. */

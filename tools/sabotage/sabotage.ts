@@ -4,7 +4,7 @@
  */
 
 /** The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services. */
-export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'order';
+export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order';
 
 export interface Patch {
   /** Path relative to src. */

@@ -15,6 +15,8 @@ const sabotage = findSabotage(process.env['PICKET_SABOTAGE'] ?? '');
 const known = Number(process.env['PICKET_SEED'] ?? 0);
 const began = performance.now();
 const others: Record<string, number> = {};
+/** A needless fence or stop would end a run before the expected violation can occur. */
+const ignored = (['L2', 'L3'] as const).filter((rule) => !sabotage.rules.includes(rule));
 let simulations = 0;
 
 function trial(broken: Broken | undefined, where: string, seed?: number): Trial {
@@ -37,7 +39,7 @@ async function tryScenario(name: string): Promise<Broken | undefined> {
   const file = `${name}.scenario`;
   const read = (path: string): string => readFileSync(new URL(path, SCENARIOS), 'utf8');
   const scenario = parseScenario(read(file), file, (cluster) => read(`clusters/${cluster}`));
-  const { violation, refuted } = await runScenario(scenario);
+  const { violation, refuted } = await runScenario(scenario, { ignored });
   simulations++;
   const [claim] = refuted;
   const [rule] = sabotage.rules;
@@ -47,7 +49,7 @@ async function tryScenario(name: string): Promise<Broken | undefined> {
 
 async function trySeed(seed: number): Promise<Broken | undefined> {
   const options = sabotage.nodes === undefined ? {} : { nodes: sabotage.nodes };
-  const { violation } = await runSimulation(randomSimulation(seed, options));
+  const { violation } = await runSimulation(randomSimulation(seed, options), { ignored });
   simulations++;
   return expected(violation);
 }

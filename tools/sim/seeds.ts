@@ -60,6 +60,8 @@ interface Totals {
   failovers: number;
   migrations: number;
   startsRefused: number;
+  fences: number;
+  fencesJudged: number;
   readonly faults: Map<string, number>;
   readonly broken: SeedResult[];
 }
@@ -73,6 +75,8 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
     failovers: 0,
     migrations: 0,
     startsRefused: 0,
+    fences: 0,
+    fencesJudged: 0,
     faults: new Map(),
     broken: [],
   };
@@ -100,6 +104,8 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   const wallSeconds = (performance.now() - began) / 1000;
   totals.broken.sort((a, b) => a.seed - b.seed);
   for (const result of totals.broken.slice(0, SHOWN)) await show(result, options);
+  const percent = Math.round(100 * judgedShare(totals));
+  console.log(`L2 judged ${totals.fencesJudged} of ${totals.fences} fences (${percent}%).`);
   console.log(summary(totals, wallSeconds));
   return totals.broken.length === 0 ? 0 : 1;
 }
@@ -169,7 +175,7 @@ function hung(seed: number, what: string): SeedResult {
     violation: { rule: 'hang', at: 0, detail: what },
     log: [],
     faults: {},
-    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, bites: 0, freed: 0, migrations: 0 },
+    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, fencesJudged: 0, bites: 0, freed: 0, migrations: 0 },
     simulatedMs: 0,
   };
 }
@@ -180,6 +186,8 @@ function count(totals: Totals, { faults, counts, simulatedMs, ...result }: SeedR
   totals.failovers += counts.failovers;
   totals.migrations += counts.migrations;
   totals.startsRefused += counts.startsRefused;
+  totals.fences += counts.fences;
+  totals.fencesJudged += counts.fencesJudged;
   for (const [kind, number] of Object.entries(faults)) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + number);
   }
@@ -190,6 +198,11 @@ function progressLine({ seeds, simulatedMs, failovers, broken }: Totals, began: 
   const seconds = Math.round((performance.now() - began) / 1000);
   const hours = (simulatedMs / HOUR_MS).toFixed(1);
   return `${seconds} s: ${seeds} seeds, ${hours} simulated hours, ${failovers} failovers, ${broken.length} violations`;
+}
+
+/** The share of the fences to which no exemption from L2 applied. */
+function judgedShare({ fences, fencesJudged }: Totals): number {
+  return fences === 0 ? 1 : fencesJudged / fences;
 }
 
 function summary(totals: Totals, wallSeconds: number): string {
@@ -203,6 +216,9 @@ function summary(totals: Totals, wallSeconds: number): string {
     failovers: totals.failovers,
     migrations: totals.migrations,
     startsRefused: totals.startsRefused,
+    fences: totals.fences,
+    fencesJudged: totals.fencesJudged,
+    judgedShare: round(judgedShare(totals)),
   });
 }
 

@@ -14,7 +14,7 @@ import { namesOf } from './forms.ts';
 import type { Scenario, Step } from './text.ts';
 
 export interface Broken {
-  /** `S1` .. `L2`, or `error` for an unexpected exception. */
+  /** `S1` .. `L3`, or `error` for an unexpected exception. */
   readonly rule: string;
   /** Milliseconds since the start of the scenario. */
   readonly at: Millis;
@@ -37,9 +37,9 @@ export interface ScenarioOutcome extends Outcome {
 }
 
 /** Runs a scenario, repairs all faults and requires automatic recovery. Daemon errors are returned, not thrown. */
-export function runSimulation(simulation: Simulation): Promise<Outcome> {
+export function runSimulation(simulation: Simulation, options?: WorldOptions): Promise<Outcome> {
   const { config } = readSimulationConfig(simulation.xml, 'cluster.xml');
-  return execute(config, simulation, simulation.plan, 'repair');
+  return execute(config, simulation, simulation.plan, 'repair', options);
 }
 
 /** Runs a scenario with the checks and the ending of its file. */

@@ -1,0 +1,167 @@
+/**
+ * Records the requests that may take down a service or a node, for L2 and L3. They are recorded at the
+ * daemon's interface, so it does not matter whether a scenario, a test or the end of a run sends them.
+ */
+import type { CommandResult, FenceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import type { Node } from '#src/cluster/node.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { SimHost } from './host.ts';
+
+export interface Requests {
+  /** Intercepts the requests to a new daemon. */
+  watch(host: SimHost, daemon: Node): void;
+  /** Call this several times per second. */
+  sample(): void;
+  /** When a stop or move of the service was last requested. This is now while a request may still take effect. */
+  lastStop(service: string): Millis;
+  /** Like `lastStop`, for a standby, reboot or shutdown of the node. */
+  lastEvacuation(node: number): Millis;
+  /** Whether a fence of the node was requested since it last lost power, and was neither refused nor dropped. */
+  isFenceRequested(node: number): boolean;
+  /** When DRBD's fence-peer handler last waited for a daemon. */
+  lastHandlerCall(): Millis;
+}
+
+export interface RequestsDeps {
+  readonly hosts: () => readonly SimHost[];
+  readonly now: () => Millis;
+  /** Called when a node has completed its departure. */
+  readonly left: (node: number) => void;
+}
+
+interface Request {
+  /** A service as the command names it, `node ID`, `fence ID` or `drbd handler`. */
+  readonly subject: string;
+  /** Whether the request can no longer take effect, because it has been fulfilled or dropped. */
+  readonly isVoid: () => boolean;
+  /** Whether the command has returned, or its daemon has exited. */
+  readonly isOver: () => boolean;
+}
+
+const STOPS: readonly ServiceVerb[] = ['stop', 'disable'];
+/** These commands succeed only after the new start, which they must not exempt from L3. */
+const MOVES: readonly ServiceVerb[] = ['restart', 'relocate', 'migrate'];
+
+function membersOf({ daemon }: SimHost): readonly number[] {
+  return daemon?.activeView?.members.map(({ id }) => id) ?? [];
+}
+
+export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
+  const open = new Set<Request>();
+  /** The subjects of nodes that may be in standby. */
+  const standby = new Set<string>();
+  const last = new Map<string, Millis>();
+  const isWhole = (): boolean => hosts().every((host) => membersOf(host).length === hosts().length);
+  const isOpen = (subject: string): boolean =>
+    [...open].some((one) => one.subject === subject && !one.isVoid());
+  const lastOf = (subject: string): Millis => (isOpen(subject) ? now() : (last.get(subject) ?? -Infinity));
+
+  /** Returns a predicate that is true once the host has lost power. */
+  function powerCycle(host: SimHost): () => boolean {
+    const { losses } = host;
+    return () => host.losses > losses;
+  }
+
+  function watch(host: SimHost, daemon: Node): void {
+    const { service, restrict, fence, leave, leaveWhenPossible } = daemon;
+    const named = (name: string | undefined): SimHost => hosts().find((one) => one.name === name) ?? host;
+
+    /** Returns the daemon's own promise, so that recording does not change the order of events. */
+    function record<T>(
+      subject: string,
+      result: Promise<T>,
+      isVoid: (answer: T | undefined, isOver: boolean) => boolean,
+    ): Promise<T> {
+      let answer: { readonly value?: T } | undefined;
+      const isOver = (): boolean => answer !== undefined || host.daemon !== daemon;
+      open.add({ subject, isOver, isVoid: () => isVoid(answer?.value, isOver()) });
+      void result.then(
+        (value) => (answer = { value }),
+        () => (answer = {}),
+      );
+      return result;
+    }
+
+    /** A standby applies until all nodes have lifted it, because a service may restart before it can move. */
+    function evacuate(
+      target: SimHost,
+      result: Promise<CommandResult>,
+      isVoid: () => boolean,
+    ): Promise<CommandResult> {
+      const subject = `node ${target.id}`;
+      standby.add(subject);
+      return record(subject, result, isVoid);
+    }
+
+    function lift(subject: string, result: Promise<CommandResult>): Promise<CommandResult> {
+      const lifted = ({ code }: CommandResult): void => {
+        if (code === 'SUCCESS' && isWhole()) standby.delete(subject);
+      };
+      if (![...open].some((one) => one.subject === subject && !one.isOver()))
+        void result.then(lifted, () => {});
+      return result;
+    }
+
+    function depart<T>(result: Promise<T>): Promise<T> {
+      const done = (refusal: T): void => void (refusal === undefined && left(host.id));
+      void result.then(done, () => {});
+      return record(`node ${host.id}`, result, powerCycle(host));
+    }
+
+    function requestFence(command: FenceCommand): Promise<CommandResult> {
+      // A request with a reason comes from Picket itself.
+      if (command.why !== undefined) return fence(command);
+      const target = named(command.node);
+      const isDone = powerCycle(target);
+      return record(`fence ${target.id}`, fence(command), (answer, isOver) => {
+        const isRefused = answer?.code === 'INVAL' || answer?.code === 'QUORUM';
+        return isDone() || isRefused || (isOver && membersOf(host).includes(target.id));
+      });
+    }
+
+    const intercepted: Pick<Node, 'service' | 'restrict' | 'fence' | 'leave' | 'leaveWhenPossible'> = {
+      service(command) {
+        const result = service(command);
+        const isMove = MOVES.includes(command.verb);
+        if (!isMove && !STOPS.includes(command.verb)) return result;
+        return record(command.service, result, (answer) => isMove && answer?.code === 'SUCCESS');
+      },
+      restrict(command) {
+        const result = restrict(command);
+        const target = named(command.node);
+        if (command.verb === 'online') return lift(`node ${target.id}`, result);
+        if (command.verb === 'standby') return evacuate(target, result, () => false);
+        const isReboot = command.verb === 'reboot' && target.powered;
+        return isReboot ? evacuate(target, result, powerCycle(target)) : result;
+      },
+      fence: requestFence,
+      leave: () => depart(leave()),
+      leaveWhenPossible: (stays) => depart(leaveWhenPossible(stays)),
+    };
+    Object.assign(daemon, intercepted);
+    const { fencePeer } = daemon.drbd;
+    daemon.drbd.fencePeer = (call) => record('drbd handler', fencePeer(call), () => false);
+  }
+
+  return {
+    watch,
+    sample() {
+      for (const request of open) {
+        if (request.isVoid()) open.delete(request);
+        // An absent node may have stored the request, which then takes effect when that node rejoins.
+        else if (request.isOver() && !standby.has(request.subject) && isWhole()) {
+          open.delete(request);
+          last.set(request.subject, now());
+        }
+      }
+    },
+    lastStop(id) {
+      // A command may omit the kind of the service, and the node of an instance.
+      const names = [id, id.replace(/@.*/, '')].flatMap((name) => [name, name.replace(/^\w+:/, '')]);
+      return Math.max(...names.map(lastOf));
+    },
+    lastEvacuation: (node) => lastOf(`node ${node}`),
+    lastHandlerCall: () => lastOf('drbd handler'),
+    isFenceRequested: (node) => isOpen(`fence ${node}`),
+  };
+}

@@ -1,0 +1,211 @@
+/**
+ * Checks L3: a healthy service is stopped only for a reason that the simulated world has recorded. What a daemon claims
+ * is never sufficient. A reason applies only to the current run of the service, so an old one excuses no later stop.
+ */
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { ContactHistory } from './contact.ts';
+import type { SimHost } from './host.ts';
+import type { Invariants } from './invariants.ts';
+import type { Requests } from './requests.ts';
+
+export interface StopInvariants {
+  /** A start or a migration begins a new run of the service on that node. */
+  began(service: string, node: number): void;
+  /** An operation has failed, or the service was started or moved without Picket. */
+  failed(service: string, node: number): void;
+  /** A monitor has found a resource of the service running. */
+  seenRunning(service: string, node: number): void;
+  /**
+   * A monitor has not returned. That is a reason only if cluster.xml sets a limit, or if no monitor has confirmed the
+   * outcome of the start or migration.
+   */
+  timedOut(service: string, node: number): void;
+  /** A daemon has read another version of cluster.xml. */
+  configured(config: ClusterConfig): void;
+  /** Call this several times per second. */
+  sample(): void;
+  /** An agent begins to stop a service whose resources are all active. */
+  stopBegins(service: string, node: number): void;
+  /** The node's watchdog is about to reset it. */
+  watchdogExpired(node: number): void;
+}
+
+export interface StopInvariantsDeps {
+  readonly config: ClusterConfig;
+  readonly hosts: () => readonly SimHost[];
+  readonly now: () => Millis;
+  readonly invariants: Pick<Invariants, 'where' | 'report' | 'excused'>;
+  readonly contact: ContactHistory;
+  readonly requests: Pick<Requests, 'lastStop' | 'lastEvacuation'>;
+  /** Whether the node's active view has quorum. */
+  readonly hasQuorum: (node: number) => boolean;
+  /** Whether only a reset can recover the node's kernel. */
+  readonly needsReset: (node: number) => boolean;
+  readonly reachesWitness: (node: number) => boolean;
+  readonly reachesPingTarget: (node: number) => boolean;
+}
+
+/** A start that was already decided may begin this long after the reason to stop it arose. */
+const IN_FLIGHT_MS = 10_000;
+/** How long a stop that has been decided may wait for a slow agent. */
+const STOP_MS = 20_000;
+/** How many deadtimes a node may need to regain quorum after a fault. */
+const DEADTIMES_TO_RECOVER = 3;
+
+export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
+  const { config, hosts, now, contact, requests } = deps;
+  const { where, report } = deps.invariants;
+  const { deadtime, keepalive } = config.heartbeat;
+  const versions = [config];
+  /** When each fact was last true. */
+  const facts = new Map<string, Millis>();
+  const record = (fact: string): void => void facts.set(fact, now());
+  const last = (fact: string): Millis => facts.get(fact) ?? -Infinity;
+
+  /** Whether a fault that is more recent than `since` can have cost the node its quorum. */
+  function wasCutOff(node: number, since: Millis): boolean {
+    if (Math.max(last(`absent ${node}`), contact.lastImpaired(node, node), contact.lastBlank(node)) >= since)
+      return true;
+    const isApart = (id: number): boolean =>
+      id !== node && Math.max(contact.lastSilent(node, id), contact.lastImpaired(node, id)) >= since;
+    // The majority may follow a live peer that this node cannot reach.
+    if (hosts().some(({ id, lastLife }) => isApart(id) && lastLife >= since)) return true;
+    // One of two nodes keeps its quorum, even across a quick restart of its daemon.
+    if (config.quorum.twoNode) return false;
+    const sum = (nodes: ClusterConfig['nodes']): number => nodes.reduce((all, { votes }) => all + votes, 0);
+    const witness = config.quorum.witness?.votes ?? 0;
+    const present = sum(config.nodes.filter(({ id }) => !isApart(id)));
+    const expected = Math.max(config.quorum.expectedVotes, sum(config.nodes) + witness);
+    return 2 * (present + (last(`no witness ${node}`) >= since ? 0 : witness)) <= expected;
+  }
+
+  function mustStopWithoutQuorum(node: number): boolean {
+    const { noQuorumPolicy, noQuorumGrace } = config.quorum;
+    const lostAt = last(`quorum ${node}`);
+    // A daemon may consider its quorum lost a keepalive before the world does.
+    if (noQuorumPolicy === 'freeze' || now() - lostAt < noQuorumGrace - keepalive) return false;
+    return wasCutOff(node, lostAt - DEADTIMES_TO_RECOVER * deadtime);
+  }
+
+  function isReconfigured(id: string): boolean {
+    const definition = ({ services, domains, nodes, health, quorum }: ClusterConfig): string => {
+      const service = services.find((one) => one.id === id);
+      const related = services.filter((one) => service !== undefined && areRelated(service, one));
+      const domain = domains.find(({ name }) => name === service?.domain);
+      return JSON.stringify([service, related, domain, nodes.map((node) => node.id), health, quorum]);
+    };
+    return versions.some((version) => version !== config && definition(version) !== definition(config));
+  }
+
+  function failsBack({ domain: name, autoFailback }: ServiceConfig, node: number, since: Millis): boolean {
+    const domain = config.domains.find((one) => one.name === name);
+    if (domain === undefined || domain.nofailback || autoFailback === 'off') return false;
+    const priority = (id: number): number =>
+      domain.members.find((one) => one.node === id)?.priority ?? Infinity;
+    return hosts().some(({ id, lastLife }) => lastLife >= since && priority(id) < priority(node));
+  }
+
+  function isUnhealthy({ needs }: ServiceConfig, node: number, since: Millis): boolean {
+    // Only ping checks are part of the world. A test supplies the other kinds.
+    const checks = config.health.filter(({ name }) => needs.includes(name));
+    return checks.some(
+      ({ kind, interval }) => kind !== 'ping' || last(`no ping ${node}`) >= since - interval,
+    );
+  }
+
+  /** `seen` holds the services whose reasons are already being examined. */
+  function hasReason(id: string, node: number, after: Millis, seen: Set<string>): boolean {
+    const service = config.services.find((one) => one.id === id);
+    if (service === undefined || isReconfigured(id) || deps.needsReset(node)) return true;
+    seen.add(id);
+    const since = after - IN_FLIGHT_MS;
+    if (Math.max(requests.lastStop(id), requests.lastEvacuation(node)) >= since) return true;
+    if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS)) return true;
+    if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
+    if (failsBack(service, node, since) || isUnhealthy(service, node, since)) return true;
+    // An evacuation that fails for one service moves its dependencies back with it.
+    const mayMoveBack = config.nodes.some((from) => requests.lastEvacuation(from.id) >= since);
+    return config.services.some((other) => {
+      if (seen.has(other.id)) return false;
+      const isHere = where(other.id).includes(node);
+      if (conflicts(service, other)) return last(`active ${other.id} ${node}`) >= after;
+      if (!follows(service, other, node) && !(mayMoveBack && follows(other, service, node))) return false;
+      return !isHere || hasReason(other.id, node, after, seen);
+    });
+  }
+
+  return {
+    began: (service, node) => record(`began ${service} ${node}`),
+    failed: (service, node) => record(`failed ${service} ${node}`),
+    seenRunning: (service, node) => record(`seen ${service} ${node}`),
+    timedOut(id, node) {
+      const resources = config.services.flatMap((service) => (service.id === id ? startOrder(service) : []));
+      const hasLimit = resources.some(
+        ({ maxFailures, actions }) =>
+          maxFailures > 0 || actions.some(({ name, timeout }) => name === 'monitor' && timeout !== undefined),
+      );
+      if (hasLimit || last(`seen ${id} ${node}`) < last(`began ${id} ${node}`))
+        record(`failed ${id} ${node}`);
+    },
+    configured: (version) => void versions.push(version),
+    sample() {
+      for (const { id, lastLife } of hosts()) {
+        if (now() - lastLife > deadtime / 2) record(`absent ${id}`);
+        if (!deps.reachesPingTarget(id)) record(`no ping ${id}`);
+        if (!deps.reachesWitness(id)) record(`no witness ${id}`);
+        if (deps.hasQuorum(id)) record(`quorum ${id}`);
+        else if (mustStopWithoutQuorum(id)) record(`no quorum ${id}`);
+      }
+      for (const { id } of config.services) {
+        const nodes = where(id);
+        if (nodes.length > 1) record(`duplicate ${id}`);
+        for (const node of nodes) record(`active ${id} ${node}`);
+      }
+    },
+    stopBegins(service, node) {
+      // After a false "off", the cluster acts on a state that is not the real one.
+      if (deps.invariants.excused.size > 0) return;
+      // A stop that is interrupted may be repeated after its reason has ended.
+      if (hasReason(service, node, last(`began ${service} ${node}`), new Set()))
+        record(`failed ${service} ${node}`);
+      else
+        report(
+          'L3',
+          `${service} is being stopped on node ${node} although it is healthy and nothing requires that`,
+        );
+    },
+    watchdogExpired(node) {
+      const running = config.services.find(({ id }) => where(id).includes(node));
+      const host = hosts().find(({ id }) => id === node);
+      if (running === undefined || host === undefined) return;
+      const since =
+        Math.min(now() - (config.watchdog?.timeout ?? 0), last(`quorum ${node}`)) -
+        DEADTIMES_TO_RECOVER * deadtime;
+      if (host.daemon === undefined || host.lastStill >= since || wasCutOff(node, since)) return;
+      report(
+        'L3',
+        `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
+      );
+    },
+  };
+}
+
+/** Whether `service` must stop on the node when `other` does. */
+function follows(service: ServiceConfig, other: ServiceConfig, node: number): boolean {
+  if (service.keepTogether !== undefined && service.keepTogether === other.keepTogether) return true;
+  const isNeeded = service.depend.some((id) => id === other.id || id === other.instanceOf);
+  return service.dependMode === 'hard' && isNeeded && (other.only ?? node) === node;
+}
+
+/** Whether the two services may not share a node. */
+function conflicts(one: ServiceConfig, other: ServiceConfig): boolean {
+  if (one.keepApart !== undefined && one.keepApart === other.keepApart) return true;
+  const isInstance = one.instanceOf !== undefined || other.instanceOf !== undefined;
+  return !isInstance && (one.exclusive === 1 || other.exclusive === 1);
+}
+
+function areRelated(service: ServiceConfig, other: ServiceConfig): boolean {
+  return conflicts(service, other) || follows(service, other, other.only ?? 0);
+}
