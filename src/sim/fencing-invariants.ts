@@ -110,7 +110,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       if (!joined.has(node)) return;
       const hasProof = (id: number): boolean =>
         nodeRecord(toLedger(readLedger(host(id).disk)?.records ?? []), node).standing === 'left';
-      const holders = config.nodes.map(({ id }) => id).filter((id) => id !== node && hasProof(id));
+      // A departure can take long, and a node that has booted during that time no longer trusts its record.
+      const holders = [...joined].filter((id) => id !== node && host(id).hasDaemon && hasProof(id));
       if (hasProof(node)) proofs.set(node, { at: now(), holders: new Set(holders) });
     },
     began(node) {
