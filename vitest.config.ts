@@ -34,7 +34,7 @@ const EXHAUSTIVE = [
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(bmc|duel|methods)|guest-guard|guests-(migration|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
+  /(fencing-(duel|methods)|guest-guard|guests-(migration|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

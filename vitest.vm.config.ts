@@ -10,6 +10,7 @@ export default defineConfig({
     include: [
       'test/{lab,vm}/**/*.test.ts',
       'test/sim/sabotage-runs.test.ts',
+      'test/resources/rules/service-machine-walk.test.ts',
       ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
     ],
     env: { PICKET_THOROUGH: '1' },

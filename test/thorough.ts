@@ -15,23 +15,26 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guests-drbd-discarded',
   'membership-3',
   'membership-5',
+  'membership-restarts',
+  'fencing-bmc',
   'fencing-return',
   'guest-migration',
   'guests-behind',
+  'guests-reboot',
   'guests-source-dies',
+  'guests-target-dies',
   'guests-torn-migration',
   'at-3am-lost',
   'installation',
   'npm-package',
   'pressure',
+  'simulate',
 ];
 
 /** File name prefixes in test/integration. These tests need no virtual machines. */
 export const LONG_TESTS: readonly string[] = [
-  'fencing-bmc',
   'fencing-duel',
   'guests-migration',
-  'simulate',
   'fencing-false-off',
   'episodes/episodes',
   ...LAB_ONLY_TESTS,

@@ -1,6 +1,5 @@
 /** The BMC of a dead node has a fault. No service starts until the node is confirmed off, and status shows why. */
 import { expect, test } from 'vitest';
-import { thorough } from '#test/thorough.ts';
 import {
   failed,
   failures,
@@ -17,17 +16,14 @@ import {
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const fixture = freshHosts();
-/** A thorough run tests each fault with both agents, and a normal run with one of them. */
-const either = <T>(ipmilan: T, ipmi: T, first: 'ipmilan' | 'ipmi'): readonly T[] =>
-  thorough ? [ipmilan, ipmi] : [first === 'ipmi' ? ipmi : ipmilan];
 /** The node is dead, so there is no fence race. */
 const fenceDaemon = '<fence_daemon fence_delay="0" fence_loop_limit="0"/>';
 
 test.each([
-  ...either(IPMILAN, IPMI, 'ipmilan').map((driver) => {
+  ...[IPMILAN, IPMI].map((driver) => {
     return { ...driver, reach: 'silent' as const, how: 'the BMC does not respond' };
   }),
-  ...either(IPMILAN, IPMI, 'ipmi').map((driver) => {
+  ...[IPMILAN, IPMI].map((driver) => {
     return { ...driver, reach: 'refusing' as const, how: 'the BMC port is closed' };
   }),
 ])(
@@ -53,7 +49,7 @@ test.each([
   },
 );
 
-test.each(either(IPMILAN, IPMI, 'ipmilan'))(
+test.each([IPMILAN, IPMI])(
   'the BMC rejects the password, $agent: the error does not reveal it, and a corrected file fixes the fence',
   {
     timeout: 150_000,
@@ -85,7 +81,10 @@ test.each(either(IPMILAN, IPMI, 'ipmilan'))(
 );
 
 // The built-in agent does not wait for the power to go off, so Picket's own status readings must suffice.
-test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 8 }, 'ipmi'))(
+test.each([
+  { ...IPMILAN, seconds: 10 },
+  { ...IPMI, seconds: 8 },
+])(
   'the BMC acknowledges immediately but powers off after $seconds s, $agent: no service starts in between',
   {
     timeout: 150_000,
@@ -111,13 +110,10 @@ test.each(either({ ...IPMILAN, seconds: 10 }, { ...IPMI, seconds: 8 }, 'ipmi'))(
   },
 );
 
-test.each(
-  either(
-    { ...IPMILAN, tolerant: { power_timeout: '30', ipmitool_timeout: '15' } },
-    { ...IPMI, tolerant: {} },
-    'ipmilan',
-  ),
-)(
+test.each([
+  { ...IPMILAN, tolerant: { power_timeout: '30', ipmitool_timeout: '15' } },
+  { ...IPMI, tolerant: {} },
+])(
   'the BMC takes 10 s to acknowledge, $agent: the fence succeeds with a long enough timeout',
   {
     timeout: 150_000,
@@ -135,7 +131,7 @@ test.each(
   },
 );
 
-test.each(either(IPMILAN, IPMI, 'ipmi'))(
+test.each([IPMILAN, IPMI])(
   'the BMC acknowledges "off" but does nothing, $agent: the fence fails',
   {
     timeout: 150_000,

@@ -9,7 +9,6 @@ import { failuresOf } from '#src/sim/whatif/failures.ts';
 import { loadSimulatedConfig, whatIf } from '#src/sim/whatif/question.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { clusterFile } from '#test/lab/picket.ts';
-import { thorough } from '#test/thorough.ts';
 import { bootBoth, freshHosts, type Hosts } from './hosts.ts';
 
 interface Row {
@@ -17,7 +16,6 @@ interface Row {
   readonly events: readonly string[];
   /** Causes the same failure on the hosts. */
   readonly happen: (hosts: Hosts) => Promise<unknown>;
-  readonly quick?: true;
 }
 
 /** Kills what the service runs on n2. */
@@ -27,7 +25,7 @@ async function killWeb({ lab }: Hosts): Promise<void> {
 }
 
 const ROWS: readonly Row[] = [
-  { events: ['n2 crashes'], happen: ({ lab }) => lab.kill('n2'), quick: true },
+  { events: ['n2 crashes'], happen: ({ lab }) => lab.kill('n2') },
   { events: ['n1 crashes'], happen: ({ lab }) => lab.kill('n1') },
   {
     events: ['unplug n2'],
@@ -35,7 +33,6 @@ const ROWS: readonly Row[] = [
       await lab.setReach('n2', 'silent');
       await lab.powerOff('n2');
     },
-    quick: true,
   },
   {
     events: ['fence device power-n2 fails', 'n2 crashes at 60s'],
@@ -44,7 +41,7 @@ const ROWS: readonly Row[] = [
       await lab.kill('n2');
     },
   },
-  { events: ['cut link lan1 of n2'], happen: ({ lab }) => lab.cutLinks('n2', { only: 'lan1' }), quick: true },
+  { events: ['cut link lan1 of n2'], happen: ({ lab }) => lab.cutLinks('n2', { only: 'lan1' }) },
   { events: ['cut link lan0 of n1'], happen: ({ lab }) => lab.cutLinks('n1', { only: 'lan0' }) },
   {
     events: ['cut link lan1'],
@@ -72,7 +69,7 @@ const COMPARED = /^(node\.(fenced|joined)|service\.started|fence\.failed|link\.d
 
 const fixture = freshHosts();
 
-test.each(thorough ? ROWS : ROWS.filter(({ quick }) => quick))(
+test.each(ROWS)(
   'the real outcome matches the simulation: $events',
   { timeout: 180_000 },
   async ({ events, happen }) => {

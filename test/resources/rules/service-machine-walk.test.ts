@@ -9,6 +9,7 @@ import { step } from '#src/resources/rules/service-machine.ts';
 import { contradiction, mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { AfterStop, ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 import { entry, NOW, service } from '#test/resources/service-samples.ts';
+import { thorough } from '#test/thorough.ts';
 
 const STATES: readonly ServiceState[] = [
   'uninitialized',
@@ -261,32 +262,32 @@ function key({
 }
 
 describe('every reachable entry of a service on two nodes', () => {
-  it.each(['restart', 'relocate', 'disable', 'restart-disable'] as const)(
-    'is safe under recovery="%s": no second copy, no forgotten owner and no forbidden start',
-    (recovery) => {
-      const config = service({ recovery, maxRestarts: 1 });
-      const events = eventsOf([1, 2]);
-      const begin = (['uninitialized', 'stopped', 'disabled'] as const).map(
-        (state): World => ({ entry: entry(state), mayRun: new Set() }),
-      );
-      const seen = new Set(begin.map(key));
-      const reached = new Set<ServiceState>();
-      const queue = [...begin];
-      for (let world = queue.pop(); world !== undefined; world = queue.pop()) {
-        reached.add(world.entry.state);
-        for (const event of events) {
-          const next = checkedStep(world, event, config);
-          const id = key(next);
-          if (!seen.has(id)) {
-            seen.add(id);
-            queue.push(next);
-          }
+  // Each policy takes up to a minute.
+  it.each(
+    thorough ? (['restart', 'relocate', 'disable', 'restart-disable'] as const) : (['restart'] as const),
+  )('is safe under recovery="%s": no second copy, no forgotten owner and no forbidden start', (recovery) => {
+    const config = service({ recovery, maxRestarts: 1 });
+    const events = eventsOf([1, 2]);
+    const begin = (['uninitialized', 'stopped', 'disabled'] as const).map(
+      (state): World => ({ entry: entry(state), mayRun: new Set() }),
+    );
+    const seen = new Set(begin.map(key));
+    const reached = new Set<ServiceState>();
+    const queue = [...begin];
+    for (let world = queue.pop(); world !== undefined; world = queue.pop()) {
+      reached.add(world.entry.state);
+      for (const event of events) {
+        const next = checkedStep(world, event, config);
+        const id = key(next);
+        if (!seen.has(id)) {
+          seen.add(id);
+          queue.push(next);
         }
       }
-      expect([...reached].sort()).toEqual([...STATES].sort());
-      expect(seen.size).toBeGreaterThan(200);
-    },
-  );
+    }
+    expect([...reached].sort()).toEqual([...STATES].sort());
+    expect(seen.size).toBeGreaterThan(200);
+  });
 });
 
 describe('any sequence of events', () => {
