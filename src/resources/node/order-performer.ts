@@ -348,7 +348,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // An unmanaged service is not monitored, so the state reported here would never be corrected.
     const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
     const recorded = deps.local.recordedHere?.(service.id);
-    const expected = isExpected(service.phase, recorded);
+    // A stop without quorum is recorded only in the journal.
+    const expected = begun && isExpected(service.phase, recorded);
     const options = { begun, probe, unseen, expected, cancel: order.cancel.signal, down, leftFor };
     const { found, assumed, ...result } = await probeTree(trees, config, options);
     service.assumed = assumed === true;
