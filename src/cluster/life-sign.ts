@@ -51,11 +51,14 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
   /** Whether this node could act when it last tried to write a timestamp. */
   let acted = false;
 
+  const sinceBoot = (): Millis => clock.now() + (clock.origin ?? 0);
+
   async function readLast(): Promise<void> {
     const text = new TextDecoder().decode(await files.read(path));
-    const [signBoot, at] = text.trimEnd().split('\n').at(-1)?.split(' ') ?? [];
-    const away = clock.wall() - Number(at);
-    // The timestamp proves nothing if the clock has been set back.
+    const [signBoot, at, monotonic] = text.trimEnd().split('\n').at(-1)?.split(' ') ?? [];
+    // The wall clock can be set back, and the monotonic clock stops in suspend. Older versions write only the former.
+    const byWall = clock.wall() - Number(at);
+    const away = monotonic === undefined ? byWall : Math.max(byWall, sinceBoot() - Number(monotonic));
     if (signBoot === boot && away >= 0 && away < silence()) lastSign = clock.now() - away;
   }
 
@@ -65,7 +68,8 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
     ownSign = clock.now();
     if (lines === 0) await files.remove(path);
     lines = (lines + 1) % MAX_LINES;
-    await files.append(path, new TextEncoder().encode(`${boot} ${clock.wall()}\n`), { sync: false });
+    const line = `${boot} ${clock.wall()} ${sinceBoot()}\n`;
+    await files.append(path, new TextEncoder().encode(line), { sync: false });
   }
 
   function repeat(): void {

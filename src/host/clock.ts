@@ -8,6 +8,7 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 export function createClock(): Clock {
   return {
     now: () => performance.now(),
+    origin: Number(process.hrtime.bigint()) / 1e6 - performance.now(),
     wall: () => Date.now(),
     after,
   };

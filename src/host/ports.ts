@@ -25,6 +25,8 @@ export { type LockManager, type LockspaceEvent, MANAGED_BY_CONTROLD } from './lo
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; never jumps with the wall clock. Use it for every decision. */
   now(): Millis;
+  /** Add this to `now()` to compare the times of different processes in one boot. The default is 0. */
+  readonly origin?: Millis;
   /** Wall-clock milliseconds since 1970. Use it only for display and records, never for decisions. */
   wall(): Millis;
   /** Calls `fn` once, `delay` ms from now (not before); the returned function cancels it. */
