@@ -3,8 +3,7 @@
  *
  * Such a node feeds its watchdog only while a majority has acknowledged (echoed) one of its heartbeats that is less
  * than `patience` old (watchdog-policy.ts). If no member of a majority has acknowledged a heartbeat for `patience` plus
- * twice the watchdog timeout, the node has been reset or was running nothing. The timeout is doubled because the
- * kernel feeds the watchdog once more if the daemon exits or is killed before the reset (watchdog-controller.ts).
+ * three watchdog timeouts, the node has been reset or was running nothing (see `resetAfterLastWrite`).
  *
  * All members are asked concurrently how long ago they last acknowledged a heartbeat, and the duration of the query is
  * subtracted from their replies. The smallest result is a period in which no member acknowledged any.
@@ -16,6 +15,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   countedOn,
   fencesItself,
+  resetAfterLastWrite,
   resetWithin,
   type WatchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -90,7 +90,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       // The lost node may have held the witness's vote, and so kept feeding its watchdog, until this view obtained it.
       const left = Math.max(
         needed - span,
-        witness === undefined ? 0 : 2 * terms.timeout - (clock.now() - began),
+        witness === undefined ? 0 : resetAfterLastWrite(terms) - (clock.now() - began),
       );
       if (left <= 0) {
         await fences.fencedByTimeout(node, evidence(terms, span));

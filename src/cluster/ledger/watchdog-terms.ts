@@ -87,11 +87,19 @@ export function latestReset({ identity, timeout }: Pick<Watchdog, 'identity' | '
 }
 
 /**
+ * The longest time from the start of the last permitted write until the reset. The write can block for almost a timeout,
+ * as can the close that follows it or the daemon's exit. Each of them feeds the watchdog when it completes.
+ */
+export function resetAfterLastWrite({ timeout }: Pick<WatchdogTerms, 'timeout'>): Millis {
+  return 3 * timeout;
+}
+
+/**
  * The longest time from a majority's last heartbeat acknowledgment until the node has been reset or runs nothing
  * (docs/watchdog.md).
  */
-export function resetWithin({ patience, timeout }: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
-  return patience + 2 * timeout;
+export function resetWithin(terms: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
+  return terms.patience + resetAfterLastWrite(terms);
 }
 
 /** The terms under which other nodes may rely on the watchdog of the node's recorded boot. Undefined if they cannot. */

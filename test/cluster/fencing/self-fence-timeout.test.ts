@@ -88,19 +88,19 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
 }
 
 it.each<[string, Case, number]>([
-  ['the feeding limit and two timeouts after the last acknowledgment', { silence: [5_000, 5_000] }, 25_000],
-  ['the latest acknowledgment of any member applies', { silence: [5_000, 2_000] }, 28_000],
-  ['immediately if the last acknowledgment is old', { silence: [30_000, 40_000] }, 0],
-  ['the response time is subtracted', { silence: [30_000, 30_000], answerMs: 4_000 }, 12_000],
+  ['the feeding limit and three timeouts after the last acknowledgment', { silence: [5_000, 5_000] }, 35_000],
+  ['the latest acknowledgment of any member applies', { silence: [5_000, 2_000] }, 38_000],
+  ['immediately if the last acknowledgment is old', { silence: [40_000, 50_000] }, 0],
+  ['the response time is subtracted', { silence: [40_000, 40_000], answerMs: 4_000 }, 12_000],
   [
-    'at least two timeouts if the node may have held the witness vote',
+    'at least three timeouts if the node may have held the witness vote',
     { silence: [90_000, 90_000], witness: true },
-    20_000,
+    30_000,
   ],
   [
     'the reported timings apply, not those in the file',
     { terms: { patience: 1_000, timeout: 2_000 } },
-    5_000,
+    7_000,
   ],
 ])('%s', async (_title, given, expected) => {
   const waited = begin(given);
