@@ -122,7 +122,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   {
     name: 'opened-once-without-a-majority',
     what: 'One new daemon opens the watchdog without a majority, although the exit of its predecessor has fed it.',
-    rules: ['S1', 'S2'],
+    rules: ['S1', 'S2', 'S7'],
     patches: [
       {
         file: 'cluster/quorum/watchdog-controller.ts',
