@@ -110,7 +110,8 @@ export const FENCING: readonly Sabotage[] = [
         replace: 'void open;',
       },
     ],
-    seeds: 100,
+    seeds: 0,
+    scenario: 'coordinator-loses-quorum-during-a-fence',
   },
   {
     name: 'helper-outlives-view',
