@@ -8,6 +8,9 @@
 const MOVED_AWAY = 'was migrated to another host, and not by Picket';
 const STILL_RUNS = 'it runs, and its last stop failed';
 
+/** The `why` of a node record that admits a member. Stored records of every release have it, so it must not change. */
+export const JOINED = 'joined';
+
 interface Facts {
   readonly reason: string;
   readonly movedAway?: boolean | null;

@@ -23,6 +23,7 @@ import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membe
 import { reasonOf } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { JOINED } from '#src/wire/released-phrases.ts';
 
 export interface EventDiff {
   /**
@@ -112,12 +113,12 @@ function nodeEvents(
 ): readonly EventFields[] {
   if (old?.standing === standing) return [];
   // A missing node also becomes a member when a view without quorum voids the proof that it is down.
-  if (standing === 'member' && why !== 'joined') return [];
+  if (standing === 'member' && why !== JOINED) return [];
   const node = nodeName(id);
   const name = standing === 'member' ? 'node.joined' : (`node.${standing}` as const);
   const failover = standing === 'lost' || standing === 'fenced' ? failoverOf(id, after) : undefined;
   const message =
-    why === 'joined'
+    standing === 'member'
       ? `${node} joined the cluster`
       : `${node} ${STANDING_TEXT[standing] ?? `is ${standing}`}: ${why}`;
   return [{ name, node, message, ...(failover === undefined ? {} : { failover }) }];

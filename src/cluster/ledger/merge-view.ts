@@ -21,6 +21,7 @@ import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { JOINED } from '#src/wire/released-phrases.ts';
 import { withHighestConfig } from './config-record.ts';
 import { directiveChanges } from './directive-effects.ts';
 import { inMaintenance } from './directive-records.ts';
@@ -244,7 +245,7 @@ function nodeChanges(input: Merge, context: MergeContext, base: Ledger): Readonl
     const before = nodeRecord(base, id);
     if (before.standing === 'member' && sameIncarnation(before.incarnation, incarnation)) continue;
     const past = { ...predecessorsOf(before, incarnation), ...goneBefore(id, base) };
-    changes.set(id, { standing: 'member', incarnation, since, why: 'joined', ...past });
+    changes.set(id, { standing: 'member', incarnation, since, why: JOINED, ...past });
   }
   if (!context.mayFence) {
     // A view that may not fence records no node as lost. If it distrusts an old proof that a node is down, it records
