@@ -83,7 +83,7 @@ const SHUTOFF_REASONS: Readonly<Record<string, string>> = {
 export function judgeOperatorStop(domain: GuestState, name: string): MonitorResult | undefined {
   if (kindOf(domain) !== 'off') return undefined;
   const remedy = {
-    saved: `resume it with virsh restore, or with virsh start ${name} after virsh managedsave`,
+    saved: `resume it with virsh restore, or with virsh start ${name} after virsh managedsave. Never restore the file once the guest has run again, because that corrupts its disks`,
     'from snapshot': 'if it stays off, boot it with picket restart',
   }[domain.reason];
   if (remedy === undefined) return undefined;
