@@ -140,7 +140,7 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 export function asFileStat(found: Stats): FileStat {
-  const kind = found.isFile() ? 'file' : found.isDirectory() ? 'folder' : 'other';
+  const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
   return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind };
 }
 

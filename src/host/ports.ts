@@ -253,7 +253,7 @@ export interface FileStat {
   /** Permission bits, e.g. 0o600. */
   readonly mode: number;
   readonly uid: number;
-  readonly kind: 'file' | 'folder' | 'other';
+  readonly kind: 'file' | 'directory' | 'other';
 }
 
 /** Information about this host from the kernel. */

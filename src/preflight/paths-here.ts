@@ -7,7 +7,7 @@ import { type AskPorts, ask, askForPartialOutput } from './ask-host.ts';
 
 export interface Observation {
   /** `unclear` means that this user has no permission to check the path. */
-  readonly is: 'missing' | 'unclear' | 'folder' | 'file' | 'program' | 'other';
+  readonly is: 'missing' | 'unclear' | 'directory' | 'file' | 'program' | 'other';
   /** Path of a program of that name in PATH. */
   readonly elsewhere?: string;
 }
@@ -21,8 +21,8 @@ const MAX_PROCESSES = 50;
 const INSPECT_SCRIPT = `
 me=$(id -u)
 find() {
-  for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
-    [ -f "$folder/$1" ] && [ -x "$folder/$1" ] && { found=$folder/$1; return; }
+  for directory in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
+    [ -f "$directory/$1" ] && [ -x "$directory/$1" ] && { found=$directory/$1; return; }
   done
   found=
 }
@@ -31,7 +31,7 @@ look() {
   /*) ;;
   *) if command -v "$2" >/dev/null 2>&1; then echo "$1 program"; else echo "$1 missing"; fi; return ;;
   esac
-  if [ -d "$2" ]; then echo "$1 folder"
+  if [ -d "$2" ]; then echo "$1 directory"
   elif [ -f "$2" ]; then
     if [ -x "$2" ]; then echo "$1 program"
     elif [ "$me" = 0 ] || [ -O "$2" ]; then echo "$1 file"

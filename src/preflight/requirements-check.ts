@@ -86,7 +86,7 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     if (info.is !== 'missing') return unfit(one, path, info);
     // The result is inconclusive if the parent directory is missing, for example in a container without udev.
     const root = [INTERFACES, GUESTS, '/dev/disk'].find((directory) => path.startsWith(`${directory}/`));
-    if (root !== undefined && seen.get(root)?.is !== 'folder') return [];
+    if (root !== undefined && seen.get(root)?.is !== 'directory') return [];
     const names = directories.get(directoryOf(path)) ?? [];
     return missing(one, path, info, { names, near: guess(path.slice(path.lastIndexOf('/') + 1), names) });
   });
@@ -143,10 +143,10 @@ async function idleOnXen(ports: AskPorts, all: readonly Wanted[]): Promise<reado
 /** Reports a path that exists but is unusable. */
 function unfit(wanted: Wanted, path: string, { is }: Observation): readonly Finding[] {
   const isProgram = wanted.kind === 'program' || wanted.kind === 'agent';
-  if (isProgram && is === 'folder') return [{ wanted, message: `${path} is a directory, not a program` }];
+  if (isProgram && is === 'directory') return [{ wanted, message: `${path} is a directory, not a program` }];
   if (isProgram && is !== 'program')
     return [{ wanted, message: `${path} is not executable`, hint: `chmod +x ${path}` }];
-  if ((wanted.kind === 'mountpoint' || wanted.kind === 'folder') && is !== 'folder')
+  if ((wanted.kind === 'mountpoint' || wanted.kind === 'directory') && is !== 'directory')
     return [{ wanted, message: `${path} is not a directory` }];
   return [];
 }
@@ -192,15 +192,12 @@ function missing(
         elsewhere === undefined ? (guess ?? remedy(wanted, path)) : `did you mean "${elsewhere}"?`,
       );
     default:
-      return lacks(
-        `${wanted.kind === 'folder' ? 'directory' : wanted.kind} ${path}`,
-        guess ?? remedy(wanted, path),
-      );
+      return lacks(`${wanted.kind} ${path}`, guess ?? remedy(wanted, path));
   }
 }
 
 function remedy({ kind, service, place }: Wanted, path: string): string {
-  const provide = kind === 'folder' ? 'create it' : 'install it';
+  const provide = kind === 'directory' ? 'create it' : 'install it';
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
     return `most programs now run under systemd; use <systemd name="${script}"/> instead of this script and of any <script ref="${script}"/>`;

@@ -22,7 +22,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
   process: (attributes) => [
     ...commandIn(attributes, 'command'),
     ...commandIn(attributes, 'check'),
-    ...path('folder', attributes, 'cwd'),
+    ...path('directory', attributes, 'cwd'),
   ],
   systemd: (attributes, name) => unit(given(attributes, 'unit') ?? name, 'unit', 'name'),
   drbd: (attributes, name) => [
@@ -116,15 +116,15 @@ function withoutPrefix(attributes: Attributes): Attributes {
 function blockDevice(value: string, { fstype, options }: Attributes): Thing | undefined {
   if (/^(?:nfs4?|cifs|smb3?|ceph|glusterfs)$/.test(fstype ?? '')) return undefined;
   if (value.startsWith('/dev/')) return { kind: 'device', path: value };
-  return absolute(/(?:^|,)r?bind(?:,|$)/.test(options ?? '') ? 'folder' : 'file', value);
+  return absolute(/(?:^|,)r?bind(?:,|$)/.test(options ?? '') ? 'directory' : 'file', value);
 }
 
-function absolute(kind: 'program' | 'file' | 'folder', value: string): Thing | undefined {
+function absolute(kind: 'program' | 'file' | 'directory', value: string): Thing | undefined {
   return value.startsWith('/') ? { kind, path: value } : undefined;
 }
 
 function path(
-  kind: 'program' | 'file' | 'folder',
+  kind: 'program' | 'file' | 'directory',
   attributes: Attributes,
   name: string,
 ): readonly ResourceWant[] {

@@ -16,7 +16,7 @@ export type Wanted = {
 
 /** Paths are absolute; `program` may also be a name that is looked up in PATH. */
 export type Thing =
-  | { readonly kind: 'program' | 'file' | 'device' | 'folder'; readonly path: string }
+  | { readonly kind: 'program' | 'file' | 'device' | 'directory'; readonly path: string }
   /** A mount point, which is created if it is missing. */
   | { readonly kind: 'mountpoint'; readonly path: string }
   | { readonly kind: 'interface'; readonly name: string }

@@ -173,7 +173,7 @@ describe('other files', () => {
   });
 
   it('distinguish directories and devices', async () => {
-    expect(await files.stat(directory)).toMatchObject({ kind: 'folder', uid: process.getuid?.() });
+    expect(await files.stat(directory)).toMatchObject({ kind: 'directory', uid: process.getuid?.() });
     expect(await files.stat('/dev/null')).toMatchObject({ kind: 'other' });
   });
 });

@@ -36,7 +36,7 @@ test('each path is classified correctly regardless of its name', async () => {
   ]);
   const elsewhere = expect.stringMatching(/^\/.*bin\/sleep$/);
   expect(Object.fromEntries(seen)).toEqual({
-    [at('a directory')]: { is: 'folder' },
+    [at('a directory')]: { is: 'directory' },
     [at('$(reboot)')]: { is: 'program' },
     [at("it's")]: { is: 'file' },
     [at('plain')]: { is: 'file' },

@@ -4,7 +4,7 @@ import type { AskPorts } from '#src/preflight/ask-host.ts';
 
 export interface PretendedHost {
   /** The type of each path. Parent directories exist implicitly. */
-  readonly paths: Readonly<Record<string, 'folder' | 'file' | 'program' | 'other' | 'unclear'>>;
+  readonly paths: Readonly<Record<string, 'directory' | 'file' | 'program' | 'other' | 'unclear'>>;
   /** By name: `LoadState UnitFileState ActiveState`. */
   readonly units?: Readonly<Record<string, string>>;
   readonly groups?: readonly string[];
@@ -68,7 +68,7 @@ function observation({ paths }: PretendedHost, path: string): string {
   const there = paths[path];
   if (there !== undefined) return there;
   const all = Object.keys(paths);
-  if (all.some((one) => one.startsWith(`${path}/`))) return 'folder';
+  if (all.some((one) => one.startsWith(`${path}/`))) return 'directory';
   const name = path.slice(path.lastIndexOf('/') + 1);
   const inPath = all.find((one) => one === `/usr/sbin/${name}` || one === `/usr/bin/${name}`);
   if (!path.startsWith('/')) return inPath === undefined ? 'missing' : 'program';

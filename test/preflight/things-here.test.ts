@@ -8,8 +8,8 @@ import { type PretendedHost, pretend } from './pretended-host.ts';
 
 const HOST: PretendedHost = {
   paths: {
-    '/sys/class/net/eth0': 'folder',
-    '/sys/class/net/lo': 'folder',
+    '/sys/class/net/eth0': 'directory',
+    '/sys/class/net/lo': 'directory',
     '/usr/sbin/nginx': 'program',
     '/usr/bin/sleep': 'program',
     '/usr/local/bin/page-me': 'program',

@@ -27,7 +27,7 @@ export async function restoreGuest(guest: Guest): Promise<true | undefined | str
   const image = `${snapshot}/${guest.name}`;
   const used = `${image}.used`;
   try {
-    if ((await ports.files.stat(snapshot))?.kind !== 'folder')
+    if ((await ports.files.stat(snapshot))?.kind !== 'directory')
       return `snapshot directory ${snapshot} does not exist, so any memory saved there would be lost; check that it is mounted`;
     if ((await ports.files.stat(image)) === undefined) return undefined;
     // After the rename, the image cannot be restored a second time, even if this host fails.

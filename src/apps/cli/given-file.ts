@@ -15,7 +15,7 @@ export interface GivenFile {
 export async function findConfig(files: Files, path: string): Promise<GivenFile | undefined> {
   const stat = await files.stat(path);
   if (stat === undefined) return undefined;
-  if (stat.kind === 'folder') throw new CliError(`${path} is a directory. Specify a file`);
+  if (stat.kind === 'directory') throw new CliError(`${path} is a directory. Specify a file`);
   // A UTF-16 file is twice the size of its UTF-8 text.
   if (stat.size > 2 * LONGEST_CONFIG + 2) checkSize(path, stat.size);
   const bytes = await files.read(path);

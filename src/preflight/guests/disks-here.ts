@@ -102,7 +102,7 @@ async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevic
       : 'make the same disk available on this host, under the same path';
     return [bare, [error(`disk ${target}: ${source} does not exist`, fix)]];
   }
-  if (stat.kind === 'folder') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
+  if (stat.kind === 'directory') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
   if (stat.kind === 'other') return [await blockDisk(ports, disk, devices), []];
   if (isRemovable(disk) || disk.readonly) return [{ ...bare, identity: 'read only', size: stat.size }, []];
   return fileDisk(ports, disk, stat.size);

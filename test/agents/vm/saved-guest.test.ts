@@ -28,7 +28,7 @@ function withDirectory(
         size: 1,
         mode: 0o600,
         uid: 0,
-        kind: path === '/srv/saved' ? ('folder' as const) : ('file' as const),
+        kind: path === '/srv/saved' ? ('directory' as const) : ('file' as const),
       };
     },
     rename: async (from: string, to: string) => {
