@@ -23,6 +23,8 @@ export interface Contact extends ContactHistory {
 export interface ContactHistory {
   /** When either node last had reason to consider the other dead. This is now if the silence continues. */
   lastSilent(one: number, other: number): Millis;
+  /** When either node had last received nothing from the other for a warntime. */
+  lastLate(one: number, other: number): Millis;
   /** When a fault of either host, or of the sessions between them, last prevented agreement on a view. */
   lastImpaired(one: number, other: number): Millis;
   /** When the node last had no readable ledger. */
@@ -43,6 +45,7 @@ interface Direction {
   /** The latest datagram that the peer has answered on the same link. */
   answered: Millis;
   lastSilent: Millis;
+  lastLate: Millis;
   lastBlocked: Millis;
 }
 
@@ -58,7 +61,13 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
     const key = from * 256 + to;
     let found = directions.get(key);
     if (found === undefined) {
-      found = { arrived: [], answered: -Infinity, lastSilent: -Infinity, lastBlocked: -Infinity };
+      found = {
+        arrived: [],
+        answered: -Infinity,
+        lastSilent: -Infinity,
+        lastLate: -Infinity,
+        lastBlocked: -Infinity,
+      };
       directions.set(key, found);
     }
     return found;
@@ -66,6 +75,10 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
 
   function lastSilent({ answered, lastSilent }: Direction): Millis {
     return now() - answered > longestSilence ? now() : lastSilent;
+  }
+
+  function lastLate({ arrived, lastLate }: Direction): Millis {
+    return arrived.some((at) => now() - at <= warntime) ? lastLate : now();
   }
 
   function carriesSessions(from: number, to: number, link: number): boolean {
@@ -90,6 +103,7 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
       const at = now();
       const echo = back.arrived[link] ?? -Infinity;
       return () => {
+        there.lastLate = lastLate(there);
         there.arrived[link] = Math.max(there.arrived[link] ?? at, at);
         back.lastSilent = lastSilent(back);
         back.answered = Math.max(back.answered, echo);
@@ -112,6 +126,7 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
     lastBlank: (node) => blankAt.get(node) ?? -Infinity,
     lastSilent: (one, other) =>
       Math.max(lastSilent(direction(one, other)), lastSilent(direction(other, one))),
+    lastLate: (one, other) => Math.max(lastLate(direction(one, other)), lastLate(direction(other, one))),
     lastImpaired: (one, other) =>
       Math.max(
         ...[one, other].map((id) => impairedAt.get(id) ?? -Infinity),

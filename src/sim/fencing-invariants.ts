@@ -2,7 +2,8 @@
  * Checks L2 on every fence:
  *
  * - With three or more nodes, only a quorate view that all of its members have stored may fence.
- * - A running host is fenced only if it recently lost contact with a member, or could not work with it.
+ * - A running host is fenced only if it recently lost contact with a member, or could not work with it. A shorter
+ *   interruption is sufficient if the host has not been a member since it lost contact.
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
  * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
  */
@@ -64,6 +65,10 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   const proofs = new Map<number, { readonly at: Millis; readonly holders: Set<number> }>();
   /** The nodes whose current daemon has been in a view. */
   const joined = new Set<number>();
+  /** When each node's latest daemon started. */
+  const startedAt = new Map<number, Millis>();
+  /** For each node, when each peer was last a member of its active view. */
+  const lastMember = new Map(config.nodes.map(({ id }) => [id, new Map<number, Millis>()]));
   const lastHit = new Map<number, Hit>();
   /** The longest time that each node's device has taken to power it off. */
   const measured = new Map<number, Millis>();
@@ -89,6 +94,16 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     return intact.find((id) => proof.holders.has(id));
   }
 
+  /**
+   * Whether the target failed again before it could rejoin. It is excluded until the commands of a failed fence can no
+   * longer take effect, which may be long after its heartbeats have resumed.
+   */
+  function hasRelapsed(by: number, target: number): boolean {
+    if (contact.lastSilent(by, target) <= (lastMember.get(by)?.get(target) ?? -Infinity)) return false;
+    const lastDown = host(target).hasDaemon ? (startedAt.get(target) ?? -Infinity) : now();
+    return Math.max(lastDown, contact.lastLate(by, target)) >= now() - deadtime;
+  }
+
   /** Reports a needless fence. Returns false if a fault of the host or its sessions prevents a verdict. */
   function judgeNeed(by: number, target: number): boolean {
     const members = host(by).daemon?.activeView?.members.map(({ id }) => id) ?? [by];
@@ -98,7 +113,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     const since = now() - DEADTIMES_TO_RECOVER * deadtime;
     const others = members.filter((id) => id !== target);
     if (others.some((id) => contact.lastSilent(id, target) >= since)) return true;
-    if (deps.lastStorageFault(target) >= since) return true;
+    if (deps.lastStorageFault(target) >= since || hasRelapsed(by, target)) return true;
     if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
     report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
     return true;
@@ -117,9 +132,14 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     began(node) {
       proofs.delete(node);
       joined.delete(node);
+      startedAt.set(node, now());
     },
     sample() {
-      for (const { id } of config.nodes) if (host(id).daemon?.activeView !== undefined) joined.add(id);
+      for (const { id } of config.nodes) {
+        const view = host(id).daemon?.activeView;
+        if (view !== undefined) joined.add(id);
+        for (const member of view?.members ?? []) lastMember.get(id)?.set(member.id, now());
+      }
       // Stored proof is not trusted after a boot or a long absence, because the departed node may have returned since.
       for (const { holders } of proofs.values())
         for (const id of holders)

@@ -130,7 +130,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     return config.services.some((other) => {
       if (seen.has(other.id)) return false;
       const isHere = where(other.id).includes(node);
-      if (conflicts(service, other)) return last(`active ${other.id} ${node}`) >= after;
+      if (conflicts(service, other) && last(`active ${other.id} ${node}`) >= after) return true;
       if (!follows(service, other, node) && !(mayMoveBack && follows(other, service, node))) return false;
       return !isHere || hasReason(other.id, node, after, seen);
     });
@@ -202,6 +202,7 @@ function follows(service: ServiceConfig, other: ServiceConfig, node: number): bo
 /** Whether the two services may not share a node. */
 function conflicts(one: ServiceConfig, other: ServiceConfig): boolean {
   if (one.keepApart !== undefined && one.keepApart === other.keepApart) return true;
+  if (one.keepTogether !== undefined && one.keepTogether === other.keepTogether) return false;
   const isInstance = one.instanceOf !== undefined || other.instanceOf !== undefined;
   return !isInstance && (one.exclusive === 1 || other.exclusive === 1);
 }

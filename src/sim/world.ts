@@ -341,7 +341,10 @@ export function createWorldFrom(
     host,
     contact,
     isRequested: requests.isFenceRequested,
-    lastStorageFault: (node) => Math.max(storageFaults.get(node) ?? -Infinity, requests.lastHandlerCall()),
+    lastStorageFault: (node) =>
+      services.needsReset(node)
+        ? now()
+        : Math.max(storageFaults.get(node) ?? -Infinity, requests.lastHandlerCall()),
     now,
     report,
     weakness: (node, target) => views.weakness(node, target),

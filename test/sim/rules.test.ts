@@ -350,7 +350,12 @@ describe('L2', () => {
     const fencing = createFencingInvariants({
       config: clusterConfig({ nodes, services: [] }),
       host,
-      contact: { lastSilent: () => now, lastImpaired: () => -Infinity, lastBlank: () => -Infinity },
+      contact: {
+        lastSilent: () => now,
+        lastLate: () => now,
+        lastImpaired: () => -Infinity,
+        lastBlank: () => -Infinity,
+      },
       isRequested: () => false,
       lastStorageFault: () => -Infinity,
       now: () => now,
