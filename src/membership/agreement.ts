@@ -48,7 +48,7 @@ export interface AgreementHost {
   /** No view is active on this node, so no command may be issued or executed until the next `viewActive`. */
   viewEnded(): void;
   /** Called when a member has timed out or could not store its state. `since` is when the failure began. */
-  unable(member: NodeId, since: Millis, why: Inability): void;
+  unable(member: Member, since: Millis, why: Inability): void;
   /** A member refused a request, which shows that it is responsive. */
   answered(member: NodeId): void;
   /** A change has been stored locally or, if this node is the coordinator, by all members. */
@@ -390,8 +390,8 @@ export class Agreement {
       seen: this.sawEpoch,
       // A ledger change may have waited a long time for a restarting member. The failure is therefore recorded with
       // the current time, not the time of the request.
-      failed: (id: NodeId, askedAt: Millis, why: Inability) =>
-        host.unable(id, message.type === 'replicate' ? clock.now() : askedAt, why),
+      failed: (askedAt: Millis, why: Inability) =>
+        host.unable(member, message.type === 'replicate' ? clock.now() : askedAt, why),
       answered: (id: NodeId) => host.answered(id),
     };
     return ask(own, member, message, wanted);

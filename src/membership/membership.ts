@@ -13,6 +13,7 @@ import { type Admission, createAdmission } from './admission.ts';
 import { Agreement } from './agreement.ts';
 import { Detector, type HeardResult, type PeerChange } from './detector.ts';
 import { createEchoing, type Echoing } from './echoes.ts';
+import { sameIncarnation } from './epoch.ts';
 import { createHeartbeatExchange, type HeartbeatExchange } from './heartbeats.ts';
 import type { Hold } from './holds.ts';
 import type { LinkTiming } from './link-timing.ts';
@@ -169,6 +170,7 @@ export class Membership {
       barred: (...about) => delegate.barred(...about),
       session: (peer) => this.#sessions.openTo(peer),
       held: (peer) => this.held(peer) !== undefined,
+      heldUntil: (peer) => this.held(peer)?.until,
       confirmedDown: () => this.confirmedDown,
       recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
@@ -192,7 +194,10 @@ export class Membership {
         merge: (input) => delegate.merge(input),
         viewActive: (view) => this.#viewActive(view),
         viewEnded: () => this.#viewEnded(),
-        unable: (...what) => this.#admission.unable(...what),
+        unable: ({ id, incarnation }, ...what) => {
+          // A request to a daemon that has been replaced cannot succeed, so it is no evidence against the new one.
+          if (sameIncarnation(this.peer(id)?.incarnation, incarnation)) this.#admission.unable(id, ...what);
+        },
         answered: (member) => this.#admission.answered(member),
         ledgerStored: () => delegate.ledgerStored(),
         leaving: () => this.#state === 'leaving' || this.#state === 'left',

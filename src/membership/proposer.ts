@@ -28,6 +28,8 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly leaving: () => boolean;
   readonly unable: () => string | undefined;
   readonly barred: MembershipDelegate['barred'];
+  /** When the wait for a peer that is restarting its daemon ends (monotonic ms). */
+  readonly heldUntil: (peer: NodeId) => Millis | undefined;
   readonly confirmedDown: () => readonly NodeId[];
   /** Triggers a full reevaluation, which calls `consider`. */
   readonly recheck: () => void;
@@ -165,6 +167,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       unread,
       confirmedDown: deps.confirmedDown(),
       waited: now - startedAt,
+      heldUntil: (id) => (deps.heldUntil(id) ?? -Infinity) - startedAt,
       initdead: config.initdead,
       ledger,
       known,

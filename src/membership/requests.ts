@@ -22,8 +22,8 @@ export interface AskingDeps {
   readonly timeout: Millis;
   /** Called with the highest epoch number reported in a refusal. */
   readonly seen: (number: number) => void;
-  /** A member failed a request sent at `askedAt` (monotonic ms). */
-  readonly failed: (member: NodeId, askedAt: Millis, why: Inability) => void;
+  /** The member failed a request sent at `askedAt` (monotonic ms). */
+  readonly failed: (askedAt: Millis, why: Inability) => void;
   /** A member refused a request, which shows that it is responsive. */
   readonly answered: (member: NodeId) => void;
   readonly now: () => Millis;
@@ -38,13 +38,13 @@ export async function ask<T extends 'accept' | 'installed' | 'replicated'>(
 ): Promise<Extract<Reply, { type: T }>> {
   const askedAt = now();
   const reply = await request(member, message, timeout).catch((error: unknown) => {
-    failed(member.id, askedAt, 'silent');
+    failed(askedAt, 'silent');
     throw new Unable(errorMessage(error));
   });
   if (reply.type === 'refused') {
     seen(reply.promised);
     if (reply.unable) {
-      failed(member.id, askedAt, 'disk');
+      failed(askedAt, 'disk');
       throw new Unable(`node ${member.id}: ${reply.reason}`);
     }
     answered(member.id);

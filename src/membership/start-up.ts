@@ -27,6 +27,8 @@ export interface StartUpInput {
   readonly confirmedDown: readonly NodeId[];
   /** Milliseconds since this daemon started listening. */
   readonly waited: Millis;
+  /** When the wait for a node that has announced a daemon restart ends, on the same scale as `waited`. */
+  readonly heldUntil?: (node: NodeId) => Millis;
   readonly initdead: Millis;
   readonly ledger: Ledger;
   /** Stored members of the proposals promised since the last view that was active. */
@@ -78,8 +80,11 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   if (resumed && input.confirmedDown.length === 0 && missing.every((id) => wasGone(input, id)))
     return resumeWithProofs(input, missing, resumed);
   const mayFence = resumed?.isTwoNode === true && input.quorate !== false;
-  const timeout = mayFence ? resumeTimeout(resumed, missing) : (arriving ? 2 : 1) * input.initdead;
+  const usual = mayFence ? resumeTimeout(resumed, missing) : (arriving ? 2 : 1) * input.initdead;
   const then = withoutMissing(input, missing, mayFence);
+  // The first view would fence a node that is restarting its daemon, because it cannot record that node as held.
+  const holds = then.kind === 'form' ? missing.map((id) => input.heldUntil?.(id) ?? 0) : [];
+  const timeout = Math.max(usual, ...holds);
   if (input.waited >= timeout) return then;
   const alone = then.kind === 'form';
   const needsVote = !alone && input.startupFencing && input.quorateWithWitness === true;
