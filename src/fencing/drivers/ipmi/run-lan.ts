@@ -1,7 +1,7 @@
 /** Sends one power command or takes one reading with the built-in IPMI client. */
 
 import { CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
@@ -26,6 +26,8 @@ export interface Foreign {
 
 /** The factor by which the acknowledgment timeout grows each time a command is repeated. */
 const BACKOFF_FACTOR = 4;
+/** The interval between readings while a repetition waits for the next turn. It is shorter than a turn's margin. */
+const TURN_INTERVAL: Millis = 250;
 
 export async function runLan(
   call: Call,
@@ -84,7 +86,6 @@ async function sendCommand(
     return run.kind === 'ran' && run.session.kind === 'power' ? run.session.on : undefined;
   };
   await call.ports.confirmed?.();
-  // Repetitions are not postponed, because a slow BMC may already be executing the command.
   if (call.ports.isInTurn?.() === false) return OUT_OF_TURN;
   const send = session.order(chassisControl(order));
   call.keeper.ordered();
@@ -93,9 +94,14 @@ async function sendCommand(
     const response = await send({ within, cancel: call.stop });
     if (response?.code === 0) return ran({ kind: 'taken', on: order === 'off' ? await power() : undefined });
     if (response !== undefined) return denied(call, 'Chassis Control', response);
-    const on = order === 'cycle' ? undefined : await power();
-    if (on === undefined) return hindered('stalled');
-    if (on === (order === 'on')) return ran({ kind: 'taken', on });
+    // A repetition also waits for a turn. The readings continue, because a slow BMC may be executing the command.
+    for (;;) {
+      const on = order === 'cycle' ? undefined : await power();
+      if (on === undefined) return hindered('stalled');
+      if (on === (order === 'on')) return ran({ kind: 'taken', on });
+      if (call.ports.isInTurn?.() !== false) break;
+      await pause(call.ports.clock, TURN_INTERVAL, call.stop);
+    }
   }
 }
 

@@ -10,7 +10,7 @@ import type { Clock } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
-import { createTap } from '#test/fencing/support/tap.ts';
+import { createTap, only } from '#test/fencing/support/tap.ts';
 import { method, request, watchFence } from '#test/fencing/support/world.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
@@ -88,6 +88,26 @@ test('a device that never fits into a turn receives its command after two postpo
   await watchFence(request({ methods: [method('ipmi', device)], untilTurn }), ports).first('confirmed');
   expect(turns).toBe(2);
   expect(bmc.chassis.orders).toHaveLength(1);
+});
+
+test.each([
+  ['is resent in the next turn', true, ['power 0']],
+  ['is not resent if the power goes off first', false, []],
+])('a command that is lost at the end of a turn %s', async (_, staysOn, orders) => {
+  const { bmc, tap, clock, ports, device } = await stage();
+  let checks = 0;
+  // The first check precedes the command, and the second one finds that the turn has ended.
+  const isInTurn = (): boolean => {
+    checks += 1;
+    if (checks === 1) tap.toBmc = only(1, () => void setImmediate(() => clock.advance(1_000)));
+    if (checks !== 2) return true;
+    bmc.chassis.on = staysOn;
+    setImmediate(() => clock.advance(250));
+    return false;
+  };
+  const answer = await callAgent({ ...ports, isInTurn }, device, 'off', 'node2');
+  expect(answer).toMatchObject({ kind: 'ok', readOff: true });
+  expect([checks, bmc.chassis.orders]).toEqual([staysOn ? 3 : 2, orders]);
 });
 
 test('no two readings of off come from one session', async () => {
