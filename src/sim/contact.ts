@@ -27,7 +27,7 @@ export interface ContactHistory {
   lastLate(one: number, other: number): Millis;
   /** When a fault of either host, or of the sessions between them, last prevented agreement on a view. */
   lastImpaired(one: number, other: number): Millis;
-  /** When the node last had no readable ledger. */
+  /** When the node last had no readable ledger, or had not been in a view since. */
   lastBlank(node: number): Millis;
 }
 
@@ -55,6 +55,7 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
   const longestSilence = (fastDeath ? warntime : deadtime) - keepalive;
   const directions = new Map<number, Direction>();
   const impairedAt = new Map<number, Millis>();
+  const blank = new Set<number>();
   const blankAt = new Map<number, Millis>();
 
   function direction(from: number, to: number): Direction {
@@ -114,9 +115,11 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
       for (const { id } of config.nodes) direction(id, node).lastSilent = now();
     },
     sample() {
-      for (const { id, disk, hasClusterKey } of hosts()) {
+      for (const { id, disk, hasClusterKey, daemon } of hosts()) {
         if (disk.writes !== 'ok' || disk.room !== Infinity || !hasClusterKey) impairedAt.set(id, now());
-        if (!disk.files.has(LEDGER) || disk.damaged.has(LEDGER)) blankAt.set(id, now());
+        if (!disk.files.has(LEDGER) || disk.damaged.has(LEDGER)) blank.add(id);
+        else if (daemon?.activeView !== undefined) blank.delete(id);
+        if (blank.has(id)) blankAt.set(id, now());
       }
       if (network.interfaces.fine && network.hostMtu === undefined) return;
       for (const { id: from } of config.nodes)

@@ -123,6 +123,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     left(node) {
       // The record of a daemon that never joined is from an earlier departure.
       if (!joined.has(node)) return;
+      // An earlier leaver may now return and continue without fencing this node.
+      for (const { holders } of proofs.values()) holders.delete(node);
       const hasProof = (id: number): boolean =>
         nodeRecord(toLedger(readLedger(host(id).disk)?.records ?? []), node).standing === 'left';
       // A departure can take long, and a node that has booted during that time no longer trusts its record.
