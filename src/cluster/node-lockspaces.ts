@@ -22,6 +22,7 @@ import {
 } from '#src/cluster/lockspaces/shown.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
@@ -167,7 +168,8 @@ export function createNodeLockspaces(parts: NodeLockspacesParts): NodeLockspaces
     const plans = rounds?.known() ?? [];
     const before = shown.lockspaces;
     const seen = { plans, restarting: restarting(), undecided, nodeName, now: clock.wall(), before };
-    const next = showLockspaces(seen);
+    const deviceless = parts.config().nodes.flatMap((one) => (deviceMethods(one).length === 0 ? one.id : []));
+    const next = showLockspaces({ ...seen, deviceless });
     shown = { ...next, epoch };
     share?.show(next);
   }

@@ -11,6 +11,7 @@ import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
@@ -328,8 +329,8 @@ function liftDirectives(world: World): void {
 }
 
 /**
- * Fences nodes whose file system has withdrawn and whose reset was canceled. On older kernels, such a node blocks the
- * file system until an operator fences it.
+ * Fences nodes whose file system has withdrawn and whose reset was canceled or is impossible. On older kernels, such a
+ * node blocks the file system until an operator fences it, or resets it manually if it has no fence device.
  */
 function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument): void {
   for (const wait of conditions.filter((one) => hasCode(one, 'lockspace.needs-fence'))) {
@@ -337,7 +338,9 @@ function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument
       const target = nodes.find((one) => one.name === name && one.reboot === undefined);
       const other = nodes.find((one) => one.name !== name && one.standing === 'member');
       if (target === undefined || other === undefined) continue;
-      world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
+      if (world.config.nodes.some((one) => one.id === target.id && deviceMethods(one).length === 0))
+        world.apply({ kind: 'reset', node: target.id });
+      else world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
     }
   }
 }
