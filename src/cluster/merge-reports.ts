@@ -36,6 +36,7 @@ export function mergeReports(proposal: MergeInput, parts: NodeParts): Merged {
     whyFenced: operators.whyWished,
     held: (id) => membership.held(id) !== undefined,
     idleFor: parts.watches.lifeSign.idleFor(),
+    formerHolders: quorum.formerHolders(input.epoch),
     heard: (id) => heardAs(membership.peer(id)),
     silence: (id) => silenceOf(membership.peer(id), config),
     missing: (id) =>

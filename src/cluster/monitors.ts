@@ -56,6 +56,8 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly catalog: AgentCatalog;
   readonly boot: string;
   readonly quorate: () => boolean;
+  /** See QuorumController.mayAct. */
+  readonly mayAct: () => boolean;
   readonly runDirectory: string;
   readonly ports: {
     readonly files: Files;
@@ -279,7 +281,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     path: `${deps.runDirectory}/alive`,
     boot: deps.boot,
     clock,
-    mayAct: () => epoch() !== undefined && deps.quorate(),
+    mayAct: () => epoch() !== undefined && deps.mayAct(),
     silence: () => silenceOf(config().heartbeat),
   });
 

@@ -33,6 +33,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     version: node.version,
     config,
     self: node.self.id,
+    boot: node.incarnation.boot,
     now: clock.wall(),
     leaving: parts.departure.leaving,
     view,

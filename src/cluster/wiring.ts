@@ -239,6 +239,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     conditions: () => hooks.status().conditions ?? [],
     ownWarnings: () => [...hooks.warnings(), ...configManager.warnings()],
     quorate: () => quorum.now().quorate,
+    mayAct: () => quorum.mayAct(),
   });
 
   function isUnanswered(peer: Member): boolean {

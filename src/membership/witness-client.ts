@@ -16,7 +16,7 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
-import type { WitnessAnswer } from '#src/wire/witness-types.ts';
+import type { FormerHolder, WitnessAnswer } from '#src/wire/witness-types.ts';
 import { compareEpochs, sameEpoch, sameIncarnation } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
 
@@ -58,6 +58,8 @@ export interface WitnessClient {
   ask(wish: Wish): Promise<boolean>;
   /** Whether the vote is currently valid for that view. */
   granted(epoch: Epoch): boolean;
+  /** The former holders that the witness reported with its vote for that view. Empty without a valid vote. */
+  formerHolders(epoch: Epoch): readonly FormerHolder[];
   useKeys(keys: ClusterKeys): void;
   readonly state: WitnessState;
   stop(): void;
@@ -76,6 +78,7 @@ interface Grant {
   readonly sequence: number;
   /** The start of the grant, in wall-clock time. */
   readonly since: Millis;
+  readonly former: readonly FormerHolder[];
 }
 
 const ASK_KEEPALIVES = 2;
@@ -135,11 +138,12 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     notify();
   }
 
-  function accept(epoch: Epoch, asked: number, at: Millis): void {
+  function accept(epoch: Epoch, { sequence: asked, former }: WitnessAnswer, at: Millis): void {
     const order = compareEpochs(epoch, grant?.epoch);
     if (order < 0 || (order === 0 && grant !== undefined && at <= grant.at)) return;
     const isNew = order > 0;
-    grant = { epoch, at, sequence: asked, since: isNew ? clock.wall() : (grant?.since ?? clock.wall()) };
+    const since = isNew ? clock.wall() : (grant?.since ?? clock.wall());
+    grant = { epoch, at, sequence: asked, since, former };
     if (sameEpoch(refusal?.epoch, epoch)) refusal = undefined;
     expiry();
     expiry = clock.after(Math.max(at + deadtime - clock.now(), 0), expire);
@@ -171,7 +175,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     const { wish } = request;
     // Retry if the request did not contain the witness's current name, which was unknown or has changed.
     if (request.witness !== witness) send(wish);
-    else if (wish !== undefined && answer.granted) accept(wish.epoch, answer.sequence, request.at);
+    else if (wish !== undefined && answer.granted) accept(wish.epoch, answer, request.at);
     else if (wish !== undefined) refused(wish.epoch, answer.sequence, answer.why);
     noteReach();
   }
@@ -245,6 +249,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
       return promise;
     },
     granted,
+    formerHolders: (epoch) => (granted(epoch) ? (grant?.former ?? []) : []),
     useKeys(keys) {
       requests = createSealer(witnessKeys(keys, 'request'), deps.random);
       answers = createSealer(witnessKeys(keys, 'answer'), deps.random);

@@ -2676,6 +2676,9 @@ export namespace picket {
         /** WitnessAnswer holders. */
         holders: number[];
 
+        /** WitnessAnswer former. */
+        former: picket.FormerHolder.$Properties[];
+
         /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @param message WitnessAnswer message or plain object to encode
@@ -2724,11 +2727,77 @@ export namespace picket {
             /** WitnessAnswer holders */
             holders?: (number[]|null);
 
+            /** WitnessAnswer former */
+            former?: (picket.FormerHolder.$Properties[]|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a WitnessAnswer. */
         type $Shape = picket.WitnessAnswer.$Properties;
+    }
+
+    /**
+     * Properties of a FormerHolder.
+     * @deprecated Use picket.FormerHolder.$Properties instead.
+     */
+    interface IFormerHolder extends picket.FormerHolder.$Properties {
+    }
+
+    /** Represents a FormerHolder. */
+    class FormerHolder {
+
+        /**
+         * Constructs a new FormerHolder.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: picket.FormerHolder.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** FormerHolder node. */
+        node: number;
+
+        /** FormerHolder epoch. */
+        epoch?: (picket.Epoch.$Properties|null);
+
+        /**
+         * Encodes the specified FormerHolder message. Does not implicitly {@link picket.FormerHolder.verify|verify} messages.
+         * @param message FormerHolder message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: picket.FormerHolder.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a FormerHolder message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {picket.FormerHolder & picket.FormerHolder.$Shape} FormerHolder
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): picket.FormerHolder & picket.FormerHolder.$Shape;
+    }
+
+    namespace FormerHolder {
+
+        /** Properties of a FormerHolder. */
+        interface $Properties {
+
+            /** FormerHolder node */
+            node?: (number|null);
+
+            /** FormerHolder epoch */
+            epoch?: (picket.Epoch.$Properties|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a FormerHolder. */
+        type $Shape = picket.FormerHolder.$Properties;
     }
 }

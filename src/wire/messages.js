@@ -6803,6 +6803,7 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [why] WitnessAnswer why
          * @property {picket.Epoch.$Properties|null} [holder] WitnessAnswer holder
          * @property {Array.<number>|null} [holders] WitnessAnswer holders
+         * @property {Array.<picket.FormerHolder.$Properties>|null} [former] WitnessAnswer former
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -6829,6 +6830,7 @@ export const picket = $root.picket = (() => {
          */
         const WitnessAnswer = function (properties) {
             this.holders = [];
+            this.former = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -6900,6 +6902,14 @@ export const picket = $root.picket = (() => {
         WitnessAnswer.prototype.holders = $util.emptyArray;
 
         /**
+         * WitnessAnswer former.
+         * @member {Array.<picket.FormerHolder.$Properties>} former
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.former = $util.emptyArray;
+
+        /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessAnswer
@@ -6931,6 +6941,9 @@ export const picket = $root.picket = (() => {
                 $root.picket.Epoch.encode(message.holder, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
             if (message.holders != null && message.holders.length)
                 writer.uint32(/* id 8, wireType 2 =*/66).uint32s(message.holders);
+            if (message.former != null && message.former.length)
+                for (let i = 0; i < message.former.length; ++i)
+                    $root.picket.FormerHolder.encode(message.former[i], writer.uint32(/* id 9, wireType 2 =*/74).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7046,6 +7059,14 @@ export const picket = $root.picket = (() => {
                         message.holders.push(reader.uint32());
                         continue;
                     }
+                case 9: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.former && message.former.length))
+                            message.former = [];
+                        message.former.push($root.picket.FormerHolder.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -7064,6 +7085,159 @@ export const picket = $root.picket = (() => {
         };
 
         return WitnessAnswer;
+    })();
+
+    picket.FormerHolder = (function() {
+
+        /**
+         * Properties of a FormerHolder.
+         * @typedef {Object} picket.FormerHolder.$Properties
+         * @property {number|null} [node] FormerHolder node
+         * @property {picket.Epoch.$Properties|null} [epoch] FormerHolder epoch
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a FormerHolder.
+         * @memberof picket
+         * @interface IFormerHolder
+         * @augments picket.FormerHolder.$Properties
+         * @deprecated Use picket.FormerHolder.$Properties instead.
+         */
+
+        /**
+         * Shape of a FormerHolder.
+         * @typedef {picket.FormerHolder.$Properties} picket.FormerHolder.$Shape
+         */
+
+        /**
+         * Constructs a new FormerHolder.
+         * @memberof picket
+         * @classdesc Represents a FormerHolder.
+         * @constructor
+         * @param {picket.FormerHolder.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const FormerHolder = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * FormerHolder node.
+         * @member {number} node
+         * @memberof picket.FormerHolder
+         * @instance
+         */
+        FormerHolder.prototype.node = 0;
+
+        /**
+         * FormerHolder epoch.
+         * @member {picket.Epoch.$Properties|null|undefined} epoch
+         * @memberof picket.FormerHolder
+         * @instance
+         */
+        FormerHolder.prototype.epoch = null;
+
+        /**
+         * Encodes the specified FormerHolder message. Does not implicitly {@link picket.FormerHolder.verify|verify} messages.
+         * @function encode
+         * @memberof picket.FormerHolder
+         * @static
+         * @param {picket.FormerHolder.$Properties} message FormerHolder message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        FormerHolder.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.node);
+            if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+                $root.picket.Epoch.encode(message.epoch, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a FormerHolder message from the specified reader or buffer.
+         * @function decode
+         * @memberof picket.FormerHolder
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {picket.FormerHolder & picket.FormerHolder.$Shape} FormerHolder
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        FormerHolder.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.picket.FormerHolder();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.node = value;
+                        else
+                            delete message.node;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.epoch = $root.picket.Epoch.decode(reader, reader.size(), $undefined, _depth + 1, message.epoch);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return FormerHolder;
     })();
 
     return picket;

@@ -51,7 +51,7 @@ export function decodeWitnessRequest(bytes: Uint8Array): WitnessRequest | undefi
 }
 
 export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
-  const { node, incarnation, sequence, witness, granted, why, holder } = answer;
+  const { node, incarnation, sequence, witness, granted, why, holder, former } = answer;
   return picket.WitnessAnswer.encode({
     node,
     incarnation: writeIncarnation(incarnation),
@@ -61,6 +61,7 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     why,
     holder: holder === undefined ? null : writeEpoch(holder.epoch),
     holders: [...(holder?.members ?? [])],
+    former: former.map((one) => ({ node: one.node, epoch: writeEpoch(one.epoch) })),
   }).finish();
 }
 
@@ -77,6 +78,9 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       granted: wire.granted,
       why: wire.why,
       holder: wire.holder ? { epoch: readEpoch(wire.holder), members: readIds(wire.holders) } : undefined,
+      former: wire.former.flatMap(({ node, epoch }) =>
+        node && epoch ? { node, epoch: readEpoch(epoch) } : [],
+      ),
     };
   });
 }

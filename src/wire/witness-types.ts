@@ -31,4 +31,12 @@ export interface WitnessAnswer {
   readonly why: string;
   /** View that has the vote now. */
   readonly holder: { readonly epoch: Epoch; readonly members: readonly NodeId[] } | undefined;
+  /** Nothing is known about a node that is not listed. Older witnesses list none. */
+  readonly former: readonly FormerHolder[];
+}
+
+/** A node that no longer holds the vote, and the last view with that node that was granted the vote. */
+export interface FormerHolder {
+  readonly node: NodeId;
+  readonly epoch: Epoch;
 }

@@ -30,6 +30,7 @@ const answer: fc.Arbitrary<WitnessAnswer> = fc.record({
   granted: fc.boolean(),
   why: shortText,
   holder: fc.option(fc.record({ epoch, members }), { nil: undefined }),
+  former: fc.array(fc.record({ node: nodeId, epoch }), { maxLength: 8 }),
 });
 
 test('witness requests and responses are read as they were written', () => {

@@ -89,7 +89,9 @@ describe('the vote', () => {
       const vote = { epoch: epoch(number, proposer), members, lease: LEASE };
       const { granted, why, holder: after } = judgeVote(before, by, vote, NOW);
       expect({ granted, why }).toEqual({ granted: refused === undefined, why: refused ?? '' });
-      expect(after).toEqual(granted ? { ...vote, epoch: after?.epoch, heard: NOW } : before);
+      expect(after).toEqual(
+        granted ? { ...vote, epoch: after?.epoch, former: after?.former, heard: NOW } : before,
+      );
       if (granted) expect(after?.epoch.number).toBe(number);
     },
   );

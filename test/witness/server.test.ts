@@ -91,6 +91,18 @@ test('after a restart, the holder keeps the vote and is treated as recently seen
   expect(await fixtureOf.ask(1, 6)).toMatchObject({ granted: true });
 });
 
+test('the last vote of a former holder is reported, also after a restart', async () => {
+  const { ask, clock, restart } = fixture();
+  expect((await ask(1, 5, [1, 2]))?.former).toEqual([]);
+  await ask(1, 6);
+  restart();
+  expect((await ask(1, 7))?.former).toEqual([{ node: 2, epoch: epoch(5, 1) }]);
+  clock.advance(LEASE + 1);
+  expect((await ask(2, 8))?.former).toEqual([{ node: 1, epoch: epoch(7, 1) }]);
+  clock.advance(LEASE + 1);
+  expect((await ask(1, 9))?.former).toEqual([{ node: 2, epoch: epoch(8, 2) }]);
+});
+
 test('a replayed request gets no reply and does not keep its sender alive', async () => {
   const { ask, asker, request, send, clock } = fixture();
   await ask(2, 5);

@@ -106,6 +106,20 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'witness-vote-returns-after-a-departure',
   },
   {
+    name: 'witness-confirms-any-departure',
+    what: 'A departure is trusted although the witness has voted for that node since.',
+    rules: ['S1', 'S2', 'S7'],
+    patches: [
+      {
+        file: 'cluster/ledger/merge-view.ts',
+        find: 'node === id && sameEpoch(epoch, leftIn)',
+        replace: 'node === id',
+      },
+    ],
+    seeds: 0,
+    scenario: 'witness-vote-returns-after-a-departure',
+  },
+  {
     name: 'opened-again-and-again',
     what: 'Every new daemon opens the watchdog, and thereby feeds it, even without a majority.',
     rules: ['S1', 'S2'],

@@ -11,7 +11,7 @@ import { withDescendants } from '#src/config/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
-import { sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
+import { sameEpoch, sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
 import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
@@ -22,6 +22,7 @@ import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
+import type { FormerHolder } from '#src/wire/witness-types.ts';
 import { withHighestConfig } from './config-record.ts';
 import { directiveChanges } from './directive-effects.ts';
 import { inMaintenance } from './directive-records.ts';
@@ -74,6 +75,8 @@ export interface MergeContext {
   readonly held: (id: NodeId) => boolean;
   /** See LifeSign.idleFor. */
   readonly idleFor: Millis;
+  /** The former holders that the witness reported when it granted its vote to this view. */
+  readonly formerHolders?: readonly FormerHolder[];
 }
 
 interface Merge extends MergeInput {
@@ -92,7 +95,7 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
     ...proposal,
     startUp,
     whyVoid: isReplaced ? "it may have had the witness's vote and started services" : undefined,
-    departed: startUp ? keptDepartures(proposal, given.config, base) : [],
+    departed: startUp ? keptDepartures(proposal, given, base) : [],
   };
   const config = withRetired(given.config, base);
   const context = { ...given, config };
@@ -150,7 +153,8 @@ function mayHaveForgotten({ acceptances }: MergeInput, config: ClusterConfig): b
  * members first, but a fence by timeout does not reset a node that runs nothing. Old proofs are then void.
  *
  * Another view keeps the vote for two deadtimes, so there was none if the proposer had quorum more recently. A view without
- * quorum voids the proofs immediately, because only its coordinator is certain to detect the lack of quorum.
+ * quorum voids the proofs immediately, because only its coordinator is certain to detect the lack of quorum. Of two nodes,
+ * the remaining one is always the coordinator, so it keeps a departure until the witness can confirm it.
  */
 function mayHaveBeenReplaced(
   { members, acceptances }: MergeInput,
@@ -159,6 +163,9 @@ function mayHaveBeenReplaced(
   if (mayFence && idleFor < 2 * config.heartbeat.deadtime) return false;
   const present = members.map(({ id }) => id);
   const missing = config.nodes.flatMap(({ id }) => (present.includes(id) ? [] : id));
+  const hasLeft = (id: NodeId): boolean =>
+    acceptances.every(({ ledger }) => nodeRecord(ledger, id).standing === 'left');
+  if (!mayFence && config.nodes.length === 2 && missing.every(hasLeft)) return false;
   const isContested = [present, missing].every((side) => judgeQuorum(votesOf(config), side, true).quorate);
   const hasProof = acceptances.some(({ ledger }) =>
     missing.some((id) => ['left', 'fenced'].includes(nodeRecord(ledger, id).standing)),
@@ -169,15 +176,24 @@ function mayHaveBeenReplaced(
 
 /**
  * The nodes whose departure is still valid at startup, however long the daemons were down. This requires a majority of
- * members that have not rebooted, without the witness. Any later view that could start services included one of them, so
- * the merged ledger shows whether a node has returned. After a reboot, an operator may have overridden the quorum.
+ * members that have not rebooted. Any later view that could start services included one of them, so the merged ledger
+ * shows whether a node has returned. After a reboot, an operator may have overridden the quorum.
+ *
+ * The witness counts toward that majority if its last vote for the node went to the view that recorded the departure.
  */
-function keptDepartures({ acceptances }: MergeInput, config: ClusterConfig, base: Ledger): readonly NodeId[] {
+function keptDepartures(
+  { acceptances }: MergeInput,
+  { config, formerHolders = [] }: MergeContext,
+  base: Ledger,
+): readonly NodeId[] {
+  if (config.quorum.twoNode) return [];
   const sameBoot = acceptances.flatMap(({ member, ledger }) => (hasBooted(member, ledger) ? [] : member.id));
-  if (config.quorum.twoNode || !judgeQuorum(votesOf(config), sameBoot).quorate) return [];
-  return config.nodes.flatMap(({ id }) =>
-    nodeRecord(base, id).standing === 'left' && !needsNewTimeout(config, id) ? id : [],
-  );
+  return config.nodes.flatMap(({ id }) => {
+    if (nodeRecord(base, id).standing !== 'left' || needsNewTimeout(config, id)) return [];
+    const leftIn = base.get(nodeKey(id))?.stamp.epoch;
+    const witnessed = formerHolders.some(({ node, epoch }) => node === id && sameEpoch(epoch, leftIn));
+    return judgeQuorum(votesOf(config), sameBoot, witnessed).quorate ? id : [];
+  });
 }
 
 /**

@@ -46,7 +46,7 @@ export interface QuorumControllerDeps
 }
 
 export interface QuorumController
-  extends Pick<QuorumWatch, 'start' | 'now' | 'useKeys' | 'waits' | 'warnings' | 'stop'> {
+  extends Pick<QuorumWatch, 'start' | 'now' | 'formerHolders' | 'useKeys' | 'waits' | 'warnings' | 'stop'> {
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   votePromised(): boolean;
@@ -57,6 +57,8 @@ export interface QuorumController
   merged(input: MergeInput, confirmedDown: ReadonlyMap<NodeId, unknown>): boolean;
   /** For the coordinator: whether the view had quorum when it was formed, and still has it. */
   verdict(view: View): QuorumVerdict;
+  /** Whether the active view has quorum. For its coordinator, a vote that arrived after the merge does not count. */
+  mayAct(): boolean;
   cutOff(): Promise<CutOff>;
   /** For the coordinator: the check before the first power-off command for the node. */
   permit(node: NodeId): FenceRequest['permit'];
@@ -189,6 +191,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       return formed.quorate;
     },
     verdict: (view) => (formed.quorate ? watch.judge(view.epoch, idsOf(view.members)) : formed),
+    mayAct: () => watch.now().quorate && (formed.quorate || !membership().agreement.isCoordinator),
     cutOff: () => findCutOff({ config: config(), self: deps.self.id, ping, ...ports }),
     permit(node) {
       const targets = pingTargets(config());
@@ -219,6 +222,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     watchdog,
     useKeys: watch.useKeys,
     now: watch.now,
+    formerHolders: watch.formerHolders,
     witness: watch.status,
     waits: () => [...noQuorum.waits(), ...watch.waits(), ...(watchdog?.waits() ?? [])],
     warnings: () => [

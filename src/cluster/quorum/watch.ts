@@ -36,6 +36,7 @@ export interface QuorumWatch {
   promised(): boolean;
   /** Whether this node itself has the witness's vote, for its active view. */
   holdsVote(): boolean;
+  readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
   /** The status of the witness. Undefined if cluster.xml has none. */
   status(): WitnessStatus | undefined;
@@ -157,6 +158,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       const view = deps.membership().agreement.activeView;
       return client !== undefined && view !== undefined && client.granted(view.epoch);
     },
+    formerHolders: (epoch) => client?.formerHolders(epoch) ?? [],
     useKeys: (keys) => client?.useKeys(keys),
     status() {
       if (client === undefined || witness === undefined) return undefined;

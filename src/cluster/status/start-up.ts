@@ -15,6 +15,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -23,6 +24,8 @@ import { agreementWaits } from './unstored.ts';
 export interface StartUpInput extends Omit<Observation, 'config'> {
   readonly config: ClusterConfig;
   readonly self: NodeId;
+  /** The boot ID of this host. */
+  readonly boot?: string;
   /** Wall clock. */
   readonly now: Millis;
   /** The active view. */
@@ -76,7 +79,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     const after = alone
       ? 'the wait expires and this node continues alone'
       : needsVote
-        ? `the wait expires and this node fences ${namesOf(missing, input)}, if the witness grants its vote`
+        ? afterVote(missing, input)
         : confirmation;
     const ends = [joined([untilJoined(missing, input), advise`${after}`], '; or ')];
     // The deadline is omitted if nothing happens when it expires.
@@ -87,6 +90,17 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     '; ',
   );
   return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
+}
+
+/** What a node does with the witness's vote. See keptDepartures in merge-view.ts. */
+function afterVote(missing: readonly NodeId[], input: StartUpInput): string {
+  const { ledger, self, boot, config } = input;
+  const names = namesOf(missing, input);
+  const isSameBoot = nodeRecord(ledger, self).incarnation?.boot === boot;
+  const haveLeft = missing.every((id) => nodeRecord(ledger, id).standing === 'left');
+  return config.nodes.length === 2 && isSameBoot && haveLeft
+    ? `the wait expires and the witness grants its vote (${names} is fenced unless the witness confirms that it has not rejoined)`
+    : `the wait expires and this node fences ${names}, if the witness grants its vote`;
 }
 
 /** How the wait for missing nodes ends. A node that is alive but cannot join does so once the cause is removed. */

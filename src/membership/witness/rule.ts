@@ -11,13 +11,15 @@
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/wire/types.ts';
-import type { VoteWish } from '#src/wire/witness-types.ts';
+import type { FormerHolder, VoteWish } from '#src/wire/witness-types.ts';
 
 /** The part of the vote that must survive a restart of the witness. */
 export interface StoredVote {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
   readonly lease: Millis;
+  /** Shows that a node has not had the vote since it left. Older versions drop this field when they store a vote. */
+  readonly former?: readonly FormerHolder[];
 }
 
 export interface Holder extends StoredVote {
@@ -50,6 +52,7 @@ export function judgeVote(
     epoch,
     members,
     lease: Math.min(Math.max(lease, SHORTEST_LEASE), LONGEST_LEASE),
+    former: formerHolders(holder, members),
     heard: now,
   };
   const grant: Judgement = { granted: true, why: '', holder: next };
@@ -65,6 +68,13 @@ export function judgeVote(
   if (holder.members.includes(epoch.proposer) || holder.members.includes(node)) return grant;
   if (now - holder.heard > holder.lease) return grant;
   return refuse('another partition holds the vote and is still alive');
+}
+
+/** The former holders once the vote has passed from `holder` to a view of `members`. */
+function formerHolders(holder: Holder | undefined, members: readonly NodeId[]): readonly FormerHolder[] {
+  if (holder === undefined) return [];
+  const last = holder.members.map((node) => ({ node, epoch: holder.epoch }));
+  return [...(holder.former ?? []), ...last].filter(({ node }) => !members.includes(node));
 }
 
 /** Whether two votes have the same stored form, so that no write is needed. */

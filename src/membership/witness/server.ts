@@ -61,8 +61,8 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     if (!granted || after === undefined) return { granted, why };
     if (!sameVote(before, after)) {
       try {
-        const { epoch, members, lease } = after;
-        await deps.store({ epoch, members, lease });
+        const { epoch, members, lease, former = [] } = after;
+        await deps.store({ epoch, members, lease, former });
       } catch (error) {
         if (!(error instanceof HostError)) throw error;
         log.error({ error: error.message }, 'cannot store the vote; refusing the request');
@@ -83,7 +83,8 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const known = request.witness === name;
     if (known && isReplayed(request)) return undefined;
     const verdict = known ? await judge(request) : { granted: false, why: 'the witness has restarted' };
-    const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder };
+    const former = holder?.former ?? [];
+    const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder, former };
     return answers.seal(encodeWitnessAnswer(answer));
   }
 
