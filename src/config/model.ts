@@ -51,6 +51,8 @@ export interface HealthCheck {
   readonly interval: Millis;
   /** The timeout for one check. */
   readonly timeout: Millis;
+  /** cluster.xml sets no timeout for this program, so exceeding it is not evidence of a failure. */
+  readonly hasDefaultTimeout?: true;
 }
 
 export interface HeartbeatConfig {

@@ -97,12 +97,14 @@ function readHealth(elements: readonly XmlElement[], problems: Problems): readon
       subject?.kind === 'carrier' ? CARRIER_INTERVAL : INTERVAL,
     );
     const timeout = attributes.duration('timeout', TIMEOUT);
+    const isDefault = subject?.kind === 'script' && !element.attributes.has('timeout');
     attributes.finish();
     expectNoChildren(element, problems);
     if (name === undefined || subject === undefined) continue;
     if (checks.some((check) => check.name === name)) {
       attributes.error('name', `the name is already used by another <health>`, TAKEN_HINT);
-    } else checks.push({ name, ...subject, interval, timeout });
+    } else
+      checks.push({ name, ...subject, interval, timeout, ...(isDefault && { hasDefaultTimeout: true }) });
   }
   return checks;
 }

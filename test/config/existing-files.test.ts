@@ -132,7 +132,14 @@ describe('additions to the cluster.conf format', () => {
     expect(health).toEqual([
       { name: 'br0', kind: 'carrier', target: 'br0', interval: 2000, timeout: 5000 },
       { name: 'gateway', kind: 'ping', target: '10.20.255.254', interval: 10_000, timeout: 1000 },
-      { name: 'disk', kind: 'script', target: '/usr/local/bin/disk-health', interval: 10_000, timeout: 5000 },
+      {
+        name: 'disk',
+        kind: 'script',
+        target: '/usr/local/bin/disk-health',
+        interval: 10_000,
+        timeout: 5000,
+        hasDefaultTimeout: true,
+      },
     ]);
   });
 

@@ -20,7 +20,7 @@ import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
-import { type Files, type Host, type Millis, pause } from '#src/host/ports.ts';
+import { type Commands, type Files, type Host, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface HealthWatchDeps {
@@ -50,6 +50,8 @@ export interface HealthWatch {
 
 /** Delay before a first failure is rechecked. A failure must be confirmed because it causes services to move. */
 const RECHECK_MS: Millis = 1_000;
+/** How long a check that times out is repeated before it fails, because the host may only be overloaded. */
+const OVERLOAD_MS: Millis = 60_000;
 const SCRIPT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const LONGEST_REASON = 200;
 
@@ -63,15 +65,38 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
 
   async function watch(check: HealthCheck, mine: number): Promise<void> {
     while (run === mine) {
-      let why = await runCheck(check, deps.ports, deps.nodeName);
-      if (why !== '' && states.get(check.name)?.ok !== false) {
-        await pause(clock, RECHECK_MS);
-        why = await runCheck(check, deps.ports, deps.nodeName);
-      }
+      let { why } = await attempt(check);
+      if (why !== '' && states.get(check.name)?.ok !== false) why = await confirm(check, mine);
       if (run !== mine) return;
       found(check, why);
       await untilDue(check);
     }
+  }
+
+  /** Repeats a check that has failed once, and returns the final result. */
+  async function confirm(check: HealthCheck, mine: number): Promise<string> {
+    const isTolerant = check.kind === 'ping' || check.hasDefaultTimeout === true;
+    const end = clock.now() + (isTolerant ? OVERLOAD_MS : 0);
+    for (;;) {
+      await pause(clock, RECHECK_MS);
+      const { why, timedOut } = await attempt(check);
+      // If the check fails on another node, its services would move here unless this node reports in time.
+      if (!timedOut || clock.now() >= end || failingElsewhere.has(check.name) || run !== mine) return why;
+    }
+  }
+
+  async function attempt(check: HealthCheck): Promise<{ readonly why: string; readonly timedOut: boolean }> {
+    let timedOut = false;
+    const commands: Commands = {
+      ...deps.ports.commands,
+      async run(command, cancel) {
+        const outcome = await deps.ports.commands.run(command, cancel);
+        timedOut = outcome.kind === 'timed-out';
+        return outcome;
+      },
+    };
+    const why = await runCheck(check, { ...deps.ports, commands }, deps.nodeName);
+    return { why, timedOut };
   }
 
   /** Waits for the check's interval, or until another node finds the check failing. */

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { HealthCheck } from '#src/config/model.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
+import type { Program } from '#src/sim/processes.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
@@ -85,5 +86,60 @@ describe('a node that fails a health check', () => {
     await world.until('web has moved to the only one that is well', () =>
       world.where('service:web').includes(3),
     );
+  });
+});
+
+describe('a health check that times out', () => {
+  const SCRIPT = {
+    ...UPLINK,
+    kind: 'script',
+    target: '/bin/check',
+    interval: 30_000,
+    timeout: 5_000,
+  } as const;
+
+  /** Starts web on node 1. The check then hangs on the nodes in `hanging`. */
+  async function hangingCluster(check: HealthCheck): Promise<{ world: World; hanging: Set<number> }> {
+    const hanging = new Set<number>();
+    const services = [{ name: 'web', domain: 'first', needs: ['uplink'] }];
+    const config = clusterConfig({ nodes: 2, services, domains: [prefers('first', 1, 2)] });
+    const world = createWorldFrom({ ...config, health: [check] }, 1, (node) => {
+      const program: Program = (run) => (hanging.has(node) ? undefined : run.exit(0));
+      return new Map([[check.kind === 'ping' ? 'ping' : check.target, program]]);
+    });
+    world.powerOnAll();
+    await world.until('web runs', () => isWhole(world));
+    expect(world.where('service:web')).toEqual([1]);
+    return { world, hanging };
+  }
+
+  test.each([UPLINK, { ...SCRIPT, hasDefaultTimeout: true } as const])(
+    'does not move a service during a brief overload ($kind)',
+    async (check) => {
+      const { world, hanging } = await hangingCluster(check);
+      hanging.add(1);
+      await world.run(55_000);
+      hanging.clear();
+      await world.run(30_000);
+      expect(world.services.stops).toEqual([]);
+    },
+  );
+
+  test.each([
+    ['a configured timeout', SCRIPT, 60_000],
+    ['the default timeout', { ...SCRIPT, hasDefaultTimeout: true } as const, 120_000],
+  ])('moves the service if it keeps exceeding %s', async (_, check, within) => {
+    const { world, hanging } = await hangingCluster(check);
+    hanging.add(1);
+    await world.until('web has moved', () => world.where('service:web').includes(2), within);
+  });
+
+  test('does not move a service if it hangs on all nodes', async () => {
+    const { world, hanging } = await hangingCluster({ ...SCRIPT, hasDefaultTimeout: true });
+    hanging.add(1);
+    await world.run(60_000);
+    hanging.add(2);
+    await world.run(120_000);
+    expect(world.services.stops).toEqual([]);
   });
 });
