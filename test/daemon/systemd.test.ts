@@ -94,6 +94,12 @@ test('services do not inherit NOTIFY_SOCKET', async () => {
   expect(await readFile(`/proc/${a.replace('n1 ', '')}/environ`, 'latin1')).not.toContain('NOTIFY_SOCKET');
 });
 
+test("LVM's lock services keep running at shutdown until Picket has stopped", async () => {
+  const unit = await readFile('packaging/picket-shutdown.service', 'utf8');
+  const after = [...unit.matchAll(/^After=(.*)$/gm)].flatMap(([, units = '']) => units.split(' '));
+  expect(after).toEqual(expect.arrayContaining(['lvmlockd.service', 'lvmlocks.service']));
+});
+
 test
   .skipIf(!works('systemd-analyze', '--version'))
   .each(['picket.service', 'picket-shutdown.service', 'picket-web.service', 'picket-witness.service'])(
