@@ -25,7 +25,7 @@ export interface Agent {
   /**
    * Checks the resource without changing it. Only a probe may abort an unsupervised migration, which would invalidate
    * its result, or complete one that has finished on this host (`leftFor`). Only a `periodic` monitor may resume a
-   * guest that is waiting for disk space. `depth` 0 is the cheapest check.
+   * guest that is waiting for disk space, or restore an NFS export. `depth` 0 is the cheapest check.
    */
   monitor(operation: Operation, depth: number): Promise<MonitorResult>;
   /** Calls `changed` as soon as the resource may have died. Returns a function that cancels the watch. */

@@ -12,7 +12,7 @@ import { callSystemctl, systemctlReason } from './systemctl.ts';
 
 /** The server's thread count, which is 0 or absent if it is not running. See nfsd(7). */
 const THREADS = '/proc/fs/nfsd/threads';
-const UNIT = 'nfs-server.service';
+export const NFS_UNIT = 'nfs-server.service';
 
 const TIMING: AgentTiming = {
   startTimeout: 60_000,
@@ -44,13 +44,13 @@ export function createNfsExport(): Agent {
 
 async function start(operation: Operation): Promise<OperationResult> {
   const result = await startServer(operation);
-  if (result.ok) await stopAfterPicket(operation, UNIT);
+  if (result.ok) await stopAfterPicket(operation, NFS_UNIT);
   return result;
 }
 
 async function startServer(operation: Operation): Promise<OperationResult> {
   if (await serves(operation)) return { ok: true };
-  const outcome = await callSystemctl(operation, ['start', UNIT]);
+  const outcome = await callSystemctl(operation, ['start', NFS_UNIT]);
   if (outcome.kind === 'exited' && outcome.code === 0) return { ok: true };
   return {
     ok: false,

@@ -13,6 +13,7 @@ import {
   POSTGRES,
 } from './mapped/databases.ts';
 import { preservingLocks } from './mapped/export-locks.ts';
+import { restoringExports } from './mapped/export-restore.ts';
 import * as filesystems from './mapped/filesystems.ts';
 import { isGfs2, mountingGfs2 } from './mapped/gfs2.ts';
 import { toleratingBlockedIo } from './mapped/gfs2-blocked-io.ts';
@@ -25,22 +26,24 @@ import { SAP_DATABASE, SAP_INSTANCE } from './mapped/sap.ts';
 import { APACHE, NAMED, OPENLDAP, TOMCATS } from './mapped/servers.ts';
 import { type AlsoUnmounts, unmountingOwn } from './mapped/unmounting.ts';
 import { CLVM, groupOf, LVM } from './mapped/volumes.ts';
-import { createNfsExport } from './nfs-export.ts';
+import { createNfsExport, NFS_UNIT } from './nfs-export.ts';
 import { createSambaAgents } from './samba.ts';
 import { createScriptAgent } from './script.ts';
 import { createSequence } from './sequence.ts';
 import { createSharing } from './sharing.ts';
+import { toleratingRestarts } from './systemd.ts';
 
 const { FS, BIND_MOUNT, BTRFS, CLUSTERFS, GFS2, NETFS, netStaysMounted, staysMounted } = filesystems;
 
 /** Types that need nothing beyond their table. */
 const PLAIN: readonly MappedType[] = [
-  ...[NFSSERVER, APACHE, NAMED, OPENLDAP, ...TOMCATS, MYSQL, POSTGRES],
+  ...[APACHE, NAMED, OPENLDAP, ...TOMCATS, MYSQL, POSTGRES],
   ...[ORAINSTANCE, ORALISTENER, SAP_INSTANCE, SAP_DATABASE],
 ];
 
 /** All tables, so that tests can compare them with the agents' metadata. */
 export const TABLES: readonly MappedType[] = [
+  NFSSERVER,
   ...PLAIN,
   LVM,
   CLVM,
@@ -64,6 +67,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
     mounted(FS, 'all'),
     mounted(BIND_MOUNT, 'none'),
     mounted(BTRFS, 'subvolume'),
+    toleratingRestarts(mapped(NFSSERVER), () => NFS_UNIT),
     ...PLAIN.map(mapped),
     group(LVM),
     movingVolumes(
@@ -80,15 +84,21 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
       unused: 'not-running',
       stays: ({ resource }) => netStaysMounted(resource.attributes),
     }),
-    createSharing(createNfsExport(), { key: named, unused: 'not-running' }),
-    createSharing(preservingLocks(mapped(NFSCLIENT)), {
+    createSharing(
+      toleratingRestarts(createNfsExport(), () => NFS_UNIT),
+      { key: named, unused: 'not-running' },
+    ),
+    createSharing(restoringExports(preservingLocks(mapped(NFSCLIENT))), {
       key: ({ path, target }) => `${path ?? ''} ${target ?? ''}`,
       unused: 'look',
     }),
     createSequence([mapped(ORACLEDB_LISTENER), mapped(ORACLEDB_INSTANCE)]),
     samba,
     createSharing(smb, { key: ({ unit }) => unit ?? '', unused: 'look' }),
-    createSharing(createScriptAgent(), { key: ({ file }, name) => file ?? name, unused: 'look' }),
+    createSharing(toleratingRestarts(createScriptAgent()), {
+      key: ({ file }, name) => file ?? name,
+      unused: 'look',
+    }),
   ];
 }
 

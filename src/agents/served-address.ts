@@ -129,6 +129,9 @@ function checkLeftover(
   places: readonly Place[] | undefined,
 ): MonitorResult {
   const [place] = places ?? [];
+  // A slow agent is not evidence of a failure. The address is present, so `notInstalled` must not be passed on.
+  if (result.status === 'unknown' && place?.on.flags.includes('UP') === true)
+    return { status: 'unknown', reason: result.reason };
   if (place !== undefined) return { status: 'failed', reason: `${ip} is on ${describeInterface(place.on)}` };
   if (places !== undefined || result.status !== 'not-running') return result;
   return {

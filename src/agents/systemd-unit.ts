@@ -69,6 +69,11 @@ export function isCycling({ ActiveState, Job }: UnitState): boolean {
   );
 }
 
+/** Whether the unit's program has exited, and systemd is waiting to start it again because of `Restart=`. */
+export function awaitsAutoRestart({ SubState }: UnitState): boolean {
+  return SubState?.startsWith('auto-restart') === true;
+}
+
 function whyDown(name: string, state: UnitState): string {
   if (state.LoadState === 'not-found') return `${name} does not exist on this node`;
   if (state.LoadState === 'masked') return `${name} is masked`;

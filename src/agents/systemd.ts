@@ -1,5 +1,5 @@
 /** The `systemd` type: a systemd unit that Picket starts and stops. */
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -12,7 +12,15 @@ import { attribute } from './mapped/attribute-kinds.ts';
 import { catchHostError, failed } from './outcome-messages.ts';
 import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
-import { isCycling, judgeUnit, parseSpan, parseUnit, SHOWN, type UnitState } from './systemd-unit.ts';
+import {
+  awaitsAutoRestart,
+  isCycling,
+  judgeUnit,
+  parseSpan,
+  parseUnit,
+  SHOWN,
+  type UnitState,
+} from './systemd-unit.ts';
 import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
 const TIMING: AgentTiming = {
@@ -22,6 +30,12 @@ const TIMING: AgentTiming = {
 };
 /** Margin added to systemd's own timeout. */
 const MARGIN_MS = 10_000;
+/** systemd reports units of these types as active before their program has initialized. */
+const UNCONFIRMED_TYPES = ['simple', 'exec', 'idle'];
+/** How long the program of such a unit must keep running for its start to succeed. */
+const SETTLE_MS: Millis = 1_000;
+/** How long a start waits for `Restart=` to bring up a program that has exited. */
+const AUTO_RESTART_MS: Millis = 15_000;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute('name', 'Name of the resource. Also the unit name, unless `unit` is set.', { required: true }),
@@ -48,6 +62,32 @@ export function createSystemdAgent(unitOf: (resource: Operation['resource']) => 
   };
 }
 
+/**
+ * Wraps an agent that checks a systemd unit in its own way, so that a restart of the unit, as in a package upgrade, is not
+ * treated as a failure.
+ */
+export function toleratingRestarts(agent: Agent, unitOf = agent.unitOf): Agent {
+  return {
+    ...agent,
+    async monitor(operation, depth) {
+      const result = await agent.monitor(operation, depth);
+      const unit = unitOf?.(operation.resource);
+      const isDown = result.status === 'failed' || result.status === 'not-running';
+      const isExpected = operation.periodic === true || operation.expected === true;
+      if (!isDown || !isExpected || unit === undefined) return result;
+      const state = await show(operation, unit);
+      if (typeof state === 'string' || awaitsAutoRestart(state)) return result;
+      if (isCycling(state) || state.ActiveState === 'activating') return restarting(operation, unit);
+      // The restart may have finished since the first check.
+      return state.ActiveState === 'active' ? agent.monitor(operation, depth) : result;
+    },
+  };
+}
+
+function restarting({ probe }: Operation, unit: string): MonitorResult {
+  return { status: probe ? 'unknown' : 'degraded', reason: `systemd is stopping or restarting ${unit}` };
+}
+
 async function start(operation: Operation, unit: string): Promise<OperationResult> {
   const before = await show(operation, unit);
   if (typeof before === 'string') return failed(before);
@@ -63,13 +103,30 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
     const reason = systemctlReason(outcome, operation.timeout);
     return { ok: false, reason, timedOut: outcome.kind === 'timed-out' };
   }
-  const after = await judge(operation, unit);
+  const state = await (UNCONFIRMED_TYPES.includes(before.Type ?? '') ? settle : show)(operation, unit);
+  if (operation.cancel.aborted) return failed('canceled');
+  // The start job has succeeded, so a slow query is left to the monitor.
+  if (typeof state === 'string') return { ok: true };
+  if (awaitsAutoRestart(state))
+    return failed(`${unit} exited after it was started; see journalctl -u ${unit}`);
+  const after = judgeState(operation, state);
   if (after.status === 'running') await stopAfterPicket(operation, unit);
   if (after.status === 'running' || after.status === 'degraded') return { ok: true };
   const oneshot = before.Type === 'oneshot' ? ' (a Type=oneshot unit needs RemainAfterExit=yes)' : '';
   return failed(
     `${unit} is not running after it was started${oneshot}${after.reason && `: ${after.reason}`}`,
   );
+}
+
+/** Returns the state once the program has had time to fail, so that a planned move can still be undone. */
+async function settle(operation: Operation, unit: string): Promise<UnitState | string> {
+  const { clock } = operation.ports;
+  const end = clock.now() + Math.min(AUTO_RESTART_MS, operation.timeout / 2);
+  for (;;) {
+    await pause(clock, SETTLE_MS, operation.cancel);
+    const state = await show(operation, unit);
+    if (typeof state === 'string' || !awaitsAutoRestart(state) || clock.now() >= end) return state;
+  }
 }
 
 /** Also stops any service that a socket, timer or path unit has triggered, because it would otherwise keep running. */
@@ -86,8 +143,8 @@ async function stop(operation: Operation, unit: string): Promise<OperationResult
 async function monitor(operation: Operation, unit: string): Promise<MonitorResult> {
   const state = await show(operation, unit);
   // Recovery would cancel the `systemctl restart` of a package upgrade. If the unit stays down, the next monitor fails.
-  if (operation.probe !== true && typeof state !== 'string' && isCycling(state))
-    return { status: 'degraded', reason: `systemd is stopping or restarting ${unit}` };
+  const isExpected = operation.probe !== true || operation.expected === true;
+  if (isExpected && typeof state !== 'string' && isCycling(state)) return restarting(operation, unit);
   const found = judgeState(operation, state);
   await updatePermit(operation, unit, found);
   if (operation.probe === true) return found;

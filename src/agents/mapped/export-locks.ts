@@ -5,7 +5,7 @@
 
 import { catchHostError } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation } from '../agent.ts';
-import { isWithin, type Mount, readMounts } from './mount-table.ts';
+import { deviceOf, readMounts } from './mount-table.ts';
 
 /** Exports of this host, one line for each client: `/srv/a 10.0.0.0/24(rw,...)`; exportfs(8). */
 const EXPORTS = '/var/lib/nfs/etab';
@@ -42,9 +42,4 @@ export function parseExports(text: string): readonly { readonly path: string; re
     const [, path, client] = /^(.+?)\s+(\S+?)\(/.exec(line) ?? [];
     return path === undefined || client === undefined ? [] : [{ path, client }];
   });
-}
-
-function deviceOf(mounts: readonly Mount[], path: string): string | undefined {
-  const around = mounts.filter((mount) => isWithin(mount.path, path));
-  return around.toSorted((a, b) => a.path.length - b.path.length).at(-1)?.device;
 }

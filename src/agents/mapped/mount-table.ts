@@ -28,6 +28,12 @@ export function isWithin(directory: string, path: string): boolean {
   return path === directory || path.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
 }
 
+/** Returns the device of the file system that contains `path`. */
+export function deviceOf(mounts: readonly Mount[], path: string): string | undefined {
+  const around = mounts.filter((mount) => isWithin(mount.path, path));
+  return around.toSorted((a, b) => a.path.length - b.path.length).at(-1)?.device;
+}
+
 /** mountinfo escapes spaces, tabs, newlines and backslashes in octal. */
 function unquoted(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) =>

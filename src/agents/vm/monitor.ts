@@ -56,7 +56,7 @@ export async function monitorGuest(
   return (
     (await checkXen(guest)) ??
     (await checkQemu(guest)) ??
-    (await checkProgram(operation)) ??
+    (await checkProgram(guest)) ??
     (await checkAgent(guest)) ??
     result
   );
@@ -234,11 +234,16 @@ async function checkQemu(guest: Guest): Promise<MonitorResult | undefined> {
   return { status: 'unknown', reason: 'libvirt reports the guest as running, but QEMU does not respond' };
 }
 
-async function checkProgram(operation: Operation): Promise<MonitorResult | undefined> {
+async function checkProgram(guest: Guest): Promise<MonitorResult | undefined> {
+  const { operation } = guest;
   const { statusProgram } = guestSettings(operation.resource.attributes);
   if (statusProgram === undefined) return undefined;
   const result = await runStatusProgram(operation, statusProgram, operation.timeout);
-  return result.status === 'running' ? undefined : result;
+  if (result.status !== 'failed') return result.status === 'running' ? undefined : result;
+  // A guest cannot respond if it was paused during the check, for a snapshot or because its disk is full.
+  const observation = await guest.observe();
+  if (observation.kind !== 'known' || observation.domain.state !== 'paused') return result;
+  return { status: 'degraded', reason: `the guest is ${stateText(observation.domain)}` };
 }
 
 /** Checks the guest agent if it is connected. A stopped agent does not imply that the guest is unhealthy. */

@@ -97,6 +97,12 @@ describe('nfsclient', () => {
     expect(exported()).not.toContain(fixture.path('a'));
     expect(exported()).toContain(fixture.path('b'));
     expect(await nfsclient.monitor(share('b'), 0)).toEqual({ status: 'running', reason: '' });
+    // A restart of the NFS server has the same effect on every export.
+    execFileSync('exportfs', ['-u', `192.0.2.0/24:${fixture.path('b')}`]);
+    expect(await nfsclient.monitor({ ...share('b'), periodic: true }, 0)).toMatchObject({
+      status: 'degraded',
+    });
+    expect(exported()).toContain(fixture.path('b'));
     expect(await nfsclient.stop(share('b'))).toEqual({ ok: true });
     expect(await nfsclient.monitor(share('b'), 0)).toMatchObject({ status: 'not-running' });
   });
