@@ -102,7 +102,9 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
     sent(from, to, link) {
       const [there, back] = [direction(from, to), direction(to, from)];
       const at = now();
-      const echo = back.arrived[link] ?? -Infinity;
+      // A command can make a stalled daemon send a datagram, although it has not read its sockets.
+      const isStalled = hosts().some(({ id, still }) => id === from && still);
+      const echo = isStalled ? -Infinity : (back.arrived[link] ?? -Infinity);
       return () => {
         there.lastLate = lastLate(there);
         there.arrived[link] = Math.max(there.arrived[link] ?? at, at);

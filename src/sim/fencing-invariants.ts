@@ -33,6 +33,8 @@ export interface FencingInvariantsDeps {
   readonly config: ClusterConfig;
   readonly host: (id: number) => SimHost;
   readonly contact: ContactHistory;
+  /** Whether the node's active view has quorum. */
+  readonly hasQuorum: (node: number) => boolean;
   readonly isRequested: (target: number) => boolean;
   /** When the node's storage last needed a fence, because it lost its replication link or withdrew. */
   readonly lastStorageFault: (node: number) => Millis;
@@ -89,9 +91,28 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     if (proof === undefined) return undefined;
     // A member without a ledger may have met the target in a view that only a majority would remember.
     const intact = members.filter((id) => contact.lastBlank(id) < proof.at);
-    const votes = config.nodes.reduce((sum, node) => sum + (intact.includes(node.id) ? node.votes : 0), 0);
-    if (intact.length < members.length && 2 * votes <= config.quorum.expectedVotes) return undefined;
+    if (intact.length < members.length && 2 * votesOf(intact) <= config.quorum.expectedVotes)
+      return undefined;
     return intact.find((id) => proof.holders.has(id));
+  }
+
+  function votesOf(ids: readonly number[]): number {
+    return config.nodes.reduce((sum, { id, votes }) => sum + (ids.includes(id) ? votes : 0), 0);
+  }
+
+  /**
+   * Drops the proofs about nodes that may hold the witness's vote instead of these members. They can fence an idle member
+   * by timeout, which does not reset it, and then start services unnoticed.
+   */
+  function dropContestedProofs(members: readonly number[]): void {
+    const { witness, expectedVotes } = config.quorum;
+    const missing = config.nodes.flatMap(({ id }) => (members.includes(id) ? [] : id));
+    const couldWin = (side: readonly number[]): boolean =>
+      2 * (votesOf(side) + (witness?.votes ?? 0)) > expectedVotes;
+    const fencesItself = config.nodes.some(
+      ({ id, fence }) => members.includes(id) && fence.some(({ self }) => self),
+    );
+    if (fencesItself && couldWin(members) && couldWin(missing)) for (const id of missing) proofs.delete(id);
   }
 
   /**
@@ -139,8 +160,11 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     sample() {
       for (const { id } of config.nodes) {
         const view = host(id).daemon?.activeView;
-        if (view !== undefined) joined.add(id);
-        for (const member of view?.members ?? []) lastMember.get(id)?.set(member.id, now());
+        if (view === undefined) continue;
+        joined.add(id);
+        const members = view.members.map((member) => member.id);
+        for (const member of members) lastMember.get(id)?.set(member, now());
+        if (proofs.size > 0 && !deps.hasQuorum(id)) dropContestedProofs(members);
       }
       // Stored proof is not trusted after a boot or a long absence, because the departed node may have returned since.
       for (const { holders } of proofs.values())

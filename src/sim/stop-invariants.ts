@@ -63,6 +63,17 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
   const facts = new Map<string, Millis>();
   const record = (fact: string): void => void facts.set(fact, now());
   const last = (fact: string): Millis => facts.get(fact) ?? -Infinity;
+  /** For each service that a failure disables, the nodes on which it failed and that have seen no start since. */
+  const disabledOn = new Map(
+    config.services.flatMap(({ id, recovery }) =>
+      recovery.endsWith('disable') ? [[id, new Set<number>()]] : [],
+    ),
+  );
+
+  function isInView(node: number, member: number): boolean {
+    const view = hosts().find(({ id }) => id === node)?.daemon?.activeView;
+    return view?.members.some(({ id }) => id === member) === true;
+  }
 
   /** Whether a fault that is more recent than `since` can have cost the node its quorum. */
   function wasCutOff(node: number, since: Millis): boolean {
@@ -76,7 +87,9 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     if (config.quorum.twoNode) return false;
     const sum = (nodes: ClusterConfig['nodes']): number => nodes.reduce((all, { votes }) => all + votes, 0);
     const witness = config.quorum.witness?.votes ?? 0;
-    const present = sum(config.nodes.filter(({ id }) => !isApart(id)));
+    const hasLeft = (id: number): boolean =>
+      id !== node && requests.lastEvacuation(id) >= since && !isInView(node, id);
+    const present = sum(config.nodes.filter(({ id }) => !isApart(id) && !hasLeft(id)));
     const expected = Math.max(config.quorum.expectedVotes, sum(config.nodes) + witness);
     return 2 * (present + (last(`no witness ${node}`) >= since ? 0 : witness)) <= expected;
   }
@@ -124,6 +137,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     if (Math.max(requests.lastStop(id), requests.lastEvacuation(node)) >= since) return true;
     if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS)) return true;
     if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
+    // The service was started in the absence of a node that had disabled it, and that node has now joined.
+    if ([...(disabledOn.get(id) ?? [])].some((other) => isInView(node, other))) return true;
     if (failsBack(service, node, since) || isUnhealthy(service, node, since)) return true;
     // An evacuation that fails for one service moves its dependencies back with it.
     const mayMoveBack = config.nodes.some((from) => requests.lastEvacuation(from.id) >= since);
@@ -137,8 +152,15 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
   }
 
   return {
-    began: (service, node) => record(`began ${service} ${node}`),
-    failed: (service, node) => record(`failed ${service} ${node}`),
+    began(service, node) {
+      record(`began ${service} ${node}`);
+      const nodes = disabledOn.get(service);
+      for (const other of nodes ?? []) if (other === node || isInView(node, other)) nodes?.delete(other);
+    },
+    failed(service, node) {
+      record(`failed ${service} ${node}`);
+      disabledOn.get(service)?.add(node);
+    },
     seenRunning: (service, node) => record(`seen ${service} ${node}`),
     timedOut(id, node) {
       const resources = config.services.flatMap((service) => (service.id === id ? startOrder(service) : []));

@@ -336,10 +336,13 @@ export function createWorldFrom(
     left: (node) => fencing.left(node),
   });
   const storageFaults = new Map<number, Millis>();
+  const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
+  const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
   const fencing = createFencingInvariants({
     config,
     host,
     contact,
+    hasQuorum,
     isRequested: requests.isFenceRequested,
     lastStorageFault: (node) =>
       services.needsReset(node)
@@ -349,7 +352,6 @@ export function createWorldFrom(
     report,
     weakness: (node, target) => views.weakness(node, target),
   });
-  const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
   const stops = createStopInvariants({
     config,
     hosts: () => hosts,
@@ -357,7 +359,7 @@ export function createWorldFrom(
     invariants,
     contact,
     requests,
-    hasQuorum: (node) => views.hasQuorum(node, reachesWitness(node)),
+    hasQuorum,
     needsReset: services.needsReset,
     reachesWitness,
     reachesPingTarget: pings.isReachable,

@@ -356,6 +356,7 @@ describe('L2', () => {
         lastImpaired: () => -Infinity,
         lastBlank: () => -Infinity,
       },
+      hasQuorum: () => true,
       isRequested: () => false,
       lastStorageFault: () => -Infinity,
       now: () => now,
