@@ -107,7 +107,7 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   if (operation.cancel.aborted) return failed('canceled');
   // The start job has succeeded, so a slow query is left to the monitor.
   if (typeof state === 'string') return { ok: true };
-  if (awaitsAutoRestart(state))
+  if (state === undefined || awaitsAutoRestart(state))
     return failed(`${unit} exited after it was started; see journalctl -u ${unit}`);
   const after = judgeState(operation, state);
   if (after.status === 'running') await stopAfterPicket(operation, unit);
@@ -118,14 +118,23 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   );
 }
 
-/** Returns the state once the program has had time to fail, so that a planned move can still be undone. */
-async function settle(operation: Operation, unit: string): Promise<UnitState | string> {
+/**
+ * Returns the state once the program has had time to fail, so that a planned move can still be undone. Returns undefined
+ * if systemd keeps restarting the program.
+ */
+async function settle(operation: Operation, unit: string): Promise<UnitState | string | undefined> {
   const { clock } = operation.ports;
   const end = clock.now() + Math.min(AUTO_RESTART_MS, operation.timeout / 2);
+  let previous = await show(operation, unit);
   for (;;) {
     await pause(clock, SETTLE_MS, operation.cancel);
     const state = await show(operation, unit);
-    if (typeof state === 'string' || !awaitsAutoRestart(state) || clock.now() >= end) return state;
+    if (typeof state === 'string') return state;
+    // A quick restart happens between two queries, and shows only in the PID.
+    const isReplaced = typeof previous !== 'string' && Number(state.MainPID) > 0 && state.MainPID !== previous.MainPID;
+    if (!isReplaced && !awaitsAutoRestart(state)) return state;
+    if (clock.now() >= end || operation.cancel.aborted) return undefined;
+    previous = state;
   }
 }
 
