@@ -2,6 +2,7 @@
 import type { Commands, Millis } from '#src/host/ports.ts';
 
 const TIMEOUT: Millis = 20_000;
+const ATTEMPTS = 3;
 const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
@@ -17,12 +18,16 @@ export async function requestRealTime(
   if (priority === '' || priority === '0') return undefined;
   if (!/^[1-9]\d?$/.test(priority)) return 'PICKET_REALTIME_PRIORITY must be a number from 0 to 99';
   const scope = thread === undefined ? ['--all-tasks'] : [];
-  const outcome = await commands.run({
+  const command = {
     file: 'chrt',
     args: [...scope, '--reset-on-fork', '--rr', '--pid', priority, String(thread ?? process.pid)],
     env: { PATH, LC_ALL: 'C' },
     timeout: TIMEOUT,
-  });
+  };
+  let outcome = await commands.run(command);
+  // chrt gives up if one of the threads exits after chrt has listed it.
+  for (let attempt = 1; attempt < ATTEMPTS && outcome.kind === 'exited' && outcome.code !== 0; attempt += 1)
+    outcome = await commands.run(command);
   if (outcome.kind === 'not-started') return `cannot run chrt (from util-linux): ${outcome.reason}`;
   if (outcome.kind !== 'exited') return 'chrt did not finish';
   if (outcome.code === 0) return undefined;
