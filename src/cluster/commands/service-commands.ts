@@ -289,7 +289,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   function started(id: string, verb: string, entry: ServiceEntry, ownerBefore: NodeId): CommandResult {
     const where = nameOf(entry.owner);
     if (verb === 'relocate' && entry.owner === ownerBefore) {
-      return result('RELO', `${id} could not be moved and is running on ${where} again: ${entry.why}`, entry);
+      const last = entry.failedOn.at(-1);
+      const why =
+        last === undefined ? entry.why : `it failed on ${nameOf(last.node)}: ${failureReason(last)}`;
+      return result('RELO', `${id} could not be moved and is running on ${where} again: ${why}`, entry);
     }
     return result('SUCCESS', `${id} is now running on ${where}`, entry);
   }

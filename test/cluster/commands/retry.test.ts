@@ -31,7 +31,10 @@ test.each([
 ] as const)('a move retries a node where the start has just failed (%#)', async (plan, command) => {
   const world = await runningCluster(plan);
   world.services.behave(ID, 2, { start: 'fail' });
-  expect(await run(world, { verb: 'relocate', node: 'node2' })).toMatchObject({ code: 'RELO' });
+  expect(await run(world, { verb: 'relocate', node: 'node2' })).toMatchObject({
+    code: 'RELO',
+    message: expect.stringContaining('again: it failed on node2: start: '),
+  });
   world.services.behave(ID, 2, {});
   expect(await run(world, command)).toMatchObject({ code: 'SUCCESS', owner: 'node2' });
   expect(world.where(ID)).toEqual([2]);
