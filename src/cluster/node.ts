@@ -168,7 +168,8 @@ export class Node implements ClusterControl {
   readonly confirmDown: ClusterControl['confirmDown'] = (command) =>
     this.#parts.operators.confirmDown(command);
   readonly reload: ClusterControl['reload'] = (wait) => this.#parts.maintenance.reload(wait);
-  readonly restart: ClusterControl['restart'] = async () => this.#parts.maintenance.restart();
+  readonly restart: ClusterControl['restart'] = () => this.#parts.maintenance.restart();
+  readonly startObjection = (): Promise<string | undefined> => this.#parts.maintenance.startObjection();
 
   get config(): ClusterControl['config'] {
     return this.#parts.configManager;

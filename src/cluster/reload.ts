@@ -9,7 +9,7 @@ import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
 export interface MaintenanceDeps extends Pick<NodeContext, 'nodeName' | 'membership' | 'nextChange'> {
-  readonly node: Pick<NodeDeps, 'self' | 'keys' | 'rereadKeys' | 'restart'>;
+  readonly node: Pick<NodeDeps, 'self' | 'keys' | 'rereadKeys' | 'restart' | 'checkStart'>;
   readonly leaving: () => boolean;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'apply'>;
   readonly use: (keys: ClusterKeys) => void;
@@ -21,7 +21,9 @@ export interface Maintenance {
    * services have been updated.
    */
   reload(wait?: boolean): Promise<ReloadResult>;
-  restart(): RestartResult;
+  /** Why a new daemon could not start. The peers would wait for it in vain, and then fence this node. */
+  startObjection(): Promise<string | undefined>;
+  restart(): Promise<RestartResult>;
 }
 
 export function createMaintenance(deps: MaintenanceDeps): Maintenance {
@@ -30,6 +32,10 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
 
   function keyObjections(next: ClusterKeys): readonly string[] {
     return rotationObjections(keys, next, keysOfPeers(membership(), nodeName));
+  }
+
+  async function startObjection(): Promise<string | undefined> {
+    return node.checkStart?.(configManager.localConfig.current);
   }
 
   const refuse = (message: string, problems: readonly string[]): ReloadResult => ({
@@ -85,10 +91,17 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
       use(keys);
       return { ok: true, message: `configuration ${nameOf(next)} is in use`, problems };
     },
-    restart() {
+    startObjection,
+    async restart() {
+      const objection = await startObjection();
       if (leaving()) return { ok: false, message: `${node.self.name} is leaving the cluster` };
       if (node.restart === undefined)
         return { ok: false, message: 'this daemon cannot restart itself and must be restarted externally' };
+      if (objection !== undefined)
+        return {
+          ok: false,
+          message: `picketd was not restarted, because it could not start again: ${objection}`,
+        };
       node.restart();
       return { ok: true, message: `picketd on ${node.self.name} is restarting; services keep running` };
     },

@@ -3,6 +3,8 @@ import { execFile } from 'node:child_process';
 import { access, chmod, mkdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { generateKey } from '#src/config/key-file.ts';
+import { createRandom } from '#src/host/random.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { SERVICES, TOLERANT } from './settings.ts';
@@ -43,12 +45,18 @@ test.each(['n1', 'n2'])(
   },
 );
 
-test('picket restart-daemon fails if the node does not rejoin in time', async () => {
+test('picket restart-daemon is refused without a key, and fails if the node does not rejoin in time', async () => {
   const cluster = await createCluster({ heartbeat: TOLERANT });
   await cluster.startPair();
+  const restart = (): Promise<unknown> =>
+    run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
   await unlink(cluster.key);
-  const restart = run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
-  await expect(restart).rejects.toMatchObject({
+  await expect(restart()).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('picketd was not restarted'),
+  });
+  await writeFile(cluster.key, generateKey(createRandom()), { mode: 0o600 });
+  await expect(restart()).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringContaining('n2 did not rejoin the cluster within 1s: '),
   });

@@ -75,7 +75,7 @@ async function terminate(): Promise<void> {
   // has finished.
   if (daemon === undefined) return;
   busy = true;
-  if ((await unitJob(host.commands, process.env)) === 'restart') {
+  if ((await unitJob(host.commands, process.env)) === 'restart' && !(await daemon.mustLeave())) {
     host.notify.stopping();
     await daemon.restart();
   } else await daemon.leave();

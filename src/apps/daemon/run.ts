@@ -28,7 +28,7 @@ import { readMetricsAddress } from './metrics-address.ts';
 import type { DaemonOptions } from './options.ts';
 import { rebootHost } from './reboot-program.ts';
 import { createReportGatherer } from './report-gatherer.ts';
-import { findSelf, readKeys, rereadKeys } from './settings.ts';
+import { findSelf, readKeys, rereadKeys, settingsProblem } from './settings.ts';
 import { serveStatus } from './status-thread.ts';
 import { timedFiles } from './write-times.ts';
 
@@ -37,6 +37,8 @@ export interface Daemon {
   leave(): Promise<void>;
   /** Stops the daemon but not its services. The peers are notified and wait for the new daemon. */
   restart(): Promise<void>;
+  /** Whether a restart would get this node fenced, because the next daemon could not start. Logs the cause. */
+  mustLeave(): Promise<boolean>;
   /** Leaves the cluster to avoid being fenced, and then reboots the host. */
   reboot(): Promise<RebootOutcome>;
   /** Reports to the other nodes why this host was not rebooted. */
@@ -132,6 +134,10 @@ export async function runDaemon(
       guardUnits: createUnitGuard({ runDirectory: options.run, ports: host, log }),
     }),
     rereadKeys: () => rereadKeys(files, config),
+    checkStart: async (first) => {
+      const next = runningConfig({ ...configuration, first, file: await configuration.readFile(first.text) });
+      return settingsProblem(files, next, options.node, hostname());
+    },
   });
   node.warn('scheduling', notRealTime);
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
@@ -177,6 +183,16 @@ export async function runDaemon(
       // The cleanup has a time limit, so that an unkillable fence agent cannot make the peers give up on this node.
       await Promise.race([end(), pause(clock, END_MS)]);
       log.info({ node: self.name }, 'picketd is exiting for a restart');
+    },
+    async mustLeave() {
+      const reason = await node.startObjection();
+      const hasPeers = (node.status().view?.members.length ?? 0) > 1;
+      if (reason === undefined || !hasPeers) return false;
+      log.error(
+        { reason },
+        'picketd could not start again, so this node leaves the cluster to avoid being fenced',
+      );
+      return true;
     },
     async reboot() {
       log.info({ node: self.name }, 'an operator requested a reboot; leaving the cluster first');

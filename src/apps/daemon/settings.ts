@@ -42,3 +42,20 @@ export function findSelf(config: ClusterConfig, wanted: string | undefined, host
     `this host is named ${hostname}, but cluster.xml lists only ${names}. Use --node NAME`,
   ]);
 }
+
+/** Returns the problem that would prevent a daemon from starting with this configuration, if any. */
+export async function settingsProblem(
+  files: Files,
+  config: ClusterConfig,
+  wanted: string | undefined,
+  hostname: string,
+): Promise<string | undefined> {
+  try {
+    findSelf(config, wanted, hostname);
+    await readKeys(files, config, process.getuid?.() ?? 0);
+    return undefined;
+  } catch (error) {
+    if (error instanceof SettingsError) return error.message;
+    throw error;
+  }
+}

@@ -11,7 +11,7 @@ import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { ConfigurationSource, HostCheck } from './configuration.ts';
+import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
 import type { EventLog } from './event-log.ts';
 
 export interface NodeDeps
@@ -39,6 +39,8 @@ export interface NodeDeps
     Partial<Pick<Host, 'webhooks' | 'lockManager' | 'watchdogs'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
+  /** Why a new daemon could not start on this host with that active version; absent if it always can. */
+  readonly checkStart?: (active: Configuration) => Promise<string | undefined>;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
   /**
