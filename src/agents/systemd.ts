@@ -131,7 +131,8 @@ async function settle(operation: Operation, unit: string): Promise<UnitState | s
     const state = await show(operation, unit);
     if (typeof state === 'string') return state;
     // A quick restart happens between two queries, and shows only in the PID.
-    const isReplaced = typeof previous !== 'string' && Number(state.MainPID) > 0 && state.MainPID !== previous.MainPID;
+    const isReplaced =
+      typeof previous !== 'string' && Number(state.MainPID) > 0 && state.MainPID !== previous.MainPID;
     if (!isReplaced && !awaitsAutoRestart(state)) return state;
     if (clock.now() >= end || operation.cancel.aborted) return undefined;
     previous = state;
