@@ -1,8 +1,7 @@
 /** The real Log. Writes readable lines to standard output under journald, otherwise JSON. Secrets are masked. */
 
-import { fstatSync } from 'node:fs';
-import { Socket } from 'node:net';
-import { type DestinationStream, destination, type Logger, pino, stdTimeFunctions } from 'pino';
+import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pino';
+import { openLogSink } from '#src/host/log-sink.ts';
 import { type Log, NO_LOG } from '#src/host/ports.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -32,7 +31,7 @@ export function logForm(
 /** Creates the log. Fields that are named like a secret are shown as `***`, in the top three levels of nesting. */
 export function createLog(options: LogOptions): Log {
   const sink = openLogSink(options.fd ?? 1, (lines) =>
-    logger.warn({ lines }, 'log lines were dropped because the log reader stalled'),
+    logger.warn({ lines }, 'log lines were dropped because they could not be written'),
   );
   const logger: Logger = pino(
     {
@@ -123,42 +122,4 @@ function readable(line: string): string {
   });
   const rest = typeof event === 'string' ? ` [${event}]` : more.length === 0 ? '' : ` (${more.join(', ')})`;
   return `${`${message}${rest}`.replaceAll(CONTROL, ' ')}\n`;
-}
-
-/** The maximum amount of output that is buffered for a stalled reader. */
-const MAX_BUFFERED = 8 * 1024 * 1024;
-
-/**
- * Writes log lines to standard output. A stalled reader, such as journald on a hung disk, does not block the daemon,
- * because pending lines are buffered in memory. Otherwise each line is written before the call returns, so it is not
- * lost if the daemon is killed. When the reader resumes, `lost` receives the number of dropped lines. The daemon keeps
- * running if the reader exits.
- */
-function openLogSink(fd: number, lost: (lines: number) => void): DestinationStream {
-  const stream = openStream(fd);
-  if (stream === undefined) {
-    const file = destination({ fd, sync: true });
-    file.on('error', () => {});
-    return file;
-  }
-  let dropped = 0;
-  stream.on('error', () => {});
-  stream.on('drain', () => {
-    const lines = dropped;
-    dropped = 0;
-    if (lines > 0) lost(lines);
-  });
-  return {
-    write(line) {
-      if (stream.writableLength >= MAX_BUFFERED) dropped += 1;
-      else stream.write(line);
-    },
-  };
-}
-
-/** Returns undefined for files and terminals, which are written synchronously. */
-function openStream(fd: number): Socket | undefined {
-  const found = fstatSync(fd);
-  if (!found.isFIFO() && !found.isSocket()) return undefined;
-  return new Socket({ fd, readable: false, writable: true }).unref();
 }

@@ -1,10 +1,11 @@
 /** What reaches the journal, and what never does. The log writes to a real descriptor. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
 import { createLog, logForm } from '#src/host/log.ts';
+import { flushLogs } from '#src/host/log-sink.ts';
 import { HostError, type Log } from '#src/host/ports.ts';
 
 let directory = '';
@@ -19,6 +20,7 @@ afterEach(() => {
 });
 
 function written(): string {
+  flushLogs();
   return readFileSync(join(directory, 'log'), 'utf8');
 }
 
@@ -34,7 +36,7 @@ function openLog(): Log {
 }
 
 describe('the log', () => {
-  it('is one JSON object per line with level, time and message, there as soon as it was logged', () => {
+  it('is one JSON object per line with level, time and message', () => {
     openLog().child({ component: 'fencing' }).info({ node: 'node2' }, 'fence started');
     expect(lines()).toEqual([
       {
@@ -130,6 +132,44 @@ describe('the log', () => {
     expect(counts).toEqual(Array.from({ length: 100 - lost }, (_, count) => count));
     expect(lost).toBeGreaterThan(0);
     closeSync(reader);
+  });
+});
+
+describe('a log that is not a pipe', () => {
+  /** Runs the script in a separate process, with `log` writing to the descriptor that the expression returns. */
+  function run(descriptor: string, script: string): string {
+    const program = `import fs from 'node:fs';
+      import { createLog } from '#src/host/log.ts';
+      const log = createLog({ level: 'info', journal: false, fd: ${descriptor} });
+      ${script}`;
+    return spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+      stdio: ['ignore', 'pipe', 'ignore', fd],
+      encoding: 'utf8',
+      timeout: 20_000,
+      killSignal: 'SIGKILL',
+    }).stdout;
+  }
+
+  it('does not block the event loop when a write blocks', () => {
+    // A terminal without a reader blocks writes, as a file on a stalled disk does.
+    const script = `for (let count = 0; count < 10_000; count++) log.info({ count }, 'x'.repeat(100));
+      for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+      fs.writeSync(1, 'running');
+      process.kill(process.pid, 'SIGKILL');`;
+    expect(run("fs.openSync('/dev/ptmx', 'r+')", script)).toBe('running');
+  });
+
+  it.each(['process.exit(0)', 'throw new Error()'])('is flushed by %s', (end) => {
+    run('3', `log.info({}, 'first'); log.error({}, 'last'); ${end}`);
+    expect(lines().map((line) => line['msg'])).toEqual(['first', 'last']);
+  });
+
+  it('keeps the order of lines, limits its buffer, and reports how many lines were dropped', () => {
+    run('3', "for (let count = 0; count < 100; count++) log.info({ count }, 'x'.repeat(100_000));");
+    const all = lines();
+    const lost = Number(all.pop()?.['lines']);
+    expect(lost).toBeGreaterThan(0);
+    expect(all.map((line) => line['count'])).toEqual(Array.from({ length: 100 - lost }, (_, count) => count));
   });
 });
 

@@ -2,6 +2,7 @@
 
 import { flushCompileCache } from 'node:module';
 import { harmless } from '#src/config/harmless.ts';
+import { flushLogs } from '#src/host/log-sink.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
@@ -23,6 +24,7 @@ const CUT_SHORT =
   'terminated during startup (see TimeoutStartSec). The services on this node keep running, and the next daemon will adopt them';
 
 function fail(lines: readonly string[], code: number): never {
+  flushLogs();
   for (const line of lines) process.stderr.write(harmless(`picketd: ${line}\n`));
   process.exit(code);
 }
@@ -106,6 +108,7 @@ async function reboot(): Promise<void> {
 async function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
   const { execPath, execArgv, argv, env } = process;
   const pending = terminated ? { [TERMINATED]: '1' } : {};
+  flushLogs();
   process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...pending });
   process.exit(EXIT_SOFTWARE); // The supervisor restarts the process.
 }
