@@ -133,6 +133,33 @@ const PROCESS =
 const CHANCE_AND_TIME = anyOf(CLOCKS, TIMERS, DICE);
 const WORLD = anyOf(CLOCKS, TIMERS, DICE, PROCESS);
 
+/**
+ * The blocking calls in the code that the daemon's main thread loads. That thread sends the heartbeats, so each entry
+ * needs a reason why it does not wait for a disk or a device.
+ */
+const MAY_BLOCK: Readonly<Record<string, string>> = {
+  // Command output in /dev/shm.
+  'host/capture.ts': 'accessSync fstatSync openSync readSync unlinkSync',
+  'host/output-keeper.ts': 'closeSync fstatSync ftruncateSync openSync statSync',
+  // The runtime directory, which is a tmpfs.
+  'host/files.ts': 'closeSync fstatSync ftruncateSync openSync readSync',
+  'host/memory-files.ts':
+    'closeSync fchmodSync lstatSync openSync readFileSync readdirSync renameSync statfsSync trySync unlinkSync writeFileSync',
+  // /proc, sysfs and configfs.
+  'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
+  'host/process-table.ts': 'readFileSync readdirSync',
+  'host/watchdog.ts': 'existsSync readFileSync',
+  // Only at startup and on exit.
+  'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
+  // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
+  'host/commands.ts': 'spawnGroup',
+  'host/device-thread.ts': 'closeSync openSync readlinkSync realpathSync statSync writeSync',
+  'host/kernel.ts': 'existsSync networkInterfaces readFileSync readdirSync',
+  'host/spawn.ts': 'execa node:child_process readFileSync spawnGroup writeFileSync',
+};
+const BLOCKING =
+  /\b(?:\w+Sync|node:child_process|execa|spawnGroup|networkInterfaces|Atomics\.wait)\b|\bcreateCommands\(\)/g;
+
 interface Source {
   /** Below src, e.g. `cli/demo/power.ts`. */
   readonly path: string;
@@ -246,6 +273,21 @@ describe('the architecture', () => {
         .filter((name) => !allowed.includes(name));
     });
     expect(worldly).toEqual([]);
+  });
+
+  it("allows only the listed blocking calls on the daemon's main thread", () => {
+    const byPath = new Map(sources.map((source) => [source.path, source]));
+    const loaded = new Set(['apps/daemon/picketd.ts']);
+    const found: Record<string, string> = {};
+    for (const path of loaded) {
+      const source = byPath.get(path);
+      if (source === undefined) continue;
+      for (const name of source.imports) loaded.add(target(source, name) ?? name);
+      // Other code cannot import the modules that have such calls.
+      const calls = isBelow(path, WORLDLY) ? withoutComments(source.text).match(BLOCKING) : null;
+      if (calls !== null) found[path] = [...new Set(calls)].sort().join(' ');
+    }
+    expect(found).toEqual(MAY_BLOCK);
   });
 
   it('confines clocks, timers and randomness to src/host and src/apps/daemon, and `process` to programs', () => {

@@ -34,6 +34,7 @@ const { metafile } = await build({
     picketd: 'src/apps/daemon/picketd.ts',
     'config-thread': 'src/apps/daemon/config-thread.ts',
     'network-thread': 'src/apps/daemon/network-thread.ts',
+    'spawn-thread': 'src/apps/daemon/spawn-thread.ts',
     'status-server': 'src/apps/daemon/status-server.ts',
     'picket-witness': 'src/apps/witness/picket-witness.ts',
     'picket-web': 'src/apps/web/picket-web.ts',

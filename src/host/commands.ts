@@ -16,8 +16,8 @@ import type {
   ProcessId,
 } from './ports.ts';
 import { groupAlive, processAlive, signalGroup } from './process-table.ts';
-import { type Exit, MissingProgramError, notStarted, type Spawned, spawnGroup } from './spawn.ts';
-import { spawnTurn } from './spawn-turns.ts';
+import { type Exit, MissingProgramError, notStarted, type Spawn, type Spawned, spawnGroup } from './spawn.ts';
+import { inSpawnTurn } from './spawn-turns.ts';
 
 const KILL_GRACE_MS = 2_000;
 /** How long to wait after SIGKILL before abandoning a group that cannot be killed, for example on a hung disk. */
@@ -45,19 +45,29 @@ exit $code`;
  * A process that leaves its group (setsid) is not killed, and a group that hangs in the kernel is abandoned 4 s after
  * the timeout. The outcome is still `timed-out` or `cancelled`.
  */
-export function createCommands(): Commands {
-  return { run, launch, follow, dial, alive: processAlive, groupAlive, signalGroup };
+export function createCommands(spawn: Spawn = spawnGroup): Commands {
+  return {
+    run: (...args) => run(spawn, ...args),
+    launch: (...args) => launch(spawn, ...args),
+    follow: (...args) => follow(spawn, ...args),
+    dial,
+    alive: processAlive,
+    groupAlive,
+    signalGroup,
+  };
 }
 
-async function run(command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
-  await spawnTurn();
-  if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
-  let running: Running;
+async function run(spawn: Spawn, command: Command, cancel?: AbortSignal): Promise<CommandOutcome> {
+  let running: Running | undefined;
   try {
-    running = await spawnFor({ ...command, ...launched(command) });
+    // No deadline applies yet, because the caller must not continue while the program can still start.
+    running = await inSpawnTurn(async () =>
+      cancel?.aborted === true ? undefined : spawnFor(spawn, { ...command, ...launched(command) }),
+    );
   } catch (error) {
     return failedToStart(hostError(error, `start ${command.file}`));
   }
+  if (running === undefined) return { kind: 'cancelled', stdout: '', stderr: '' };
   const { child, output } = running;
   output.begin();
   try {
@@ -79,11 +89,11 @@ function failedToStart(error: HostError): CommandOutcome {
   };
 }
 
-async function spawnFor(command: Command): Promise<Running> {
+async function spawnFor(spawn: Spawn, command: Command): Promise<Running> {
   const output = openOutput();
   try {
     const streams = { stdout: output.stdout.fd, stderr: output.stderr.fd };
-    return { child: await spawnGroup({ ...command, ...streams }), output };
+    return { child: await spawn({ ...command, ...streams }), output };
   } catch (error) {
     output.close();
     throw error;
@@ -160,7 +170,7 @@ function dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: s
 }
 
 /** Runs a long-lived program that reports line by line. The program never outlives this daemon. */
-function follow(...[program, line, ended]: Parameters<Commands['follow']>): Cancel {
+function follow(spawn: Spawn, ...[program, line, ended]: Parameters<Commands['follow']>): Cancel {
   let finished = false;
   let stop: () => void = () => {};
 
@@ -168,14 +178,16 @@ function follow(...[program, line, ended]: Parameters<Commands['follow']>): Canc
     const output = openOutput();
     output.begin();
     try {
-      const child = await spawnGroup({
-        file: '/bin/sh',
-        args: ['-c', SCRIPT, program.file, ...program.args],
-        env: program.env,
-        input: { open: true },
-        stdout: { lines: (text) => void (finished || line(text)) },
-        stderr: output.stderr.fd,
-      });
+      const child = await inSpawnTurn(() =>
+        spawn({
+          file: '/bin/sh',
+          args: ['-c', SCRIPT, program.file, ...program.args],
+          env: program.env,
+          input: { open: true },
+          stdout: { lines: (text) => void (finished || line(text)) },
+          stderr: output.stderr.fd,
+        }),
+      );
       stop = () => {
         signalGroup(child.process, 'SIGKILL');
         child.closeInput();

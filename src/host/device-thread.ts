@@ -7,6 +7,8 @@ import type { Millis } from '#src/host/ports.ts';
 
 /** Each call rejects with the system error. */
 export interface DeviceThread {
+  /** Follows symbolic links, and returns the resulting path with its `st_mode`. */
+  resolve(path: string): Promise<{ readonly path: string; readonly mode: number }>;
   open(path: string, flags: number): Promise<number>;
   /** Resolves with false, without writing, if the write cannot begin within that time. */
   write(fd: number, text: string, within: Millis): Promise<boolean>;
@@ -24,6 +26,7 @@ const fs = require('node:fs');
 const { parentPort } = require('node:worker_threads');
 const calls = {
   id: () => Number(fs.readlinkSync('/proc/thread-self').split('/').at(-1)),
+  resolve: (path) => ({ mode: fs.statSync(path).mode, path: fs.realpathSync(path) }),
   open: fs.openSync,
   write: (fd, text, deadline) => Number(process.hrtime.bigint()) / 1e6 <= deadline && fs.writeSync(fd, text) > 0,
   close: fs.closeSync,
@@ -72,6 +75,7 @@ export function createDeviceThread(started: (thread: number) => void): DeviceThr
   }
 
   return {
+    resolve: (path) => call('resolve', path),
     open: (path, flags) => call('open', path, flags),
     write: (fd, text, within) => call('write', fd, text, Number(process.hrtime.bigint()) / 1e6 + within),
     close: (fd) => call('close', fd),

@@ -4,11 +4,12 @@ import { hostError } from '#src/host/host-error.ts';
 import { launchedIn } from '#src/host/launcher.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { LaunchSpec, ProcessId } from '#src/host/ports.ts';
-import { type Exit, spawnGroup } from '#src/host/spawn.ts';
-import { spawnTurn } from '#src/host/spawn-turns.ts';
+import type { Exit, Spawn } from '#src/host/spawn.ts';
+import { inSpawnTurn } from '#src/host/spawn-turns.ts';
 
 /** `exited` receives text such as `exit code 3` or `signal SIGKILL`. Rejects with HostError if the start fails. */
 export async function launch(
+  spawn: Spawn,
   spec: LaunchSpec,
   exited?: (how: string, code?: number) => void,
 ): Promise<ProcessId> {
@@ -16,9 +17,8 @@ export async function launch(
   const isOwn = isOwnStorage(spec.log) && (await stat(spec.log).catch(() => undefined))?.isFIFO() !== true;
   const log = await openLog(isOwn ? spec.log : '/dev/null');
   try {
-    await spawnTurn();
     const program = { ...launchedIn(spec.cwd ?? '', isOwn ? '' : spec.log, spec), env: spec.env };
-    const child = await spawnGroup({ ...program, stdout: log.fd, stderr: log.fd });
+    const child = await inSpawnTurn(() => spawn({ ...program, stdout: log.fd, stderr: log.fd }));
     child.unref();
     void child.exit.then((exit) =>
       exited?.(describeExit(exit), exit.kind === 'exited' ? exit.code : undefined),

@@ -13,12 +13,13 @@ import type { Host } from '#src/host/ports.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
-import { preloadSpawn } from '#src/host/spawn.ts';
+import type { Spawn } from '#src/host/spawn.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 
 export interface HostOptions extends KernelOptions {
   readonly logLevel: LogLevel;
+  readonly spawn: Spawn;
   /** The runtime directory, which is emptied at boot. */
   readonly runDirectory?: string;
   /** Overrides the configured watchdog device. */
@@ -30,8 +31,7 @@ export interface HostOptions extends KernelOptions {
 /** Does not start or bind anything, and never throws. */
 export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
-  void preloadSpawn();
-  const commands = createCommands();
+  const commands = createCommands(options.spawn);
   const files = probedFiles(createFiles(), commands);
   return {
     clock: createClock(),

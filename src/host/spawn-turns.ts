@@ -1,26 +1,14 @@
 /**
- * Allows one process creation per event loop turn. Creating a process blocks this thread until the child is scheduled
- * on a CPU. If each exit started the next program, libuv would handle nothing else, and no heartbeats would be sent.
+ * Creates one process at a time, and at most one per event loop turn. Creating a process blocks the forking thread until
+ * the child has executed its program. Requests wait here instead of in that thread, so that they can still be canceled.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
-/** Resolves when the caller may spawn, after the current turn's work, such as sending a datagram to a BMC, is done. */
-export const spawnTurn: () => Promise<void> = createTurns();
+let last: Promise<unknown> = Promise.resolve();
 
-function createTurns(): () => Promise<void> {
-  const waiting: (() => void)[] = [];
-  let taken = false;
-
-  function serve(): void {
-    const next = waiting.shift();
-    taken = next !== undefined;
-    if (taken) setImmediate(serve);
-    next?.();
-  }
-
-  return () =>
-    new Promise((resolve) => {
-      waiting.push(resolve);
-      if (!taken) setImmediate(serve);
-      taken = true;
-    });
+/** Calls `spawn` after all earlier calls, and after the current turn's work, such as sending a datagram to a BMC. */
+export function inSpawnTurn<T>(spawn: () => Promise<T>): Promise<T> {
+  const result = last.then(() => nextTurn()).then(spawn);
+  last = result.catch(() => {});
+  return result;
 }

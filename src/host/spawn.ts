@@ -32,6 +32,9 @@ export interface Spawned {
   closeInput(): void;
 }
 
+/** Starts a program. Rejects with HostError if it cannot be started. */
+export type Spawn = (spec: SpawnSpec) => Promise<Spawned>;
+
 const LONGEST_LINE = 8192;
 
 type Execa = typeof import('execa');
@@ -47,7 +50,7 @@ export function preloadSpawn(): Promise<Execa> {
   return execa;
 }
 
-/** Starts a program. Rejects with HostError if it cannot be started. */
+/** The Spawn that forks on the calling thread, which blocks until the child has executed its program. */
 export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const library = await preloadSpawn();
   const { input } = spec;

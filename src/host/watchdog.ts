@@ -6,7 +6,7 @@
  * from sysfs. The device is accessed from its own thread, because the BMC's driver waits for the BMC in each write and
  * close.
  */
-import { constants, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { constants, existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { createDeviceThread, type DeviceThread } from '#src/host/device-thread.ts';
 import { hostError } from '#src/host/host-error.ts';
@@ -34,9 +34,12 @@ export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: strin
   return {
     async open(wanted, timeout, running) {
       const device = instead ?? wanted;
-      if (kindOf(device) === 'file')
+      const { path, mode } = await thread.resolve(device).catch((error: unknown) => {
+        throw hostError(error, `open the watchdog ${device}`);
+      });
+      if (kindOf(device, mode) === 'file')
         return hold(await openDevice(thread, device), { ...PLAIN_FILE, timeout });
-      const name = basename(realpathSync(device));
+      const name = basename(path);
       refuseIdle(name);
       if (!running && driverFacts(name).timeout !== timeout) {
         // Open the device first to get the system error, because wdctl's messages vary between versions.
@@ -66,15 +69,11 @@ async function fedOnce(watchdog: Watchdog, running: boolean): Promise<Watchdog> 
 }
 
 /** Rejects a plain file in /dev, because it can only come from a shell redirection while no driver was loaded. */
-function kindOf(device: string): 'device' | 'file' {
-  let found: ReturnType<typeof statSync>;
-  try {
-    found = statSync(device);
-  } catch (error) {
-    throw hostError(error, `open the watchdog ${device}`);
-  }
-  if (found.isCharacterDevice()) return 'device';
-  if ((found.isFile() || found.isFIFO()) && !device.startsWith('/dev/')) return 'file';
+function kindOf(device: string, mode: number): 'device' | 'file' {
+  const type = mode & constants.S_IFMT;
+  if (type === constants.S_IFCHR) return 'device';
+  if ((type === constants.S_IFREG || type === constants.S_IFIFO) && !device.startsWith('/dev/'))
+    return 'file';
   throw new HostError('ENOTTY', `${device} is not a watchdog device`);
 }
 

@@ -43,7 +43,8 @@ test('contains only the programs and their licenses', async () => {
       'fence_node.mjs',
       'network-thread.mjs',
     ],
-    ...['page', 'picket-web.mjs', 'picket-witness.mjs', 'picket.mjs', 'picketd.mjs', 'status-server.mjs'],
+    ...['page', 'picket-web.mjs', 'picket-witness.mjs', 'picket.mjs', 'picketd.mjs'],
+    ...['spawn-thread.mjs', 'status-server.mjs'],
   ]);
 });
 

@@ -4,12 +4,13 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { createSpawner } from '#src/apps/daemon/spawner.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { until } from '#test/host/until.ts';
 
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
-const commands = createCommands();
+const commands = createCommands(createSpawner());
 const directory = mkdtempSync(join(tmpdir(), 'picket-follow-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 

@@ -1,13 +1,15 @@
 /** Real hung storage: a file system whose server never responds. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { createSpawner } from '#src/apps/daemon/spawner.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
+import { until } from '#test/lab/until.ts';
 
 /** When the server exits, all access fails, so a blocked test resumes and fails. */
 const SERVER = `exec 3<>/dev/fuse
@@ -58,6 +60,22 @@ it('a program with its working directory on hung storage blocks nothing', async 
   await expectNotBlocked();
   expect(commands.alive(process)).toBe(true);
   commands.signalGroup(process, 'SIGKILL');
+});
+
+function children(): readonly string[] {
+  return readdirSync('/proc/self/task').flatMap(
+    (task) => readFileSync(`/proc/self/task/${task}/children`, 'utf8').match(/\d+/g) ?? [],
+  );
+}
+
+it("a fork that hangs before exec does not block the daemon's main thread", async () => {
+  const before = children();
+  const spec = { file: join(directory, 'app'), args: [], env: ENV, stdout: 2, stderr: 2 };
+  const spawning = createSpawner()(spec);
+  const pid = await until('the fork', () => children().find((child) => !before.includes(child)), 50_000);
+  await expectNotBlocked();
+  process.kill(Number(pid), 'SIGKILL');
+  expect(await (await spawning).exit).toEqual({ kind: 'signalled', signal: 'SIGKILL' });
 });
 
 it('a named pipe is rejected immediately, without being opened', async () => {

@@ -166,7 +166,7 @@ describe('a log that is not a pipe', () => {
 
   it('keeps the order of lines, limits its buffer, and reports how many lines were dropped', () => {
     run('3', "for (let count = 0; count < 100; count++) log.info({ count }, 'x'.repeat(100_000));");
-    const all = lines();
+    const all = [...lines()];
     const lost = Number(all.pop()?.['lines']);
     expect(lost).toBeGreaterThan(0);
     expect(all.map((line) => line['count'])).toEqual(Array.from({ length: 100 - lost }, (_, count) => count));

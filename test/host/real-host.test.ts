@@ -5,7 +5,8 @@ import { describe, expect, it } from 'vitest';
 
 const PROGRAM = `
   import { createHost } from '#src/host/real-host.ts';
-  const host = createHost({ logLevel: 'info' });
+import { spawnGroup } from '#src/host/spawn.ts';
+  const host = createHost({ logLevel: 'info', spawn: spawnGroup });
   const output = await host.commands.run({ file: '/bin/echo', args: ['hi'], env: {}, timeout: 30_000 });
   host.log.info({ output, random: host.random.below(1), bytes: host.random.bytes(3).length }, 'first');
   host.notify.ready();

@@ -1,13 +1,10 @@
 /** Programs that are spawned back to back leave time for heartbeats in between. */
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
-import { preloadSpawn } from '#src/host/spawn.ts';
 
 const TRUE = { file: '/bin/true', args: [], env: {}, timeout: 30_000 };
 
 test('the event loop turns between the programs of many lanes', async () => {
-  // The daemon does this too. Otherwise, several spawns would wait for the library and then run together.
-  await preloadSpawn();
   const commands = createCommands();
   let inThisTurn = 0;
   let most = 0;

@@ -5,11 +5,13 @@ import { harmless } from '#src/config/harmless.ts';
 import { flushLogs } from '#src/host/log-sink.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
+import { inSpawnTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
 import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
 import { type Daemon, runDaemon } from './run.ts';
 import { SettingsError } from './settings.ts';
+import { createSpawner } from './spawner.ts';
 import { unitJob } from './unit-job.ts';
 
 /** EX_CONFIG from sysexits(3). systemd does not restart the daemon, because an operator must fix the problem. */
@@ -48,6 +50,7 @@ const chosen = await options();
 const host = createHost({
   logLevel: chosen.logLevel,
   runDirectory: chosen.run,
+  spawn: createSpawner(),
   network: watchNetwork(),
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
@@ -105,12 +108,15 @@ async function reboot(): Promise<void> {
 }
 
 /** Re-executes the program in this process. */
-async function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
-  const { execPath, execArgv, argv, env } = process;
-  const pending = terminated ? { [TERMINATED]: '1' } : {};
-  flushLogs();
-  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...pending });
-  process.exit(EXIT_SOFTWARE); // The supervisor restarts the process.
+function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
+  // The OOM score is raised during a fork, and the new program would inherit it.
+  return inSpawnTurn(() => {
+    const { execPath, execArgv, argv, env } = process;
+    const pending = terminated ? { [TERMINATED]: '1' } : {};
+    flushLogs();
+    process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], { ...env, ...more, ...pending });
+    process.exit(EXIT_SOFTWARE); // The supervisor restarts the process.
+  });
 }
 
 /** Handles an internal error. The state on disk is consistent, so systemd can restart picketd while the peers wait. */

@@ -9,6 +9,7 @@ import { loadKey } from '#src/config/key-file.ts';
 import type { DatagramSocket } from '#src/host/ports.ts';
 import { type Address, type Host, HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
+import { spawnGroup } from '#src/host/spawn.ts';
 import { createWitnessServer } from '#src/membership/witness/server.ts';
 import { readVote, writeVote } from '#src/membership/witness/vote-file.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
@@ -100,7 +101,7 @@ async function run({ cluster, key, state, local }: Settings, host: Host): Promis
 }
 
 const chosen = await settings();
-const host = createHost({ logLevel: 'info', lendsPid: false });
+const host = createHost({ logLevel: 'info', lendsPid: false, spawn: spawnGroup });
 for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => process.exit(0));
 
 try {

@@ -1,0 +1,61 @@
+/**
+ * Creates the daemon's child processes from a separate thread. The forking thread blocks until the child has executed
+ * its program, which takes long on a stalled disk or under memory pressure. Heartbeats must continue during that time.
+ */
+import { Worker } from 'node:worker_threads';
+import { programFile } from '#src/host/installation.ts';
+import { HostError, type ProcessId } from '#src/host/ports.ts';
+import { type Exit, MissingProgramError, type Spawn, type SpawnSpec } from '#src/host/spawn.ts';
+
+/** Without `stdout`, the output is reported line by line. */
+export type ThreadSpec = Omit<SpawnSpec, 'stdout'> & { readonly stdout: number | undefined };
+
+export type SpawnRequest = { readonly id: number } & (
+  | { readonly kind: 'spawn'; readonly spec: ThreadSpec }
+  | { readonly kind: 'close-input' }
+);
+
+export type SpawnReport =
+  | { readonly kind: 'started'; readonly process: ProcessId }
+  | {
+      readonly kind: 'not-started';
+      readonly code: string;
+      readonly message: string;
+      readonly missing: boolean;
+    }
+  | { readonly kind: 'line'; readonly text: string }
+  | { readonly kind: 'exited'; readonly exit: Exit };
+
+/**
+ * The thread keeps this process running. Its errors are not handled, because the exits of its children would be lost.
+ * The daemon then crashes, and the next one adopts the services.
+ */
+export function createSpawner(): Spawn {
+  const thread = new Worker(programFile('daemon/spawn-thread'));
+  const listeners = new Map<number, (report: SpawnReport) => void>();
+  const send = (request: SpawnRequest): void => thread.postMessage(request);
+  let lastId = 0;
+
+  thread.on('message', ([id, report]: [number, SpawnReport]) => {
+    listeners.get(id)?.(report);
+    if (report.kind === 'exited' || report.kind === 'not-started') listeners.delete(id);
+  });
+
+  return ({ file, args, env, input, stdout, stderr }) =>
+    new Promise((resolve, reject) => {
+      const id = ++lastId;
+      const exit = Promise.withResolvers<Exit>();
+      const closeInput = (): void => send({ id, kind: 'close-input' });
+      const fd = typeof stdout === 'number' ? stdout : undefined;
+      const spec = { file, args, env, stdout: fd, stderr, ...(input !== undefined && { input }) };
+      send({ id, kind: 'spawn', spec });
+      listeners.set(id, (report) => {
+        if (report.kind === 'started')
+          resolve({ process: report.process, exit: exit.promise, unref: () => {}, closeInput });
+        else if (report.kind === 'not-started')
+          reject(new (report.missing ? MissingProgramError : HostError)(report.code, report.message));
+        else if (report.kind === 'exited') exit.resolve(report.exit);
+        else if (typeof stdout !== 'number') stdout.lines(report.text);
+      });
+    });
+}
