@@ -91,6 +91,8 @@ export type Action =
   | { readonly kind: 'loss'; readonly lost: number; readonly doubled: number; readonly late: number }
   /** Sets the maximum packet delay. */
   | { readonly kind: 'latency'; readonly ms: Millis }
+  /** Sets how long each write to the node's watchdog and each close takes. */
+  | { readonly kind: 'watchdog-latency'; readonly node: At; readonly ms: Millis }
   /** All sessions of the node break now; new ones may be opened. */
   | { readonly kind: 'break-sessions'; readonly node: At }
   /** Replays datagrams that this node sent in earlier runs of its daemon, or in this one, to their receivers. */

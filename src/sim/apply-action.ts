@@ -67,6 +67,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return setWeather(world, what);
     case 'latency':
       return network.setLatency(what.ms);
+    case 'watchdog-latency':
+      world.host(what.node).setWatchdogLatency(what.ms);
+      return true;
     case 'break-sessions':
       return breakSessions(parts, what);
     case 'replay':

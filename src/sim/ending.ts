@@ -64,6 +64,7 @@ export function repair(world: World, invariants: Invariants): void {
   world.witness.setUp(true);
   for (const host of world.hosts) {
     host.wake();
+    host.setWatchdogLatency(0);
     host.disk.become('ok');
     host.disk.tears = false;
     power.setMode(host.id, 'ok');

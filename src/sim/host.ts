@@ -56,6 +56,8 @@ export interface SimHost extends Powered {
   /** Resumes a stalled host or daemon. */
   wake(): void;
   jump(by: Millis): void;
+  /** See SimWatchdog. */
+  setWatchdogLatency(ms: Millis): void;
 }
 
 export interface HostDeps extends WorldParts {
@@ -195,6 +197,7 @@ export function createHost(deps: HostDeps): SimHost {
     disk,
     keyFile: 'shared',
     bmcTimer: watchdog.timer,
+    setWatchdogLatency: watchdog.setLatency,
     get powered() {
       return powered;
     },

@@ -18,6 +18,8 @@ export interface SimWatchdog {
   timer(): BmcTimer | undefined;
   /** The watchdog as one run of the daemon sees it. */
   port(life: Life): Watchdogs;
+  /** Sets how long each later write and close blocks, as with a busy BMC. A call takes effect when it completes. */
+  setLatency(ms: Millis): void;
   /** Stops the watchdog after a power loss. */
   powerLost(): void;
 }
@@ -27,6 +29,25 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
   let inBmc: { readonly fedAt: Millis; readonly timeout: Millis } | undefined;
+  let latency: Millis = 0;
+  /** The calls to the device, in order. The first one is in progress. */
+  const calls: (() => void)[] = [];
+  let cancelCall: Cancel = () => {};
+
+  /** Runs `complete` after the earlier calls and the latency. A call that cannot begin by `deadline` is not written. */
+  function call(complete: (isWritten: boolean) => void, deadline: Millis = Infinity): void {
+    const finish = (isWritten: boolean): void => {
+      complete(isWritten);
+      calls.shift();
+      calls[0]?.();
+    };
+    const begin = (): void => {
+      const isInTime = timeline.now <= deadline;
+      if (isInTime && latency > 0) cancelCall = timeline.after(latency, () => finish(true));
+      else finish(isInTime);
+    };
+    if (calls.push(begin) === 1) begin();
+  }
 
   function stop(): void {
     inBmc = undefined;
@@ -50,13 +71,23 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
     port: (life) => ({
       async open(device, timeout) {
         if (life.over) return new Promise(() => {});
-        if (holder !== undefined && holder !== life && !holder.over)
+        // An exiting daemon holds the device until its last call has completed.
+        if (holder !== undefined && holder !== life)
           throw new HostError('EBUSY', `cannot open the watchdog ${device}: device or resource busy (EBUSY)`);
         holder = life;
         let open = true;
+        const close = (disarm: boolean, done?: () => void): void => {
+          open = false;
+          call(() => {
+            holder = undefined;
+            if (disarm) stop();
+            else feed(device, timeout);
+            if (done !== undefined) life.enter(done, 'input');
+          });
+        };
         feed(device, timeout);
         life.onEnd(() => {
-          if (open && !life.abrupt) feed(device, timeout);
+          if (open && !life.abrupt) close(false);
         });
         return {
           identity: 'simulated watchdog',
@@ -64,21 +95,25 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
           isFile: false,
           isBmc: device === BMC_WATCHDOG,
           nowayout: false,
-          async feed() {
-            if (open && !life.over) feed(device, timeout);
-            return open;
-          },
-          async close(disarm) {
-            if (!open || life.over) return;
-            open = false;
-            holder = undefined;
-            if (disarm) stop();
-            else feed(device, timeout);
-          },
+          feed: (within) =>
+            new Promise((resolve) => {
+              if (!open || life.over) return resolve(open);
+              call((isWritten) => {
+                if (isWritten) feed(device, timeout);
+                life.enter(() => resolve(isWritten), 'input');
+              }, timeline.now + within);
+            }),
+          close: (disarm) =>
+            new Promise((resolve) => (open && !life.over ? close(disarm, resolve) : resolve())),
         };
       },
     }),
+    setLatency(ms) {
+      latency = ms;
+    },
     powerLost() {
+      cancelCall();
+      calls.length = 0;
       holder = undefined;
       stop();
     },

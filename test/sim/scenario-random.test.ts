@@ -38,7 +38,15 @@ describe('random scenarios', () => {
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
-    type Never = 'manual-migration' | 'manual-start' | 'confirm-blindly' | 'mount' | 'unmount' | 'kernel';
+    // Only written scenarios have a slow watchdog.
+    type Never =
+      | 'watchdog-latency'
+      | 'manual-migration'
+      | 'manual-start'
+      | 'confirm-blindly'
+      | 'mount'
+      | 'unmount'
+      | 'kernel';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       'power-on': true,
       'power-off': true,

@@ -55,6 +55,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   reinstall: one('reinstall', { node: NODE }),
   loss: one('loss', { lost: SHARE, doubled: SHARE, late: SHARE }),
   latency: one('latency', { ms: MS }),
+  'watchdog-latency': one('watchdog-latency', { node: NODE, ms: MS }),
   'break-sessions': one('break-sessions', { node: NODE }),
   replay: one('replay', { node: NODE }),
   'unauthenticated-peer': one('unauthenticated-peer', { node: NODE }),

@@ -45,6 +45,14 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'watchdog-minority-is-reset',
   },
   {
+    name: 'watchdog-is-never-slow',
+    what: 'The wait for a watchdog allows for a slow write or for a slow close, but not for both.',
+    rules: ['S1', 'S2', 'S7'],
+    patches: [{ file: 'cluster/ledger/watchdog-terms.ts', find: 'return 3 * timeout;', replace: 'return 2 * timeout;' }],
+    seeds: 0,
+    scenario: 'watchdog-write-and-close-are-slow',
+  },
+  {
     name: 'secondary-outlasts-its-fence',
     what: 'A node without services feeds its watchdog without a majority, although its DRBD devices are up.',
     rules: ['S6'],

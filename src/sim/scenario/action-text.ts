@@ -108,6 +108,7 @@ const FORMS: FormTable<Action['kind']> = {
     field('late', share),
   ],
   latency: [keyword('latency'), field('ms', duration)],
+  'watchdog-latency': [keyword('watchdog'), AT, keyword('takes'), field('ms', duration)],
   'break-sessions': [keyword('break-sessions'), AT],
   replay: [keyword('replay'), AT],
   'unauthenticated-peer': [keyword('unauthenticated-peer'), AT],
