@@ -113,6 +113,18 @@ export const WARNINGS = {
     meaning: 'The watchdog is a regular file, not a device.',
     render: (_: object) => ({ summary: 'the watchdog is a regular file, so it cannot reset this node' }),
   },
+  'watchdog.slow': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning:
+      "The BMC is slow to accept watchdog feedings, so the peer cannot use this node's timer to shorten the fence delay.",
+    render: ({ duration }: Named<'duration'>) => ({
+      summary: `the BMC watchdog is slow: a feeding took ${duration}, so the peer waits for the full fence delay if this node fails`,
+      remedies: [
+        advise`check dmesg for IPMI errors and reduce local BMC polling, or use another watchdog device`,
+      ],
+    }),
+  },
   'watchdog.stops-on-crash': {
     area: 'fencing',
     meaning: 'The driver stops the watchdog when the daemon crashes, so the fence method `self` is not used.',

@@ -17,6 +17,11 @@
  *
  * A call to the device may block, so at most one feeding is pending, and it is dropped unless it begins while feeding
  * is allowed. If a call finishes after that, the device is closed immediately, so that it cannot be fed again later.
+ *
+ * After a long gap between two feedings of the BMC's watchdog, this node yields to its peer (fencing/bmc-watchdog.ts).
+ * A slow BMC causes such gaps continually, so the node would never fence. It therefore stops announcing the timer in its
+ * heartbeats. A peer that missed this change has not heard from the node since, and a feeding one deadtime later shows
+ * it that the node may be fencing. From then on no peer can draw a conclusion from the timer, and gaps are ignored.
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
@@ -75,6 +80,7 @@ export interface WatchdogController {
   armed(): boolean;
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
+  /** Whether heartbeats announce that the peer may draw conclusions from the BMC's timer. */
   feedsBmc(): boolean;
   /** Feeds the BMC's watchdog now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
   feedBeforeFence(): Promise<void>;
@@ -101,6 +107,8 @@ export interface WatchdogController {
 const REOPEN_MS: Millis = 15_000;
 /** The minimum number of feedings per timeout. */
 const FEEDINGS = 5;
+/** The BMC is treated as slow if it causes two long gaps within this time, and until it has caused none for as long. */
+const SLOW_MS: Millis = 5 * 60_000;
 
 type Settings = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'>;
 type Rules = Omit<Settings, 'device' | 'timeout'>;
@@ -129,6 +137,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let isBmc = false;
   /** The end of the last long gap between two feedings. */
   let unfedUntil: Millis = -Infinity;
+  /** When the BMC last caused such a gap. */
+  let slowAt: Millis = -Infinity;
+  /** Set while the BMC is slow. `isIgnored` means that no peer can still rely on its timer. */
+  let slow: { readonly since: Millis; readonly took: Millis; readonly isIgnored: boolean } | undefined;
   /** Why the watchdog is shut or starving. */
   let why = '';
   /** Whether the current period of starving has been reported. */
@@ -226,9 +238,24 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
    * a peer can conclude nothing from an expired timer.
    */
   function noteUnfed(isUnconfirmed = false): void {
+    if (slow?.isIgnored === true) return;
     const now = clock.now();
     if (isBmc && (isUnconfirmed || state !== 'fed' || now - fedAt >= stallLimit()))
       unfedUntil = Math.min(now, fedAt + (settings?.timeout ?? 0));
+  }
+
+  /** Evaluates the duration of a feeding that has just been confirmed. */
+  function noteDuration(began: Millis): void {
+    const now = clock.now();
+    const took = now - began;
+    // A gap that ends with a quick write was caused by the daemon, not by the BMC.
+    if (isBmc && now - fedAt >= stallLimit() && took >= stallLimit() / 4) {
+      if (now - slowAt < SLOW_MS) slow = { since: now, isIgnored: false, ...slow, took };
+      slowAt = now;
+    }
+    if (now - slowAt >= SLOW_MS) slow = undefined;
+    if (slow !== undefined && began >= slow.since + deps.config().heartbeat.deadtime)
+      slow = { ...slow, isIgnored: true };
   }
 
   function stallLimit(): Millis {
@@ -242,6 +269,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     if (watchdog !== open || settings === undefined || state === 'released' || result === false) return;
     if (result !== true) return fail(open, result);
     noteUnfed();
+    noteDuration(began);
     fedAt = began;
     if (clock.now() > deadline && !judge(settings).feed) {
       isDeferred = true;
@@ -362,9 +390,13 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     follow,
     armed: () => watchdog !== undefined,
     guardsDisks: () => (settings ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
-    feedsBmc: () => isBmc && state === 'fed' && clock.now() - (pendingFeed?.began ?? Infinity) < stallLimit(),
+    feedsBmc: () =>
+      isBmc &&
+      slow === undefined &&
+      state === 'fed' &&
+      clock.now() - (pendingFeed?.began ?? Infinity) < stallLimit(),
     async feedBeforeFence() {
-      if (!isBmc) return;
+      if (!isBmc || slow?.isIgnored === true) return;
       const asked = clock.now();
       // The BMC may have received a pending feeding before this node lost its peer, so another one must follow.
       await awaitFeed();
@@ -415,6 +447,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const found: Condition[] = [];
       if (state === 'shut' && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
       if (isUnreliable()) found.push(condition('watchdog.stops-on-crash', {}));
+      if (slow !== undefined) found.push(condition('watchdog.slow', { duration: seconds(slow.took) }));
       if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
       if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
         found.push(

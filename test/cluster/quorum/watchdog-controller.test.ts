@@ -243,6 +243,30 @@ test('a slow feeding only delays a fence', async () => {
   expect(controller.stalledUntil()).toBe(-Infinity);
 });
 
+test('gaps that a slow BMC causes are ignored only once no peer can rely on its timer, and until it recovers', async () => {
+  const { clock, bmc, controller, pass } = await withBmc();
+  async function feedSlowly(): Promise<void> {
+    const finished = Promise.withResolvers<void>();
+    bmc.hang = finished.promise;
+    await pass(5);
+    await turn(finished.resolve());
+  }
+  await feedSlowly();
+  expect([controller.feedsBmc(), controller.warnings()]).toEqual([true, []]);
+  await feedSlowly();
+  expect([controller.feedsBmc(), controller.warnings()]).toMatchObject([false, [{ code: 'watchdog.slow' }]]);
+  // The second of these is the first that begins a deadtime after the last announcement.
+  for (let count = 0; count < 2; count++) await feedSlowly();
+  const lastStall = clock.now();
+  await feedSlowly();
+  await controller.feedBeforeFence();
+  expect(controller.stalledUntil()).toBe(lastStall);
+  await pass(301);
+  expect([controller.feedsBmc(), controller.warnings()]).toEqual([true, []]);
+  await feedSlowly();
+  expect(controller.stalledUntil()).toBe(clock.now());
+});
+
 test('a fence waits for a blocked feeding only until the node is treated as stalled', async () => {
   const { clock, bmc, controller, pass } = await withBmc();
   await pass(2);
