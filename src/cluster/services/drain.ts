@@ -71,7 +71,7 @@ export function createDrain(deps: DrainDeps): Drain {
   /** Services that are moving away, and from which node. */
   const moves = new Map<string, NodeId>();
   const waiters = new Set<{ readonly node: NodeId; readonly resolve: (left: Left | undefined) => void }>();
-  const evacuations = createEvacuations(deps, isQueued);
+  const evacuations = createEvacuations(deps, isQueued, (node) => left(node).moving.length > 0);
   let timer: Cancel = () => {};
   let checking = false;
   let stopped = false;

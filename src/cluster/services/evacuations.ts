@@ -1,7 +1,7 @@
 /**
- * Tracks each service that a drain has stopped until it runs again, on the coordinator. If no other node can start the
- * service, it returns to its node despite the standby, with all services that must share its node. The state is part of
- * the service's entry, so it depends neither on a waiting client nor on this coordinator.
+ * Tracks each service that a drain has moved until it runs again and the drain is complete, on the coordinator. If no
+ * other node can start the service, it returns to its node despite the standby, with all services that must share its
+ * node. The state is part of the service's entry, so it depends neither on a waiting client nor on this coordinator.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -39,10 +39,14 @@ export interface Evacuations {
   check(): void;
 }
 
-/** `isQueued` returns whether the drain is going to move a service that still runs on the node. */
+/**
+ * `isQueued` returns whether the drain is going to move a service that still runs on the node. `isDraining` returns
+ * whether any service is moving off the node, or is about to.
+ */
 export function createEvacuations(
   deps: EvacuationDeps,
   isQueued: (service: ServiceConfig, node: NodeId) => boolean,
+  isDraining: (node: NodeId) => boolean,
 ): Evacuations {
   const { services, directives } = deps;
 
@@ -57,8 +61,7 @@ export function createEvacuations(
   }
 
   function applies(entry: ServiceEntry, from: NodeId): boolean {
-    const hasArrived = entry.state === 'started' && entry.owner !== from;
-    return entry.evacuation?.from === from && !hasArrived && !needsEnable(entry) && takesBack(from);
+    return entry.evacuation?.from === from && !needsEnable(entry) && takesBack(from);
   }
 
   /** Whether the service is in transition, or will be started without an operator. */
@@ -80,7 +83,7 @@ export function createEvacuations(
 
   function progress(service: ServiceConfig, from: NodeId): Progress | undefined {
     const entry = services.entry(service.id);
-    if (entry === undefined || !applies(entry, from)) return undefined;
+    if (entry === undefined || !applies(entry, from) || hasArrived(entry, from)) return undefined;
     const failed = entry.evacuation?.failed;
     if (entry.owner === from && (failed === undefined || entry.state !== 'started')) return undefined;
     if (mustReturn(entry, from) || colocated(services.index, service).some(isPending))
@@ -144,6 +147,18 @@ export function createEvacuations(
           record(service.id, undefined);
         else if (mustReturn(entry, from)) moveBack(service, from);
       }
+      // A service that has arrived can still fail while others are moving, and must then move back too.
+      for (const { id: from } of deps.config().nodes) {
+        const arrived = services.index.services.filter(({ id }) => {
+          const entry = services.entry(id);
+          return entry?.evacuation?.from === from && hasArrived(entry, from);
+        });
+        if (arrived.length > 0 && !isDraining(from)) for (const { id } of arrived) record(id, undefined);
+      }
     },
   };
+}
+
+function hasArrived({ state, owner }: ServiceEntry, from: NodeId): boolean {
+  return state === 'started' && owner !== from;
 }

@@ -380,11 +380,13 @@ export function thawed(entry: Context): Patch {
 }
 
 function worksOn(entry: Context, node: number): Patch {
+  const { evacuation } = entry;
   return {
     after: undefined,
     target: 0,
     failedOn: entry.failedOn.filter((failure) => failure.node !== node),
-    evacuation: entry.evacuation?.from === node ? entry.evacuation : undefined,
+    // The drain ends the evacuation. A service that runs on another node no longer needs to move back.
+    evacuation: evacuation === undefined || evacuation.from === node ? evacuation : { from: evacuation.from },
   };
 }
 

@@ -54,6 +54,24 @@ describe.each(['standby', 'reboot'] as const)('%s', (verb) => {
     expect([world.where(DB), world.where(WEB)]).toEqual([[2], [2]]);
   });
 
+  test('fails and moves a service back that fails on the peer while another is still moving', async () => {
+    const resources = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => res(name));
+    const world = await runningCluster({ ...TWO, services: [db, { ...web, resources }] });
+    world.services.behave(WEB, 2, { start: 'slow' });
+    const result = world.host(2).daemon?.restrict({ verb, node: 'node1', wait: true });
+    await world.until('it has moved', () => {
+      const { state, owner } = serviceOn(world, 1, DB);
+      return state === 'started' && owner === 'node2';
+    });
+    world.services.behave(DB, 2, { start: 'fail' });
+    world.services.crash(DB, 2);
+    const { code, message } = await asked(world, result, 300_000);
+    expect(code).toBe('FAIL');
+    expect(message).toContain('service:db stays (moved back because ');
+    expect(world.where(DB)).toEqual([1]);
+    expect(world.host(1).losses).toBe(0);
+  });
+
   test('fails if the service starts on neither node', async () => {
     const world = await runningCluster(TWO);
     for (const node of [1, 2]) world.services.behave(DB, node, { start: 'fail' });
