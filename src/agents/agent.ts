@@ -276,6 +276,8 @@ export interface MonitorResult {
   readonly migrating?: true;
   /** With `unknown`: a process of the resource exists on this host, although its state cannot be determined. */
   readonly alive?: true;
+  /** With `unknown`: the check got no response, as opposed to finding an ambiguous state. */
+  readonly unresponsive?: true;
   /** With `not-running`: the resource left this host by a migration. */
   readonly migrated?: true;
   /** With `not-running`: proof that the resource has not run here since the target of its migration received it. */

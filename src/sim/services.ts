@@ -364,7 +364,7 @@ export const simAgent: Agent = {
   stop: (operation) => change(operation, 'stop'),
   async monitor(operation) {
     const outcome = await call(operation, operation.passive === true ? 'probe-passively' : 'monitor');
-    if (outcome.kind !== 'exited') return { status: 'unknown', reason: outcome.kind };
+    if (outcome.kind !== 'exited') return { status: 'unknown', reason: outcome.kind, unresponsive: true };
     if (outcome.code === NOT_RUNNING)
       return {
         status: 'not-running',

@@ -125,6 +125,8 @@ export type Reply =
       readonly partlyRuns?: true;
       /** With `may-run`: at least one resource, or a process of it, is known to exist. */
       readonly active?: true;
+      /** With `may-run`: the check of a resource got no response. */
+      readonly unresponsive?: true;
     }
   | { readonly type: 'silent'; readonly epoch: Epoch; readonly ms: number }
   | { readonly type: 'done' }
@@ -338,6 +340,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       ...readFacts({ ...wire.performed, reason }),
       ...(wire.performed.active && { active: true }),
       ...(wire.performed.partlyRuns && { partlyRuns: true }),
+      ...(wire.performed.unresponsive && { unresponsive: true }),
     };
   }
   if (wire.report) {

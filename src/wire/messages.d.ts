@@ -1575,6 +1575,9 @@ export namespace picket {
         /** Performed partlyRuns. */
         partlyRuns: boolean;
 
+        /** Performed unresponsive. */
+        unresponsive: boolean;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1628,6 +1631,9 @@ export namespace picket {
 
             /** Performed partlyRuns */
             partlyRuns?: (boolean|null);
+
+            /** Performed unresponsive */
+            unresponsive?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

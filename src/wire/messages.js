@@ -3954,6 +3954,7 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [handover] Performed handover
          * @property {boolean|null} [active] Performed active
          * @property {boolean|null} [partlyRuns] Performed partlyRuns
+         * @property {boolean|null} [unresponsive] Performed unresponsive
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4066,6 +4067,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.partlyRuns = false;
 
         /**
+         * Performed unresponsive.
+         * @member {boolean} unresponsive
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.unresponsive = false;
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4101,6 +4110,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 9, wireType 0 =*/72).bool(message.active);
             if (message.partlyRuns != null && $Object.hasOwnProperty.call(message, "partlyRuns") && message.partlyRuns !== false)
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.partlyRuns);
+            if (message.unresponsive != null && $Object.hasOwnProperty.call(message, "unresponsive") && message.unresponsive !== false)
+                writer.uint32(/* id 11, wireType 0 =*/88).bool(message.unresponsive);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4230,6 +4241,15 @@ export const picket = $root.picket = (() => {
                             message.partlyRuns = value;
                         else
                             delete message.partlyRuns;
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.unresponsive = value;
+                        else
+                            delete message.unresponsive;
                         continue;
                     }
                 }

@@ -20,7 +20,7 @@ export type MigrationEnd =
   /** The guest already runs on the target and needs the memory on this host, which must not be touched. */
   | 'post-copy'
   /** The migration may still be in progress. With `migrating`, it cannot be canceled. */
-  | { readonly why: string; readonly migrating?: true };
+  | { readonly why: string; readonly migrating?: true; readonly unresponsive?: true };
 
 /** Resolves within seconds, or by the operation's deadline. Waits for a migration that cannot be canceled. */
 export async function endMigration(guest: Guest): Promise<MigrationEnd> {
@@ -31,7 +31,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
   let calmSince = ports.clock.now();
   for (;;) {
     const answer = await guest.call(['domjobinfo', guest.name]);
-    if (answer.kind === 'silent') return { why: answer.message };
+    if (answer.kind === 'silent') return { why: answer.message, unresponsive: true };
     const job = answer.kind === 'done' ? answer.job : undefined;
     if (job === undefined || !isOutgoing(job)) return 'none';
     if (job.processed !== sent) calmSince = ports.clock.now();
@@ -61,7 +61,7 @@ async function waitForJob(guest: Guest): Promise<MigrationEnd> {
   for (let end: MigrationEnd | undefined; ; end = MAY_BE_MIGRATING) {
     const answer = await guest.call(['domjobinfo', guest.name]);
     // After a timeout, the previous result is more informative.
-    if (answer.kind === 'silent') return end ?? { why: answer.message };
+    if (answer.kind === 'silent') return end ?? { why: answer.message, unresponsive: true };
     if (answer.kind === 'refused' || answer.job === undefined || !isBusy(answer.job)) return 'none';
     if (guest.cancelled() || guest.left() <= 0) return MAY_BE_MIGRATING;
     await guest.wait(JOB_POLL_MS);

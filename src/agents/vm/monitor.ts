@@ -122,8 +122,8 @@ async function judge(guest: Guest, observation: Observation): Promise<MonitorRes
 async function judgeStaying(guest: Guest): Promise<MonitorResult> {
   const end = await endMigration(guest);
   if (typeof end === 'object') {
-    const { why, migrating } = end;
-    return { status: 'unknown', reason: why, ...(migrating && { migrating }) };
+    const { why, ...flags } = end;
+    return { status: 'unknown', reason: why, ...flags };
   }
   await clearStalePause(guest);
   const observation = await guest.observe();
@@ -175,21 +175,22 @@ async function checkXen(guest: Guest): Promise<MonitorResult | undefined> {
 /** Guests keep running while libvirt restarts or hangs, so a live guest is not treated as failed. */
 async function withoutLibvirt(guest: Guest, message: string): Promise<MonitorResult> {
   const { operation, name, uri, driver } = guest;
+  const unknown = { status: 'unknown', reason: message, unresponsive: true } as const;
   if (driver.ownsGuests) {
     const domain = await xenDomain(operation.ports.commands, name);
     const alive = domain === 'runs' || domain === 'paused';
-    if (operation.probe === true) return { status: 'unknown', reason: message, ...(alive && { alive }) };
+    if (operation.probe === true) return { ...unknown, ...(alive && { alive }) };
     if (alive) return { status: 'degraded', reason: `${message}; the guest still exists in Xen` };
     // An overloaded host is no reason to stop its guests. A dead guest is detected once the host responds again.
     if (domain === undefined)
       return { status: 'degraded', reason: `${message}; Xen does not respond either (xl list)` };
   }
-  if (!isLocalQemu(uri) || operation.cancel.aborted) return { status: 'unknown', reason: message };
+  if (!isLocalQemu(uri) || operation.cancel.aborted) return unknown;
   const trace = await findQemu(operation.ports.files, name);
   switch (trace.kind) {
     case 'lives':
       // The guest's state is unknown, so a probe cannot report it as running.
-      if (operation.probe === true) return { status: 'unknown', reason: message, alive: true };
+      if (operation.probe === true) return { ...unknown, alive: true };
       return {
         status: 'degraded',
         reason: `${message}; the guest's QEMU process is alive (pid ${trace.pid})`,
@@ -200,10 +201,7 @@ async function withoutLibvirt(guest: Guest, message: string): Promise<MonitorRes
         reason: `${message}; neither libvirt nor the guest's QEMU process is running`,
       };
     case 'unclear':
-      return {
-        status: 'unknown',
-        reason: `${message}; the guest's QEMU process was not found, but ${trace.why}`,
-      };
+      return { ...unknown, reason: `${message}; the guest's QEMU process was not found, but ${trace.why}` };
   }
 }
 

@@ -72,6 +72,11 @@ const RETRY_MS: Millis = 500;
  * otherwise use up the whole timeout.
  */
 const MAX_ROUND_MS: Millis = 6_000;
+/**
+ * How long to wait for a target whose probes get no response, after the guest has left the source. The guest is probably
+ * healthy, but it may also still be paused, so the wait is limited.
+ */
+const UNRESPONSIVE_TIMEOUT_MS: Millis = 5 * 60_000;
 /** The delay after a leftover copy could not be stopped. */
 const STOP_RETRY_MS: Millis = 5_000;
 
@@ -134,7 +139,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     { reason, begun, blameless }: Attempt,
     current: () => boolean,
   ): Promise<ServiceEvent | undefined> {
-    const began = clock.now();
+    let began = clock.now();
+    let unresponsiveSince: Millis | undefined;
     const stayed = blameless ? 'interrupted' : begun ? 'stayed' : 'refused';
     let ranOnTarget = false;
     let probed = 0;
@@ -153,6 +159,13 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
       const there = here && current() ? await probe(to, service) : undefined;
       if (!current()) return undefined;
       if (here !== undefined && there !== undefined) {
+        if (here.state === 'stopped' && there.unresponsive) {
+          unresponsiveSince ??= clock.now();
+          const message = `waiting for ${nodeName(to)} to report the state of the guest: ${there.reason}`;
+          deps.reportMigrationProgress(service, message);
+          // The verdict's timeout restarts, so that a paused guest can still be resumed once the target responds.
+          if (clock.now() - unresponsiveSince < UNRESPONSIVE_TIMEOUT_MS) [began, probed] = [clock.now(), 0];
+        }
         probed += 1;
         const waited = Math.min(clock.now() - began, probed * MAX_ROUND_MS);
         const migrating = here.migrating === true;

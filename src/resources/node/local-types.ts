@@ -150,6 +150,8 @@ export interface ProbeResult {
   readonly partlyRuns?: true;
   /** With `may-run`: at least one resource, or a process of it, is known to exist. */
   readonly active?: true;
+  /** With `may-run`: see MonitorResult.unresponsive. */
+  readonly unresponsive?: true;
 }
 
 export type LocalEvent =

@@ -283,7 +283,10 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         expected: check.expected === true,
         ...(leftFor !== undefined && { leftFor }),
       };
-      const overdue = (): MonitorResult => unknown(`the agent timed out after ${seconds(check.timeout)}`);
+      const overdue = (): MonitorResult => ({
+        ...unknown(`the agent timed out after ${seconds(check.timeout)}`),
+        unresponsive: true,
+      });
       try {
         const job = agent.monitor(request, check.depth);
         const result = await within(clock, check.timeout + OVERDUE_MS, job, overdue);

@@ -66,6 +66,7 @@ export async function probeTree(
     ({ place, result }) => `${place.name} ${result.status}${result.reason && ` (${result.reason})`}`,
   );
   const migrating = results.some(({ result }) => result.migrating);
+  const unresponsive = results.some(({ result }) => result.unresponsive);
   const active = results.some(
     (probed) => (runs(probed) || probed.result.alive) && deps.runner.isExclusive(probed.place.resource),
   );
@@ -74,6 +75,7 @@ export async function probeTree(
     reason: descriptions.join(', '),
     found: [],
     ...(migrating && { migrating }),
+    ...(unresponsive && { unresponsive }),
     ...(active && { active }),
   };
 }

@@ -254,6 +254,7 @@ g                                            3   128     1     ${state}       4.
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status: 'degraded' });
     expect(await during(agent.monitor({ ...operation, probe: true }, 0))).toMatchObject({
       status: 'unknown',
+      unresponsive: true,
     });
   });
 

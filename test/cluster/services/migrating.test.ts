@@ -51,6 +51,40 @@ describe('migrate', () => {
     expect(eventsOf(world, 1).some(({ name }) => name === 'resource.failed')).toBe(false);
   });
 
+  /** Migrates the guest to node 2, where all probes time out from then on. */
+  async function arriveUnseen(world: World): Promise<void> {
+    world.services.behave(ID, 1, { migrate: 'slow' });
+    void order(world, 'migrate', 'node2');
+    await underWay(world);
+    await world.run(2_000);
+    world.services.behave(ID, 2, { monitor: 'hang' });
+    await world.until('it has arrived', () => world.where(ID).includes(2));
+  }
+
+  test('keeps the guest running while the probes of the target time out', async () => {
+    const world = await runningCluster(TWO);
+    await arriveUnseen(world);
+    await world.run(4 * 60_000);
+    expect(world.services.stops).toEqual([]);
+    expect(
+      statusOf(world, 1)
+        .waits.map(({ what }) => what)
+        .join('\n'),
+    ).toContain('waiting for node2 to report the state of the guest');
+    world.services.behave(ID, 2, {});
+    await world.until('it is started', () => serviceOn(world, 1, ID).state === 'started');
+    expect(world.where(ID)).toEqual([2]);
+    expect(world.services.stops).toEqual([]);
+  });
+
+  test('restarts the guest once the probes of the target have timed out for 5 minutes', async () => {
+    const world = await runningCluster(TWO);
+    await arriveUnseen(world);
+    await world.until('it is stopped', () => world.services.stops.includes(`${ID}@2`), 6 * 60_000);
+    world.services.behave(ID, 2, {});
+    await world.until('it is started', () => serviceOn(world, 1, ID).state === 'started');
+  });
+
   test('that fails reports why, and leaves the guest running and monitored on the source', async () => {
     const world = await runningCluster(TWO);
     world.services.behave(ID, 1, { migrate: 'fail' });
