@@ -37,7 +37,8 @@ export async function migrateGuest(
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
   const observation = await guest.observe();
-  if (observation.kind === 'silent') return failed(observation.message);
+  if (observation.kind === 'silent')
+    return failed(`cannot query the guest on the source node ${operation.nodeName}: ${observation.message}`);
   if (observation.kind === 'absent') return failed('the guest is not defined in libvirt on this node');
   if (!isHere(observation))
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);

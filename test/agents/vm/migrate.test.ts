@@ -366,3 +366,9 @@ describe('an unresponsive QEMU', () => {
     expect(await during(agent.monitor(operation, 10))).toMatchObject({ status });
   });
 });
+
+it('names the source if its libvirt does not respond', async () => {
+  const libvirt = scriptLibvirt({ domstate: [SILENCE] });
+  const { result } = await migrate(libvirt);
+  expect(JSON.stringify(result)).toContain(`on the source node ${libvirt.operation.nodeName}: libvirt`);
+});
