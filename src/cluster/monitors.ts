@@ -374,7 +374,8 @@ export function createWatches(deps: WatchesDeps): Watches {
       if (isNews(change, membership().peer(change.id)?.unheardFor))
         emit(peerEvent(change, nodeName(change.id), nodeName(self), paused));
       const incarnation = membership().peer(change.id)?.incarnation;
-      if (change.renewed && incarnation !== undefined) restarts.started(change.id, incarnation);
+      if (change.renewed && incarnation !== undefined)
+        restarts.started(change.id, incarnation, change.planned);
       if (change.to === 'late') prepareFor(change.id);
       if (change.to === 'up') devices.checkOpen(nodeName(change.id));
       loops.follow();

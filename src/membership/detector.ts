@@ -28,6 +28,8 @@ export interface PeerChange {
   readonly from: PeerState;
   readonly to: PeerState;
   readonly renewed: boolean;
+  /** Set with `renewed` if the previous daemon announced its restart or left the cluster. */
+  readonly planned?: true;
   readonly silentFor: Millis;
   /** Set if the peer's heartbeats arrive but ours do not reach it: how long it has received nothing from this node. */
   readonly deafFor?: Millis;
@@ -147,10 +149,12 @@ export class Detector {
     const before = peer.state;
     const event = heartbeat.state === 'left' ? 'left' : this.#linkUp(state, at) ? 'heard' : undefined;
     if (event !== undefined) peer.state = nextPeerState(peer.state, event);
+    const isPlanned = renewed && (previous?.state === 'restarting' || previous?.state === 'left');
+    const planned = isPlanned ? ({ planned: true } as const) : {};
     const change =
       before === peer.state && !renewed
         ? undefined
-        : { id: peer.id, from: before, to: peer.state, renewed, silentFor: 0 };
+        : { id: peer.id, from: before, to: peer.state, renewed, silentFor: 0, ...planned };
     const announced = peer.heartbeat;
     const announcementChanged =
       announced?.state !== previous?.state || announced?.toLeave !== previous?.toLeave;

@@ -72,6 +72,22 @@ describe.each([1, 2])('node %i restarts its daemon', (node) => {
   });
 });
 
+test('only unannounced restarts are reported as a daemon that keeps restarting', async () => {
+  const world = await runningCluster(TWO);
+  const warningsAfter = async (end: () => unknown): Promise<readonly string[]> => {
+    for (let round = 0; round < 3; round++) {
+      await end();
+      world.host(2).startDaemon();
+      await world.run(5_000);
+      await world.until('both are members', () => isWhole(world));
+    }
+    return statusOf(world, 1).warnings.filter((text) => text.includes('keeps restarting'));
+  };
+  expect(await warningsAfter(() => endsToRestart(world, 2))).toEqual([]);
+  const crashes = await warningsAfter(() => world.host(2).killDaemon());
+  expect(crashes).toEqual([expect.stringContaining('exited 3 times')]);
+});
+
 test('a restarting node is waited for even if a firewall drops the port-unreachable replies', async () => {
   const world = await runningCluster(TWO);
   await endsToRestart(world, 1);
