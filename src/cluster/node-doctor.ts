@@ -16,7 +16,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';
+import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
@@ -89,10 +89,8 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
       const { problem, summary, steps } = keys;
       return { path, problem, summary, steps, foreign: [] };
     }
-    const foreign = keysOfPeers(deps.membership(), deps.nodeName).filter(
-      (peer) => rotationObjections(keys, keys, [peer]).length > 0,
-    );
-    return { path, problem: '', foreign: foreign.map(({ name }) => name) };
+    const foreign = peersCutOffBy(keys, keysOfPeers(deps.membership(), deps.nodeName));
+    return { path, problem: '', foreign };
   }
 
   async function ask(id: NodeId, name: string): Promise<DoctorNode> {

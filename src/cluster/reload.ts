@@ -5,7 +5,7 @@ import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import { keysOfPeers, rotationObjections } from '#src/membership/key-rotation.ts';
+import { keysOfPeers, peersCutOffBy, rotationObjections } from '#src/membership/key-rotation.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
 export interface MaintenanceDeps extends Pick<NodeContext, 'nodeName' | 'membership' | 'nextChange'> {
@@ -21,7 +21,7 @@ export interface Maintenance {
    * services have been updated.
    */
   reload(wait?: boolean): Promise<ReloadResult>;
-  /** Why a new daemon could not start. The peers would wait for it in vain, and then fence this node. */
+  /** Why a new daemon could not start or rejoin. The peers would wait for it in vain, and then fence this node. */
   startObjection(): Promise<string | undefined>;
   restart(): Promise<RestartResult>;
 }
@@ -35,7 +35,14 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
   }
 
   async function startObjection(): Promise<string | undefined> {
-    return node.checkStart?.(configManager.localConfig.current);
+    const next = await node.checkStart?.(configManager.localConfig.current);
+    if (next === undefined || typeof next === 'string') return next;
+    const foreign = peersCutOffBy(next, keysOfPeers(membership(), nodeName));
+    if (foreign.length === 0) return undefined;
+    return (
+      `with the current key file and cluster name, it could not communicate with ${foreign.join(', ')}. ` +
+      `Compare both with those on ${foreign[0]}. To change the key, see "Rotate the cluster key" in the manual`
+    );
   }
 
   const refuse = (message: string, problems: readonly string[]): ReloadResult => ({
@@ -100,7 +107,7 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
       if (objection !== undefined)
         return {
           ok: false,
-          message: `picketd was not restarted, because it could not start again: ${objection}`,
+          message: `picketd was not restarted, because it could not rejoin the cluster: ${objection}`,
         };
       node.restart();
       return { ok: true, message: `picketd on ${node.self.name} is restarting; services keep running` };

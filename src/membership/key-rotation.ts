@@ -27,6 +27,11 @@ export function keysOfPeers(
     }));
 }
 
+/** Returns the names of the peers that could not communicate with a node that uses these keys. */
+export function peersCutOffBy(keys: ClusterKeys, peers: readonly PeerKeys[]): readonly string[] {
+  return peers.filter((peer) => rotationObjections(keys, keys, [peer]).length > 0).map(({ name }) => name);
+}
+
 /** Returns one line, including the remedy, for each reason why the new keys cannot be used with the live `peers`. */
 export function rotationObjections(
   now: ClusterKeys,

@@ -1,11 +1,9 @@
-/** A daemon does not restart if its successor could not start, because the peers would then fence a healthy node. */
+/** A daemon does not restart if its successor could not start or rejoin, because the peers would then fence a healthy node. */
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from '#src/apps/daemon/config-reader.ts';
-import { settingsProblem } from '#src/apps/daemon/settings.ts';
+import { keysAtStart, readKeys } from '#src/apps/daemon/settings.ts';
 import { createMaintenance, type MaintenanceDeps } from '#src/cluster/reload.ts';
-import { generateKey } from '#src/config/key-file.ts';
-import { createRandom } from '#src/host/random.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;
@@ -15,26 +13,44 @@ beforeEach(() => {
 afterEach(() => fixture.clear());
 
 test.each([
-  ['nothing has changed', 0o600, undefined, true, 'is restarting'],
-  ['the key file has become readable by all', 0o644, undefined, false, 'authkey'],
-  ['the host was renamed', 0o600, 'renamed', false, 'this host is named renamed'],
-])('picket restart-daemon when %s', async (_, mode, renamed, ok, message) => {
+  ['nothing has changed', 'old', 0o600, undefined, true, 'is restarting'],
+  ['a key was added for a rotation', 'old new', 0o600, undefined, true, 'is restarting'],
+  ['the key was replaced', 'new', 0o600, undefined, false, 'could not communicate with peer'],
+  ['the peer does not accept the first key yet', 'new old', 0o600, undefined, false, 'could not communicate'],
+  ['the key file has become readable by all', 'old', 0o644, undefined, false, 'authkey'],
+  ['the host was renamed', 'old', 0o600, 'renamed', false, 'this host is named renamed'],
+])('picket restart-daemon when %s', async (_, keysInFile, mode, renamed, ok, message) => {
   const auth = fixture.path('authkey');
-  await writeFile(auth, generateKey(createRandom()));
-  await chmod(auth, mode);
+  const lines: Record<string, string> = { old: `1 ${'a1'.repeat(32)}\n`, new: `2 ${'b2'.repeat(32)}\n` };
+  await writeFile(auth, `${lines['old']}`, { mode: 0o600 });
   const { configuration } = await parse(await readFile('cluster.xml.example', 'utf8'), 'cluster.xml');
   const self = configuration?.config.nodes[0];
   if (configuration === undefined || self === undefined) throw new Error('the example is invalid');
   const config = { ...configuration.config, heartbeat: { ...configuration.config.heartbeat, auth } };
+  const keys = await readKeys(ports.files, config, process.getuid?.() ?? 0);
+  await writeFile(
+    auth,
+    keysInFile
+      .split(' ')
+      .map((key) => lines[key])
+      .join(''),
+  );
+  await chmod(auth, mode);
   const restart = vi.fn();
-  const checkStart = (): Promise<string | undefined> =>
-    settingsProblem(ports.files, config, undefined, renamed ?? self.name);
+  const checkStart = () => keysAtStart(ports.files, config, undefined, renamed ?? self.name);
+  const { fingerprint } = keys.sending;
+  const peer = { id: 2, state: 'up', heartbeat: { keys: [fingerprint] } };
   const deps = {
-    node: { self, restart, checkStart },
+    node: { self, keys, restart, checkStart },
+    nodeName: () => 'peer',
+    membership: () => ({ peers: () => [peer], keyOf: () => fingerprint }),
     leaving: () => false,
     configManager: { localConfig: { current: configuration } },
   };
-  const result = await createMaintenance(deps as unknown as MaintenanceDeps).restart();
-  expect(result).toEqual({ ok, message: expect.stringContaining(message) });
+  const maintenance = createMaintenance(deps as unknown as MaintenanceDeps);
+  expect(await maintenance.restart()).toEqual({ ok, message: expect.stringContaining(message) });
   expect(restart).toHaveBeenCalledTimes(ok ? 1 : 0);
+  // A node that is cut off already must be able to restart with the cluster's key.
+  peer.state = 'dead';
+  if (keysInFile === 'new') expect(await maintenance.restart()).toMatchObject({ ok: true });
 });

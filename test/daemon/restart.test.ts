@@ -45,9 +45,10 @@ test.each(['n1', 'n2'])(
   },
 );
 
-test('picket restart-daemon is refused without a key, and fails if the node does not rejoin in time', async () => {
+test('picket restart-daemon is refused without the right key, and fails if the node does not rejoin in time', async () => {
   const cluster = await createCluster({ heartbeat: TOLERANT });
-  await cluster.startPair();
+  const [n1] = await cluster.startPair();
+  const key = await readFile(cluster.key);
   const restart = (): Promise<unknown> =>
     run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
   await unlink(cluster.key);
@@ -58,8 +59,15 @@ test('picket restart-daemon is refused without a key, and fails if the node does
   await writeFile(cluster.key, generateKey(createRandom()), { mode: 0o600 });
   await expect(restart()).rejects.toMatchObject({
     code: 1,
+    stderr: expect.stringContaining('could not communicate with n1'),
+  });
+  await writeFile(cluster.key, key);
+  n1.signal('SIGSTOP');
+  await expect(restart()).rejects.toMatchObject({
+    code: 1,
     stderr: expect.stringContaining('n2 did not rejoin the cluster within 1s: '),
   });
+  n1.signal('SIGCONT');
 });
 
 /** Installs a fake systemctl that records its arguments and lists a job of that type, if any, for picket.service. */

@@ -28,7 +28,7 @@ import { readMetricsAddress } from './metrics-address.ts';
 import type { DaemonOptions } from './options.ts';
 import { rebootHost } from './reboot-program.ts';
 import { createReportGatherer } from './report-gatherer.ts';
-import { findSelf, readKeys, rereadKeys, settingsProblem } from './settings.ts';
+import { findSelf, keysAtStart, readKeys, rereadKeys } from './settings.ts';
 import { serveStatus } from './status-thread.ts';
 import { timedFiles } from './write-times.ts';
 
@@ -37,7 +37,7 @@ export interface Daemon {
   leave(): Promise<void>;
   /** Stops the daemon but not its services. The peers are notified and wait for the new daemon. */
   restart(): Promise<void>;
-  /** Whether a restart would get this node fenced, because the next daemon could not start. Logs the cause. */
+  /** Whether a restart would get this node fenced, because the next daemon could not rejoin. Logs the cause. */
   mustLeave(): Promise<boolean>;
   /** Leaves the cluster to avoid being fenced, and then reboots the host. */
   reboot(): Promise<RebootOutcome>;
@@ -136,7 +136,7 @@ export async function runDaemon(
     rereadKeys: () => rereadKeys(files, config),
     checkStart: async (first) => {
       const next = runningConfig({ ...configuration, first, file: await configuration.readFile(first.text) });
-      return settingsProblem(files, next, options.node, hostname());
+      return keysAtStart(files, next, options.node, hostname());
     },
   });
   node.warn('scheduling', notRealTime);
@@ -190,7 +190,7 @@ export async function runDaemon(
       if (reason === undefined || !hasPeers) return false;
       log.error(
         { reason },
-        'picketd could not start again, so this node leaves the cluster to avoid being fenced',
+        'a restarted picketd could not rejoin, so this node leaves the cluster to avoid being fenced',
       );
       return true;
     },

@@ -43,17 +43,16 @@ export function findSelf(config: ClusterConfig, wanted: string | undefined, host
   ]);
 }
 
-/** Returns the problem that would prevent a daemon from starting with this configuration, if any. */
-export async function settingsProblem(
+/** Returns the keys that a new daemon would use with this configuration, or the problem that prevents its start. */
+export async function keysAtStart(
   files: Files,
   config: ClusterConfig,
   wanted: string | undefined,
   hostname: string,
-): Promise<string | undefined> {
+): Promise<ClusterKeys | string> {
   try {
     findSelf(config, wanted, hostname);
-    await readKeys(files, config, process.getuid?.() ?? 0);
-    return undefined;
+    return await readKeys(files, config, process.getuid?.() ?? 0);
   } catch (error) {
     if (error instanceof SettingsError) return error.message;
     throw error;

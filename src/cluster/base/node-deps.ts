@@ -39,8 +39,8 @@ export interface NodeDeps
     Partial<Pick<Host, 'webhooks' | 'lockManager' | 'watchdogs'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
-  /** Why a new daemon could not start on this host with that active version; absent if it always can. */
-  readonly checkStart?: (active: Configuration) => Promise<string | undefined>;
+  /** Returns the keys that a new daemon would use with that active version, or why it could not start. */
+  readonly checkStart?: (active: Configuration) => Promise<ClusterKeys | string>;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
   /**
