@@ -265,6 +265,8 @@ export interface ConfigProblem {
   readonly area?: Area;
   /** Identifies the few problems that another check also covers. */
   readonly code?: 'unit-enabled' | 'libvirt-guests-enabled';
+  /** ID of the resource that cannot run on the host, because its unit, program or agent is missing or unusable. */
+  readonly prevents?: string;
   /** The commands to run on the host. Set only if the hint consists entirely of commands. */
   readonly steps?: readonly Step[];
 }

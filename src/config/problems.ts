@@ -9,7 +9,7 @@ export interface Place {
   readonly path: string;
 }
 
-type Details = Pick<ConfigProblem, 'area' | 'code' | 'steps'>;
+type Details = Pick<ConfigProblem, 'area' | 'code' | 'prevents' | 'steps'>;
 
 export interface Problems {
   error(place: Place, message: string, hint?: string, details?: Details): void;
@@ -55,7 +55,7 @@ export function firstProblems(problems: readonly ConfigProblem[]): readonly Conf
   const shown = problems.filter((problem) => kept.has(problem));
   const last = shown.at(-1);
   if (last === undefined) return shown;
-  const { code: _code, steps: _steps, ...place } = last;
+  const { code: _code, prevents: _prevents, steps: _steps, ...place } = last;
   const message = `${left} more ${left === 1 ? 'problem is' : 'problems are'} not shown; fix these first`;
   return [...shown, { ...place, message, hint: undefined }];
 }

@@ -97,6 +97,8 @@ async function checkAddresses(
 
 /** Kinds of requirements and types of resources that belong to the storage area. */
 const STORAGE = ['drbd', 'lockspace', 'group', 'gfs2', 'lvm'];
+/** Kinds of requirements without which a resource is certain to fail. */
+const EXECUTED = ['unit', 'program', 'agent'];
 
 async function checkRequirements(
   questions: HostQuestions,
@@ -107,6 +109,8 @@ async function checkRequirements(
     const { wanted, severity = 'warning', message, hint, ...details } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
     const area = isStorage ? 'storage' : 'cluster.xml';
-    problems[severity](wanted.place, `${wanted.by}: ${message}`, hint, { ...details, area });
+    const isFatal = EXECUTED.includes(wanted.kind) && details.code !== 'unit-enabled';
+    const prevents = isFatal && wanted.resource !== undefined ? { prevents: wanted.resource } : {};
+    problems[severity](wanted.place, `${wanted.by}: ${message}`, hint, { ...details, ...prevents, area });
   }
 }

@@ -2,13 +2,13 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/address-conflicts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
-import { mayRunOn } from './may-run.ts';
 import { placeIn, resourcePlaces } from './places.ts';
 import { type ResourceWant, wantsOf } from './resource-requirements.ts';
 import type { Wanted } from './wanted.ts';

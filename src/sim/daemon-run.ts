@@ -4,7 +4,12 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
-import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
+import type {
+  Configuration,
+  ConfigurationSource,
+  HostCheck,
+  ReadFile,
+} from '#src/cluster/base/configuration.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
@@ -54,6 +59,7 @@ export interface WorldParts {
   readonly locks: LockWorld;
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
+  readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
   /** Called with each version of cluster.xml that the daemon reads. */
   readonly configured: (config: ClusterConfig) => void;
@@ -136,6 +142,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     log,
     restart: parts.restart,
     reboot: parts.reboot,
+    ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
     configuration,
   });
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));

@@ -4,6 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
@@ -65,6 +66,8 @@ export type MorePrograms = (node: number) => ReadonlyMap<string, Program>;
 export interface WorldOptions {
   /** The resource agents, by default those in agents.ts. Overriding them disables the DRBD simulation. */
   readonly agents?: AgentRegistry;
+  /** The host check of each node. By default, hosts are not checked. */
+  readonly hostCheckOf?: (node: number) => HostCheck;
   /** The duration of the next boot. Random by default. */
   readonly bootTime?: () => Millis;
   /** Called when the service's first resource on a node starts or its last one stops. */
@@ -86,7 +89,7 @@ export function createWorldFrom(
   config: ClusterConfig,
   seed: number,
   more?: MorePrograms,
-  { agents, bootTime, activeChanged, heard, judged = true, ignored }: WorldOptions = {},
+  { agents, hostCheckOf, bootTime, activeChanged, heard, judged = true, ignored }: WorldOptions = {},
 ): World {
   const timeline = createTimeline();
   const dice = createDice(seed);
@@ -286,6 +289,7 @@ export function createWorldFrom(
           : undefined,
       log,
       agents,
+      hostCheckOf,
       bootTime,
       fact(text) {
         recordEvent('world', text);

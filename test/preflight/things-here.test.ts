@@ -2,6 +2,10 @@
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { Commands } from '#src/host/ports.ts';
+import { checkHost } from '#src/preflight/check-host.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
 import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
@@ -264,4 +268,20 @@ test('settings that have no effect on guests of this Xen host', async () => {
     '[400] vm "web0": migrate_bandwidth has no effect on this Xen host: Xen has no bandwidth limit (remove the attribute)',
   ]);
   expect(await messagesFor(text)).toEqual([]);
+});
+
+test.each([
+  ['<systemd name="ngin"/>', ['systemd:ngin']],
+  ['<script name="s" file="/opt/nginx"/>', ['script:s']],
+  ['<ocf name="o" agent="heartbeat:apach"/>', ['ocf:o']],
+  ['<systemd name="mariadb"/>', []],
+  ['<fs name="f" device="/dev/sdb1" mountpoint="/srv"><script name="s" file="/srv/run"/></fs>', []],
+])('marks the resources that cannot run in %s', async (inside, expected) => {
+  const text = service(inside);
+  const { config, fencePlaces, problems } = loadConfig(text, 'f', agents);
+  if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
+  const questions = { ...questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'n1'), services: [] };
+  const ports = { clock: createClock(), files: createFiles(), commands: pretend(HOST).commands as Commands };
+  const found = await checkHost(questions, { ports, agents, runDirectory: '/run/picket' }, 60_000);
+  expect(found.flatMap(({ prevents }) => prevents ?? [])).toEqual(expected);
 });

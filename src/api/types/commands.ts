@@ -185,6 +185,7 @@ export const configProblem = schemaOf<ConfigProblem>()(
     structural: optional(onlyTrue('The XML schema also detects this error')),
     area: optional(oneOf(AREAS, 'Set by host checks')),
     code: optional(oneOf(['unit-enabled', 'libvirt-guests-enabled'])),
+    prevents: optional(text('ID of the resource whose unit, program or agent is missing or unusable')),
     steps: optional(steps),
   }),
 );

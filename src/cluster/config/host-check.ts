@@ -3,7 +3,9 @@
 import type { ConfigCheck, ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
-import type { ConfigProblem } from '#src/config/model.ts';
+import type { ServiceDelta } from '#src/config/delta.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
@@ -53,12 +55,41 @@ export async function withHostFindings(
   const over = new AbortController();
   await Promise.race([Promise.allSettled(all), pause(clock, AFTER_PUSH_MS, over.signal)]);
   over.abort();
-  const findings = known
+  return { ...result, problems: [...result.problems, ...findingLines(known)] };
+}
+
+/**
+ * Returns the findings that show that no member could start the changed definition of a service that is running on
+ * `owner`. The result is empty in case of doubt, for example if a member has not responded.
+ */
+export function startObstacles(
+  { service: id, start }: ServiceDelta,
+  owner: NodeId,
+  next: ClusterConfig,
+  checks: ReadonlyMap<NodeId, ConfigNodeCheck>,
+): readonly string[] {
+  const service = next.services.find((one) => one.id === id);
+  if (service === undefined) return [];
+  // Any resource but an address may provide the files of those that start after it. The files of unchanged resources
+  // are visible on the owner, so the owner must always confirm the finding.
+  const provider = start.findIndex(({ type }) => type !== 'ip');
+  const judged = new Set(start.slice(0, provider < 0 ? undefined : provider + 1).map((one) => one.id));
+  const found = [...checks]
+    .filter(([node]) => node === owner || mayRunOn(service, next, node))
+    .map(([, check]) => ({
+      ...check,
+      problems: (check.problems ?? []).filter(({ prevents }) => judged.has(prevents ?? '')),
+    }));
+  const isCertain = checks.has(owner) && found.every(({ problems }) => problems.length > 0);
+  return isCertain ? findingLines(found) : [];
+}
+
+function findingLines(checks: readonly ConfigNodeCheck[]): readonly string[] {
+  const findings = checks
     .toSorted((a, b) => a.node.localeCompare(b.node))
     .flatMap(({ node, problems }) => formatProblems(problems ?? []).map((line) => ({ node, line })));
   // Identical lines are merged because most hosts in a cluster are alike.
-  const lines = [...Map.groupBy(findings, ({ line }) => line)].map(
+  return [...Map.groupBy(findings, ({ line }) => line)].map(
     ([line, nodes]) => `${nodes.map(({ node }) => node).join(', ')}: ${line}`,
   );
-  return { ...result, problems: [...result.problems, ...lines] };
 }

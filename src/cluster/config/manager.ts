@@ -12,7 +12,7 @@ import type {
 } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
-import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
+import type { Configuration, HostCheck, TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
@@ -190,6 +190,13 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     return checkOnOthers({ self: self.id, nodes: localConfig.config.nodes, view, rpc: deps.rpc() }, what);
   }
 
+  /** Starts the checks of this host and of the other nodes. */
+  function checkAll(checkHost: HostCheck, what: TextToCheck): readonly Promise<ConfigCheck['nodes']>[] {
+    const here = checkHost(what, localConfig.config.services);
+    const own = here.then((problems) => [{ node: nodeName, problems, reason: null }]);
+    return [own, checkOthers(what).then(({ nodes }) => nodes)];
+  }
+
   async function push(given: ConfigPushCommand): Promise<ConfigPushResult> {
     const command = await complete(given);
     if ('ok' in command) return command;
@@ -221,8 +228,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     lead(view, parts) {
       const { membership, nextChange } = deps;
       const ledger = (): Ledger => membership().agreement.ledger;
+      const { checkHost } = deps.node;
       configCoordinator = createConfigCoordinator({
         ...parts,
+        checkHosts: checkHost && (async (what) => (await Promise.all(checkAll(checkHost, what))).flat()),
         self: self.id,
         view,
         localConfig,
@@ -342,11 +351,8 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const { checkHost } = deps.node;
       if (configCoordinator === undefined || checkHost === undefined) return push(command);
       const { text, name = 'cluster.xml' } = command;
-      const what = { text, name, only: 'new' } as const;
-      const here = checkHost(what, localConfig.config.services);
-      const own = here.then((problems) => [{ node: nodeName, problems, reason: null }]);
-      const others = checkOthers(what).then(({ nodes }) => nodes);
-      return withHostFindings(push(command), [own, others], clock);
+      const checks = checkAll(checkHost, { text, name, only: 'new' });
+      return withHostFindings(push(command), checks, clock);
     },
     path: source.path,
     get digest() {

@@ -1,11 +1,11 @@
 /** How cluster.xml uses a DRBD resource. The DRBD configuration must be consistent with this. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
-import { mayRunOn } from '../may-run.ts';
 
 export interface DrbdUse {
   /** Whether all nodes are permanently Primary. */

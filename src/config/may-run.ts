@@ -1,5 +1,5 @@
 /** Determines from cluster.xml alone which nodes may run a service. */
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ServiceConfig } from './model.ts';
 
 export function mayRunOn(service: ServiceConfig, { domains }: ClusterConfig, node: number): boolean {
   if (service.only !== undefined && service.only !== node) return false;
