@@ -43,7 +43,7 @@ export interface ServiceEntry {
   readonly failedOn: readonly Failure[];
   /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;
-  /** Set from the moment that a standby moves the service until it runs on another node. */
+  /** Set from the moment that a standby moves the service until it runs on another node and the drain is complete. */
   readonly evacuation?: Evacuation | undefined;
   /** Failures of the running service since an operator last enabled it, if any. */
   readonly unsteady?: Flapping | undefined;

@@ -264,6 +264,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     members,
     clock,
     startsBlocked: movesBlocked,
+    perform: deps.perform,
+    changed,
   });
   const { leaving } = deps;
   /** Whether the witness is reachable and would vote for the remaining nodes when others leave. */

@@ -4,7 +4,6 @@
  * own instances, because the other nodes still use what they provide (such as a mirrored disk).
  */
 
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -22,7 +21,7 @@ import { disableWhenClean, needsCleanup } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
 import { createEvacuations, type EvacuationDeps, type Evacuations } from './evacuations.ts';
 
-export interface DrainDeps extends EvacuationDeps, Pick<NodeContext, 'clock'> {
+export interface DrainDeps extends EvacuationDeps {
   readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks'>;
 }
 
@@ -248,6 +247,7 @@ export function createDrain(deps: DrainDeps): Drain {
     },
     stop() {
       stopped = true;
+      evacuations.stop();
       timer();
       for (const waiter of [...waiters]) waiter.resolve(undefined);
     },

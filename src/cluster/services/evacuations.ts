@@ -2,20 +2,23 @@
  * Tracks each service that a drain has moved until it runs again and the drain is complete, on the coordinator. If no
  * other node can start the service, it returns to its node despite the standby, with all services that must share its
  * node. The state is part of the service's entry, so it depends neither on a waiting client nor on this coordinator.
+ * Only the verification of a start is not stored, so a new coordinator repeats it.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 import { needsEnable, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { Evacuation, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceController } from './controller.ts';
+import { type Perform, withRetries } from './migration-runner.ts';
 
-export interface EvacuationDeps extends Pick<NodeContext, 'config'> {
+export interface EvacuationDeps extends Pick<NodeContext, 'config' | 'clock'> {
   readonly services: Pick<
     ServiceController,
     'entry' | 'apply' | 'move' | 'ranks' | 'unplaced' | 'companions' | 'evaluate' | 'index' | 'retry'
@@ -24,6 +27,19 @@ export interface EvacuationDeps extends Pick<NodeContext, 'config'> {
   /** Why no service may start now; undefined when starts are allowed. */
   readonly startsBlocked: () => string | undefined;
   readonly members: ReadonlySet<NodeId>;
+  readonly perform: Perform;
+  /** Called when a verification has finished. */
+  readonly changed: () => void;
+}
+
+/** A program with a bad configuration often starts successfully and exits a moment later. */
+const VERIFY_AFTER_MS: Millis = 5_000;
+const PROBE_ATTEMPTS = 3;
+
+/** The verification of the run that began on `owner` at `since`. */
+interface Verification extends Pick<ServiceEntry, 'owner' | 'since'> {
+  readonly cancel: Cancel;
+  isDone: boolean;
 }
 
 type Progress = { readonly kind: 'moving' } | { readonly kind: 'returned' | 'down'; readonly why: string };
@@ -31,12 +47,13 @@ type Progress = { readonly kind: 'moving' } | { readonly kind: 'returned' | 'dow
 export interface Evacuations {
   /** Must be called before the drain moves the service. */
   begin(service: ServiceConfig, from: NodeId): void;
-  /** Undefined if the service has not left the node, runs elsewhere, or was stopped on an operator's request. */
+  /** Undefined if the service has not left the node, has arrived elsewhere, or was stopped on an operator's request. */
   progress(service: ServiceConfig, from: NodeId): Progress | undefined;
   /** Lets the node's services move immediately despite earlier failures, because an operator has asked for it. */
   retry(from: NodeId): void;
   /** Moves services back, and ends the evacuations that are over. Must be called after any change. */
   check(): void;
+  stop(): void;
 }
 
 /**
@@ -49,6 +66,7 @@ export function createEvacuations(
   isDraining: (node: NodeId) => boolean,
 ): Evacuations {
   const { services, directives } = deps;
+  const verifications = new Map<string, Verification>();
 
   function record(id: string, evacuation: Evacuation | undefined): void {
     services.apply(id, { type: 'evacuation', evacuation });
@@ -62,6 +80,50 @@ export function createEvacuations(
 
   function applies(entry: ServiceEntry, from: NodeId): boolean {
     return entry.evacuation?.from === from && !needsEnable(entry) && takesBack(from);
+  }
+
+  function verificationOf(id: string): Verification | undefined {
+    const [entry, known] = [services.entry(id), verifications.get(id)];
+    const isSameRun =
+      entry?.state === 'started' && entry.owner === known?.owner && entry.since === known.since;
+    return isSameRun ? known : undefined;
+  }
+
+  function hasArrived(id: string, entry: ServiceEntry, from: NodeId): boolean {
+    // A service that has migrated live has no `choice`, because it was not started on its owner.
+    return runsElsewhere(entry, from) && (entry.choice === undefined || verificationOf(id)?.isDone === true);
+  }
+
+  function scheduleVerification(id: string, { owner, since }: ServiceEntry): void {
+    if (verificationOf(id) !== undefined) return;
+    verifications.get(id)?.cancel();
+    const cancel = deps.clock.after(VERIFY_AFTER_MS, () => void verify(id, verification));
+    const verification: Verification = { owner, since, cancel, isDone: false };
+    verifications.set(id, verification);
+  }
+
+  /**
+   * A missing reply is not a failure, and the node reports `running` if a check is inconclusive. Any other result must
+   * be acted on, because the node then stops monitoring the service.
+   */
+  async function verify(id: string, verification: Verification): Promise<void> {
+    const node = verification.owner;
+    const isCurrent = (): boolean => verificationOf(id) === verification;
+    if (!isCurrent()) return;
+    const isManaged = services.entry(id)?.frozen === false && directives.maintenance() === undefined;
+    const probe = isManaged
+      ? await withRetries(deps, PROBE_ATTEMPTS, isCurrent)(node, id, 'probe')
+      : undefined;
+    if (!isCurrent()) return;
+    if (probe?.kind === 'done' && probe.state !== 'running') {
+      const reason = probe.reason || 'no longer running shortly after its start';
+      // The failure is rejected if the service was frozen during the probe.
+      if (!services.apply(id, { type: 'resource-failed', node, reason }).accepted)
+        services.apply(id, { type: 'reported', node, state: probe.state, reason });
+      services.evaluate();
+    }
+    verification.isDone = true;
+    deps.changed();
   }
 
   /** Whether the service is in transition, or will be started without an operator. */
@@ -83,7 +145,8 @@ export function createEvacuations(
 
   function progress(service: ServiceConfig, from: NodeId): Progress | undefined {
     const entry = services.entry(service.id);
-    if (entry === undefined || !applies(entry, from) || hasArrived(entry, from)) return undefined;
+    if (entry === undefined || !applies(entry, from) || hasArrived(service.id, entry, from)) return undefined;
+    if (runsElsewhere(entry, from)) return { kind: 'moving' };
     const failed = entry.evacuation?.failed;
     if (entry.owner === from && (failed === undefined || entry.state !== 'started')) return undefined;
     if (mustReturn(entry, from) || colocated(services.index, service).some(isPending))
@@ -146,19 +209,25 @@ export function createEvacuations(
         if (!applies(entry, from) || (directives.standby(from) === undefined && !isMoving()))
           record(service.id, undefined);
         else if (mustReturn(entry, from)) moveBack(service, from);
+        else if (runsElsewhere(entry, from) && !hasArrived(service.id, entry, from))
+          scheduleVerification(service.id, entry);
       }
       // A service that has arrived can still fail while others are moving, and must then move back too.
       for (const { id: from } of deps.config().nodes) {
         const arrived = services.index.services.filter(({ id }) => {
           const entry = services.entry(id);
-          return entry?.evacuation?.from === from && hasArrived(entry, from);
+          return entry?.evacuation?.from === from && hasArrived(id, entry, from);
         });
         if (arrived.length > 0 && !isDraining(from)) for (const { id } of arrived) record(id, undefined);
       }
     },
+    stop() {
+      for (const { cancel } of verifications.values()) cancel();
+      verifications.clear();
+    },
   };
 }
 
-function hasArrived({ state, owner }: ServiceEntry, from: NodeId): boolean {
+function runsElsewhere({ state, owner }: ServiceEntry, from: NodeId): boolean {
   return state === 'started' && owner !== from;
 }

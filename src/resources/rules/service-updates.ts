@@ -189,7 +189,7 @@ export function oneLeft(entry: Context, event: EventOf<'owner-fenced' | 'reporte
   return { owner: left, lastOwner: event.node, migration: undefined, why };
 }
 
-export function startFailed(entry: Context, event: EventOf<'start-failed'>): Patch {
+export function startFailed(entry: Context, event: EventOf<'start-failed' | 'resource-failed'>): Patch {
   return {
     after: 'next-node',
     target: 0,
@@ -200,6 +200,9 @@ export function startFailed(entry: Context, event: EventOf<'start-failed'>): Pat
 }
 
 export function recovering(entry: Context, event: EventOf<'resource-failed'>): Patch {
+  // Restarts in place would keep the drain waiting, or let it complete between two failures.
+  if (entry.evacuation !== undefined && entry.evacuation.from !== event.node)
+    return startFailed(entry, event);
   const { service, now } = event.by;
   const flapping = anotherFailure(entry, { node: event.node, now, why: event.reason });
   const choice = chooseRecovery(service, entry.restarts, now, flapping);

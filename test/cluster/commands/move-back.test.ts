@@ -23,7 +23,31 @@ async function expectQuiet(world: World): Promise<void> {
   expect(world.host(1).losses).toBe(0);
 }
 
+/** Lets the database exit 2 s after its next start on the node. */
+async function exitAfterStart(world: World, node: number, resource?: string): Promise<void> {
+  await world.until('it has started', () => {
+    const { state, owner } = serviceOn(world, 2, DB);
+    return state === 'started' && owner === `node${node}`;
+  });
+  await world.run(2_000);
+  world.services.crash(DB, node, resource);
+}
+
 describe.each(['standby', 'reboot'] as const)('%s', (verb) => {
+  test.each([
+    ['its only resource', db, undefined],
+    ['one of its resources', { ...db, resources: [res('disk', '1', res('server'))] }, 'server'],
+  ])('fails and moves a service back if %s exits soon after the start', async (_, service, resource) => {
+    const world = await runningCluster({ ...TWO, services: [service, web] });
+    const result = world.host(2).daemon?.restrict({ verb, node: 'node1', wait: true });
+    await exitAfterStart(world, 2, resource);
+    const { code, message } = await asked(world, result, 300_000);
+    expect(code).toBe('FAIL');
+    expect(message).toContain('service:db stays (moved back because service:db failed to start on node2: ');
+    expect(world.where(DB)).toEqual([1]);
+    expect(world.host(1).losses).toBe(0);
+  });
+
   test('fails and moves a service back that cannot start on the peer, and succeeds after the repair', async () => {
     const world = await runningCluster(TWO);
     world.services.behave(DB, 2, { start: 'fail' });
@@ -63,7 +87,6 @@ describe.each(['standby', 'reboot'] as const)('%s', (verb) => {
       const { state, owner } = serviceOn(world, 1, DB);
       return state === 'started' && owner === 'node2';
     });
-    world.services.behave(DB, 2, { start: 'fail' });
     world.services.crash(DB, 2);
     const { code, message } = await asked(world, result, 300_000);
     expect(code).toBe('FAIL');
@@ -135,4 +158,24 @@ test('a service that has moved never returns to the node in standby', async () =
   world.services.crash(DB, 2);
   await world.run(90_000);
   expect(world.where(DB)).toEqual([]);
+});
+
+test('a service that exits soon after its start goes to a third node', async () => {
+  const world = await runningCluster({ nodes: 3, services: [db], domains: [prefers('first', 1, 2, 3)] });
+  const result = world.host(2).daemon?.restrict({ verb: 'standby', node: 'node1', wait: true });
+  await exitAfterStart(world, 2);
+  expect(await asked(world, result, 300_000)).toMatchObject({ code: 'SUCCESS' });
+  expect(world.where(DB)).toEqual([3]);
+});
+
+test('a new coordinator verifies a service that has just started', async () => {
+  const world = await runningCluster(TWO);
+  await restrict(world, { verb: 'standby', wait: false });
+  await world.until('it has started', () => world.where(DB).includes(2));
+  await world.run(500);
+  world.host(1).killDaemon(500);
+  await world.run(4_000);
+  world.services.crash(DB, 2);
+  await world.until('it is back', () => world.where(DB).includes(1), 120_000);
+  expect(world.host(1).losses).toBe(0);
 });

@@ -42,6 +42,8 @@ function isReset(web: ServiceEntry): boolean {
     clock,
     config: () => config,
     startsBlocked: () => undefined,
+    perform: () => Promise.reject(new Error('unexpected command')),
+    changed: () => {},
   });
   const quorum = { quorate: true, reason: '' } as ReturnType<
     Parameters<typeof createRebootCoordinator>[0]['quorum']
