@@ -21,6 +21,7 @@ import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { createDirectives, type Directives } from '#src/cluster/ledger/directives.ts';
 import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
+import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts';
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
@@ -389,6 +390,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       else if (key === readinessKey(node)) readiness.onReport(node, text);
       else if (key === drbdKey(node)) store(key, readCopyRecords(text));
       else if (key === warningsKey(node)) store(key, readWarnings(text));
+      else if (key === fitnessKey(node)) store(key, readFitness(text));
       else return false;
       return true;
     },

@@ -92,7 +92,7 @@ function isAdvice(value: unknown): value is Advice {
   return typeof text === 'string' && Array.isArray(steps) && steps.every(isStep);
 }
 
-function isStep(value: unknown): value is Step {
+export function isStep(value: unknown): value is Step {
   const { command } = (value ?? {}) as { readonly command?: unknown };
   return Array.isArray(command) && command.every((argument) => typeof argument === 'string');
 }
