@@ -28,6 +28,8 @@ export interface ClusterConfig {
   readonly statusPollInterval: Millis;
   /** The maximum number of concurrent operations on one node. */
   readonly maxParallel: number;
+  /** The guests on a node may need this multiple of its memory. If absent, placement ignores memory. */
+  readonly overcommit?: number;
 }
 
 /** A program or URL that is called for each matching event. */

@@ -1,0 +1,84 @@
+/**
+ * Decides whether a node has enough memory for the guests of a service. The rule uses the configured sizes instead of
+ * the free memory, because a guest that has just started has touched only a fraction of its memory.
+ */
+import { returnsTo } from '#src/resources/flapping.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { ServiceIndex } from './service-index.ts';
+import { mayRunOn } from './service-record.ts';
+
+/** The figures that a node publishes, in MiB. */
+export interface NodeMemory {
+  /** The memory for managed guests: the total less the host's reserve, its huge pages and unmanaged guests. */
+  readonly capacityMiB?: number | undefined;
+  /** The host's pool of huge pages. */
+  readonly hugePagesMiB?: number | undefined;
+  /** The memory that each service with guests needs, by service ID. It is 0 if unknown. */
+  readonly needs: Readonly<Record<string, number>>;
+  /** The part of each need that is backed by huge pages. */
+  readonly hugePageNeeds?: Readonly<Record<string, number>> | undefined;
+}
+
+export interface MemoryShortage {
+  readonly neededMiB: number;
+  /** The memory that is left for the service. It is negative if the node is already overcommitted. */
+  readonly freeMiB: number;
+  readonly shortMiB: number;
+}
+
+export interface MemoryQuestion {
+  /** The current or a hypothetical state of the services. */
+  readonly index: Pick<ServiceIndex, 'entry'>;
+  readonly node: number;
+  readonly memory: NodeMemory | undefined;
+  /** See ClusterConfig.overcommit. Defaults to 1. */
+  readonly overcommit?: number | undefined;
+}
+
+/**
+ * Returns what the node lacks to run the given services in addition to those that it has. Returns undefined if they
+ * fit, if they already have their memory there, or if the figures are unknown.
+ */
+export function memoryShortage(
+  question: MemoryQuestion,
+  services: readonly string[],
+): MemoryShortage | undefined {
+  const { memory, overcommit = 1 } = question;
+  if (memory?.capacityMiB === undefined || !services.some((id) => (memory.needs[id] ?? 0) > 0))
+    return undefined;
+  const present = occupants(question, memory);
+  const usedMiB = demand(memory, present);
+  const neededMiB = demand(memory, new Set([...present, ...services])) - usedMiB;
+  const freeMiB = Math.floor(memory.capacityMiB * overcommit) - usedMiB;
+  if (neededMiB === 0 || neededMiB <= freeMiB) return undefined;
+  return { neededMiB, freeMiB, shortMiB: neededMiB - freeMiB };
+}
+
+function occupants({ index, node }: MemoryQuestion, { needs }: NodeMemory): readonly string[] {
+  return Object.keys(needs).filter((id) => {
+    const entry = index.entry(id);
+    return entry !== undefined && holdsMemory(entry, node);
+  });
+}
+
+/** A service also holds memory on the target of its relocation, and on its own node during a restart delay. */
+function holdsMemory(entry: ServiceEntry, node: number): boolean {
+  if (entry.owner === 0) return entry.lastOwner === node && returnsTo(entry) === node;
+  return mayRunOn(entry).includes(node) || (entry.after === 'relocate' && entry.target === node);
+}
+
+/** Huge pages beyond the pool are treated as ordinary memory, because a libvirt hook can allocate them on demand. */
+function demand({ needs, hugePageNeeds, hugePagesMiB = 0 }: NodeMemory, services: Iterable<string>): number {
+  let all = 0;
+  let huge = 0;
+  for (const id of services) {
+    all += needs[id] ?? 0;
+    huge += hugePageNeeds?.[id] ?? 0;
+  }
+  return all - Math.min(huge, hugePagesMiB);
+}
+
+/** Formats a size as `512 MiB`, `1.5 GiB` or `22 GiB`. */
+export function memoryText(mib: number): string {
+  return mib < 1024 ? `${mib} MiB` : `${Number((mib / 1024).toFixed(1))} GiB`;
+}
