@@ -91,6 +91,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   quorum: ['ledger', 'fencing'],
   guests: ['ledger', 'services', 'fence-devices', 'config'],
   status: ['ledger', 'services', 'fencing'],
+  readiness: ['ledger', 'health', 'services', 'status'],
   events: ['ledger', 'services', 'config', 'fencing'],
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum'],
   commands: ['ledger', 'services', 'fencing', 'coordinator'],

@@ -97,6 +97,18 @@ groups:
           summary: "Only one node can run services, so failover is not possible"
           description: "Run picket status to see whether the other nodes are down, have left, or are in standby."
 
+      - alert: PicketFailoverNotReady
+        expr: >-
+          max by (cluster, node) (
+            picket_node_failover_readiness{state=~"not-ready|unknown"} == 1
+            and on (cluster, instance) picket_members > 1
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "If {{ $labels.node }} fails, services may stay down"
+          description: "Run picket status for the affected services, the cause, and the fix."
+
       - alert: PicketResourceDegraded
         expr: max by (cluster, service, resource) (picket_resource_degraded) == 1
         for: 15m

@@ -2,7 +2,7 @@
 
 import { ResultCode } from './types/result-code.ts';
 import { type Infer, integer, list, nullable, object, oneOf, optional, text } from './types/schema.ts';
-import { steps } from './types/status.ts';
+import { steps } from './types/step.ts';
 
 export type Problem = Infer<typeof Problem>;
 export const Problem = object({

@@ -103,6 +103,9 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
         nodeName,
       });
     },
+    get readiness() {
+      return parts.readiness.current();
+    },
     get lastFailover() {
       return lastFailover(
         agreement.ledger,

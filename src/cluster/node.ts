@@ -90,6 +90,7 @@ export class Node implements ClusterControl {
     await probeAll(this.#parts);
     membership.ready();
     watches.start();
+    this.#parts.readiness.start();
     await this.drbd.start();
   }
 
@@ -111,6 +112,7 @@ export class Node implements ClusterControl {
     lockspaces.stop();
     this.guests.stop();
     watches.stop();
+    this.#parts.readiness.stop();
     configManager.stop();
     quorum.stop();
     membership.stop();
@@ -147,7 +149,9 @@ export class Node implements ClusterControl {
     this.#forwarded.track(command, this.#parts.rpc.forward('service', command));
   readonly explain: ClusterControl['explain'] = async (service) => {
     const { services } = this.#coordinator ?? {};
-    if (services !== undefined) return explainService({ ...this.#parts.config(), services }, service);
+    const { config, readiness } = this.#parts;
+    if (services !== undefined)
+      return explainService({ ...config(), services, readiness: readiness.current() }, service);
     return { explanations: [], ...(await this.#parts.rpc.forward('explain', { service })) };
   };
 
@@ -183,6 +187,7 @@ export class Node implements ClusterControl {
     this.#coordinator?.fences.reloaded();
     this.#coordinator?.services.evaluate();
     watches.reloaded();
+    this.#parts.readiness.follow();
     this.guests.follow();
   }
 
@@ -248,6 +253,7 @@ export class Node implements ClusterControl {
     parts.departure.recordLeavers();
     // 5. Publish this node's own facts, and act on its lockspaces, reboot and watchdog.
     parts.watches.follow();
+    parts.readiness.follow();
     parts.lockspaces.follow();
     parts.directives.reboots.follow();
     parts.quorum.watchdog?.follow();

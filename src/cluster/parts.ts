@@ -17,6 +17,7 @@ import type { Watches } from './monitors.ts';
 import type { NodeDoctor } from './node-doctor.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 import type { QuorumController } from './quorum/controller.ts';
+import type { ReadinessWatch } from './readiness/watch.ts';
 import type { Maintenance } from './reload.ts';
 import type { ReportExchange } from './report/exchange.ts';
 import type { OrderExecutor } from './services/order-executor.ts';
@@ -44,4 +45,5 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly report: ReportExchange;
   readonly departure: Departure;
   readonly watches: Watches;
+  readonly readiness: ReadinessWatch;
 }

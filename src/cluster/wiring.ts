@@ -24,6 +24,7 @@ import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
+import { createReadinessWatch } from '#src/cluster/readiness/watch.ts';
 import { createReportExchange } from '#src/cluster/report/exchange.ts';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
@@ -241,6 +242,15 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     quorate: () => quorum.now().quorate,
     mayAct: () => quorum.mayAct(),
   });
+  const readiness = createReadinessWatch({
+    ...context,
+    self: id,
+    agents: node.agents,
+    events: node.events,
+    devices: watches.devices,
+    reachesWitness: () => quorum.witness()?.reachable !== false,
+    leaving: () => [...departure.leavers(), ...departure.wouldLeave()],
+  });
 
   function isUnanswered(peer: Member): boolean {
     return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
@@ -286,6 +296,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     report,
     departure,
     watches,
+    readiness,
   };
 }
 

@@ -42,6 +42,7 @@ export interface MembershipDelegate
   /** Whether this node has been asked to leave but cannot do so yet. */
   toLeave?(): boolean;
   feedsBmc?(): boolean;
+  lacksWitness?(): boolean;
   /** This node has stalled (see StallCheck), so queued operations must not start. */
   doubting?(): void;
   /** Whether echoes must be withheld from a peer. */

@@ -89,6 +89,7 @@ export class Membership {
           ready: this.#ready,
           toLeave: delegate.toLeave?.() === true,
           feedsBmc: delegate.feedsBmc?.() === true,
+          lacksWitness: delegate.lacksWitness?.() === true,
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,

@@ -19,6 +19,7 @@ export interface OwnHeartbeatDeps {
     readonly ready: boolean;
     readonly toLeave: boolean;
     readonly feedsBmc: boolean;
+    readonly lacksWitness: boolean;
     readonly configVersion: number;
     /** Fingerprints of the keys that this node accepts. */
     readonly keys: readonly number[];
@@ -31,7 +32,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
   const carriers = createCarriers(kernel, links, clock);
   const mtus = createMtus(kernel, links, clock);
   return (link: number, sequence: number, health: Health): Heartbeat => {
-    const { state, ready, toLeave, feedsBmc, configVersion, keys, agreement, echoing } = now();
+    const { state, ready, toLeave, feedsBmc, lacksWitness, configVersion, keys, agreement, echoing } = now();
     return {
       sender: self.id,
       incarnation: self.incarnation,
@@ -41,6 +42,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       ready,
       toLeave,
       feedsBmc,
+      lacksWitness,
       view: agreement.activeView?.epoch,
       highestEpoch: agreement.highestEpoch,
       unstored: agreement.unstored(),

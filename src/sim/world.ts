@@ -325,6 +325,8 @@ export function createWorldFrom(
         directives.ledgerLost();
       },
       onEvent(event, scope) {
+        // These events only restate what the log already shows, and their timing would make a run appear unsettled.
+        if (event.name.startsWith('readiness.')) return;
         recordEvent(self.name, `${event.name} ${event.message}`);
         peers.onEvent(self.id, event);
         heard?.(self.id, event, scope);

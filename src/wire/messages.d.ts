@@ -303,6 +303,9 @@ export namespace picket {
         /** Heartbeat feedsBmc. */
         feedsBmc: boolean;
 
+        /** Heartbeat lacksWitness. */
+        lacksWitness: boolean;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -392,6 +395,9 @@ export namespace picket {
 
             /** Heartbeat feedsBmc */
             feedsBmc?: (boolean|null);
+
+            /** Heartbeat lacksWitness */
+            lacksWitness?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -546,6 +546,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<picket.Ability>|null} [abilities] Heartbeat abilities
          * @property {number|null} [wallMs] Heartbeat wallMs
          * @property {boolean|null} [feedsBmc] Heartbeat feedsBmc
+         * @property {boolean|null} [lacksWitness] Heartbeat lacksWitness
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -759,6 +760,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.feedsBmc = false;
 
         /**
+         * Heartbeat lacksWitness.
+         * @member {boolean} lacksWitness
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.lacksWitness = false;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -819,6 +828,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 21, wireType 0 =*/168).uint64(message.wallMs);
             if (message.feedsBmc != null && $Object.hasOwnProperty.call(message, "feedsBmc") && message.feedsBmc !== false)
                 writer.uint32(/* id 22, wireType 0 =*/176).bool(message.feedsBmc);
+            if (message.lacksWitness != null && $Object.hasOwnProperty.call(message, "lacksWitness") && message.lacksWitness !== false)
+                writer.uint32(/* id 23, wireType 0 =*/184).bool(message.lacksWitness);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1072,6 +1083,15 @@ export const picket = $root.picket = (() => {
                             message.feedsBmc = value;
                         else
                             delete message.feedsBmc;
+                        continue;
+                    }
+                case 23: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.lacksWitness = value;
+                        else
+                            delete message.lacksWitness;
                         continue;
                     }
                 }

@@ -115,6 +115,8 @@ export interface Heartbeat {
   readonly toLeave?: boolean;
   /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */
   readonly feedsBmc?: boolean;
+  /** Whether the cluster has a witness that the sender does not reach. Absent in older versions. */
+  readonly lacksWitness?: boolean;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];

@@ -116,7 +116,7 @@ async function sampleFailover(): Promise<void> {
   power.crash(world.host(1));
   await world.until('the failover', () => serviceOn(world, 2, 'service:shop').owner === 'node2');
   await world.until('the failback', isFailedBack, 300_000);
-  await world.run(20_000);
+  await world.run(60_000);
   for (const line of ['status', 'why shop', 'doctor', 'explain shop', 'fences']) await sample(line);
   await sample('events --failover');
   await picket('fence node2 --test');

@@ -112,6 +112,15 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
     alerts: ['PicketResourceDegraded service="vm:a",resource="drbd:r0"'],
   },
+  'a node whose failure would leave a service down': {
+    hosts: both({
+      readiness: {
+        state: 'not-ready',
+        nodes: [{ node: 'node1', state: 'not-ready', down: ['vm:a'], bound: [], causes: [] }],
+      },
+    }),
+    alerts: ['PicketFailoverNotReady node="node1"'],
+  },
   'a link that is down': {
     hosts: both({
       nodes: [

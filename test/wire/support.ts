@@ -54,6 +54,7 @@ export const anyHeartbeat: fc.Arbitrary<Heartbeat> = fc.record(
     keys: fc.array(uint32, { minLength: 1, maxLength: 4 }),
     toLeave: fc.constant(true),
     feedsBmc: fc.constant(true),
+    lacksWitness: fc.constant(true),
     version: fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme-ascii' }),
     abilities: fc.constant(['refuses-unknown'] as const),
   },

@@ -71,6 +71,11 @@ export const METRICS = {
     'Whether the node could be fenced now; partly if only some of the other nodes can fence it.',
     { ...NODE, state: ['yes', 'partly', 'no', 'unknown'] },
   ),
+  node_failover_readiness: gauge(
+    'Whether the services would recover if the node failed now; absent in a cluster of one node.',
+    { ...NODE, state: ['ready', 'not-ready', 'checking', 'unknown'] },
+  ),
+  node_failover_services_down: gauge('Number of services that would stay down if the node failed now.', NODE),
   node_fencing_proof_timestamp_seconds: gauge(
     'Time of the last successful fence or fence test of the node.',
     NODE,

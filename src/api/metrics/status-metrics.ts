@@ -21,6 +21,7 @@ export function statusMetrics(status: StatusDocument): readonly Metric[] {
     ...daemonMetrics(status),
     ...viewMetrics(status),
     ...nodeMetrics(status.nodes),
+    ...readinessMetrics(status),
     ...fenceMetrics(status),
     ...serviceMetrics(status.services),
     ...degradedMetrics(status.degraded),
@@ -109,6 +110,21 @@ function nodeMetrics(nodes: readonly NodeStatus[]): readonly Metric[] {
         .flatMap(({ name, links }) =>
           links.map((link) => ({ labels: { node: name, link: link.name }, value: link.up })),
         ),
+    ),
+  ];
+}
+
+function readinessMetrics({ readiness }: StatusDocument): readonly Metric[] {
+  const nodes = readiness?.nodes ?? [];
+  const known = METRICS.node_failover_readiness.labels.state;
+  return [
+    metric(
+      'node_failover_readiness',
+      nodes.flatMap(({ node, state }) => stateSamples({ node }, known, state)),
+    ),
+    metric(
+      'node_failover_services_down',
+      nodes.map(({ node, down }) => ({ labels: { node }, value: down.length })),
     ),
   ];
 }

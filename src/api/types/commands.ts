@@ -22,7 +22,8 @@ import {
   text,
   time,
 } from './schema.ts';
-import { type Explanation, steps } from './status.ts';
+import type { Explanation } from './status.ts';
+import { steps } from './step.ts';
 
 export const operatorName = shortText('Name of the operator, for the record');
 export const nodeName = text('Name of the node');

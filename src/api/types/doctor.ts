@@ -22,7 +22,8 @@ import {
   time,
   union,
 } from './schema.ts';
-import { absence, StatusDocument, steps } from './status.ts';
+import { absence, StatusDocument } from './status.ts';
+import { steps } from './step.ts';
 
 const hostFacts = schemaOf<HostFacts>()(
   object({

@@ -18,7 +18,8 @@ import {
   shortText,
   text,
 } from './schema.ts';
-import { absence, steps } from './status.ts';
+import { absence } from './status.ts';
+import { steps } from './step.ts';
 
 const finding = schemaOf<Finding>()(
   object({

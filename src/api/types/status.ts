@@ -1,8 +1,8 @@
 /** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
 import * as v from 'valibot';
-import type { Step as ProposedStep } from '#src/conditions/step.ts';
 import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
 import { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
+import { Readiness } from './readiness.ts';
 import {
   described,
   duration,
@@ -20,24 +20,8 @@ import {
   schemaOf,
   text,
   time,
-  union,
 } from './schema.ts';
-
-const precondition = union(
-  object({ kind: oneOf(['node-is-off']), node: text() }),
-  object({ kind: oneOf(['service-is-stopped']), service: text(), nodes: list(text()) }),
-  object({ kind: oneOf(['repaired']), what: text() }),
-);
-
-export const Step = schemaOf<ProposedStep>()(
-  object({
-    command: list(text(), 'Program and arguments'),
-    on: optional(text('Node on which to run the command; any member if absent')),
-    condition: optional(described(precondition, 'What an operator must verify first')),
-  }),
-);
-
-export const steps = list(Step, 'The commands that the text proposes');
+import { Step, steps } from './step.ts';
 
 export const Condition = schemaOf<ReportedCondition>()(
   object({
@@ -292,6 +276,7 @@ export const StatusDocument = object({
   services: list(ServiceStatus),
   fences: list(FenceStatus, 'Recent fences, newest first'),
   lastFailover: v.optional(FailoverStatus),
+  readiness: v.optional(Readiness),
   eventsAfter: optional(integer('Events since this daemon started have a higher sequence number')),
   conditions: optional(list(Condition, 'All waits and warnings as data; absent from older daemons')),
   waits: list(Wait),
@@ -314,6 +299,7 @@ export const Explanation = object({
   why: text(),
   steps: optional(steps),
   waits: nullable(text('Why the service has not started or stopped yet')),
+  failover: optional(text('Why the service would stay down if a node failed now; absent if it would not')),
   rules: list(text(), 'Placement rules from cluster.xml, one line each'),
   nodes: list(
     object({

@@ -27,13 +27,14 @@ export async function explainCommand(
 
 /** Formats the explanation without a trailing newline. */
 export function explanationText(explanation: Explanation, view: View): string {
-  const { service, state, owner, why, waits, rules } = explanation;
+  const { service, state, owner, why, waits, rules, failover } = explanation;
   const where = `${inState(state)}${owner === null ? '' : ` on ${owner}`}`;
   const head = `${service} ${where}${why === '' || `is ${why}` === where ? '' : `: ${oneLine(why)}`}`;
   return [
     view.palette.heading(head),
     ...rules.map((rule) => `  ${oneLine(rule)}`),
     ...(waits === null ? [] : [`  ${view.palette.careful('waiting:')} ${oneLine(waits)}`]),
+    ...(failover === undefined ? [] : [`  ${view.palette.careful(oneLine(failover))}`]),
     '',
     ...columns(nodeRows(explanation, view.palette), view.width, 2),
   ].join('\n');

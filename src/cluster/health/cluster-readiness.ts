@@ -34,6 +34,16 @@ export interface ClusterReadiness {
 /** A member reports within a heartbeat or two, once DRBD's tools have responded. */
 const FIRST_REPORT_MS: Millis = 10_000;
 
+const withPrerequisites = new WeakMap<ServiceConfig, boolean>();
+
+export function hasPrerequisites(service: ServiceConfig, agents: AgentRegistry): boolean {
+  const known = withPrerequisites.get(service);
+  if (known !== undefined) return known;
+  const has = startOrder(service).some(({ type }) => agents.find(type)?.prerequisites !== undefined);
+  withPrerequisites.set(service, has);
+  return has;
+}
+
 export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadiness {
   const { view, ledger } = deps;
   const records = new Map<NodeId, ReadinessRecord>();
@@ -43,7 +53,6 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
     view.members.find((member) => member.id === node)?.incarnation.boot;
   const recordOf = (node: NodeId): ReadinessRecord | undefined =>
     records.get(node) ?? readinessRecordOf(ledger, node);
-  const needed = new WeakMap<ServiceConfig, boolean>();
   return {
     onReport(node, text) {
       const record = readReadiness(text);
@@ -53,13 +62,7 @@ export function createClusterReadiness(deps: ClusterReadinessDeps): ClusterReadi
         if (isCommitted) deps.changed();
       });
     },
-    isNeeded(service) {
-      const known = needed.get(service);
-      if (known !== undefined) return known;
-      const is = startOrder(service).some(({ type }) => deps.agents.find(type)?.prerequisites !== undefined);
-      needed.set(service, is);
-      return is;
-    },
+    isNeeded: (service) => hasPrerequisites(service, deps.agents),
     unready: (node, { id }) => unreadyBy(recordOf(node), bootOf(node), id),
     isAwaited: (node) => recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS,
     stop: overdue,

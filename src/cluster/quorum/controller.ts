@@ -74,12 +74,15 @@ export interface QuorumController
 /** The quorum callbacks for membership, which is constructed before the quorum controller. */
 export function quorumDelegate(
   quorum: () => QuorumController,
-): Required<Pick<MembershipDelegate, 'proposing' | 'votePromised' | 'quorate' | 'feedsBmc'>> {
+): Required<
+  Pick<MembershipDelegate, 'proposing' | 'votePromised' | 'quorate' | 'feedsBmc' | 'lacksWitness'>
+> {
   return {
     proposing: (epoch, members) => quorum().proposing(epoch, members),
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().watchdog?.feedsBmc() === true,
+    lacksWitness: () => quorum().witness()?.reachable === false,
   };
 }
 

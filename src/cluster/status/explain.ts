@@ -1,10 +1,12 @@
 /** `picket explain`: the coordinator's view of where a service can run, why, and what it is waiting for. */
 
 import type { ExplainResult } from '#src/api/types/commands.ts';
+import type { Readiness } from '#src/api/types/readiness.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
+import { outcomeText } from '#src/conditions/readiness.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -15,10 +17,12 @@ export interface ExplainDeps {
   readonly services: Pick<ServiceController, 'index' | 'ranks' | 'unplaced' | 'stopWaits'>;
   readonly domains: readonly FailoverDomain[];
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly readiness?: Readiness | undefined;
 }
 
 /** `service` is an ID, or a name that is tried as `service:NAME` and then as `vm:NAME`. */
-export function explainService({ services, domains, nodes }: ExplainDeps, service: string): ExplainResult {
+export function explainService(deps: ExplainDeps, service: string): ExplainResult {
+  const { services, domains, nodes } = deps;
   const nodeName = (node: NodeId): string => nameOfNode(nodes, node);
   const id = service.includes(':') ? service : `service:${service}`;
   const instances = services.index.instances(id);
@@ -42,6 +46,7 @@ export function explainService({ services, domains, nodes }: ExplainDeps, servic
       why: why.text,
       ...(why.steps.length > 0 && { steps: why.steps }),
       waits: services.stopWaits(one.id) ?? services.unplaced(one.id) ?? null,
+      ...failoverField(one.id, deps.readiness),
       rules: rulesOf(one, domains, nodeName),
       nodes: ranks.map((rank) => {
         const { node, name, eligible, reasons } = rank;
@@ -52,6 +57,13 @@ export function explainService({ services, domains, nodes }: ExplainDeps, servic
   const owners = explanations.flatMap(({ owner }) => owner ?? []);
   const owner = owners.length === 0 ? null : owners.join(', ');
   return { code: 'SUCCESS', message: '', owner, explanations };
+}
+
+function failoverField(id: string, readiness: Readiness | undefined): Pick<Explanation, 'failover'> {
+  const outcome = readiness?.nodes.find(({ down }) => down.includes(id));
+  if (outcome === undefined) return {};
+  const causes = outcome.causes.filter(({ services }) => services.length === 0 || services.includes(id));
+  return { failover: outcomeText({ ...outcome, down: [id] }, causes.map(({ text }) => text).join('; ')) };
 }
 
 function rulesOf(

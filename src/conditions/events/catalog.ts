@@ -258,6 +258,10 @@ const CATALOG = {
     stopped: nodeEvent('info', 'services were stopped because quorum was lost', 'services'),
     stopping: nodeEvent('warning', 'quorum was not regained in time; services are being stopped', 'services'),
   },
+  readiness: {
+    lost: clusterEvent('warning', 'the failure of one node would leave services down', 'services'),
+    restored: clusterEvent('info', 'the cluster can survive the failure of any one node again'),
+  },
   resource: {
     degraded: nodeEvent(
       'warning',

@@ -36,6 +36,8 @@ export interface SimulatedCluster {
   readonly heard: readonly Heard[];
   /** Services whose starts or stops fail: `start service:web@1`. */
   readonly failing: Set<string>;
+  /** The error messages for those entries of `failing` that reproduce a problem of the real cluster. */
+  readonly realErrors: Map<string, string>;
   /** Whether the service has a monitored address (`monitor_link`) on an interface without a link, which fails it. */
   isCutOff(service: ServiceConfig, node: number): boolean;
   /** The number of starts, stops and migrations in progress. */
@@ -58,6 +60,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
   const config = sanitize(given);
   const heard: Heard[] = [];
   const failing = new Set<string>();
+  const realErrors = new Map<string, string>();
   let begun = false;
   let busy = 0;
   const theWorld = (): World => world;
@@ -108,7 +111,8 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
       run.after(duration, () => {
         over();
         const found = config.services.find(({ id }) => id === service);
-        if (failing.has(`${op} ${service}@${node}`)) run.exit(1, '', `simulated ${op} failure`);
+        const key = `${op} ${service}@${node}`;
+        if (failing.has(key)) run.exit(1, '', realErrors.get(key) ?? `simulated ${op} failure`);
         else if (op === 'start' && type === 'ip' && found !== undefined && isCutOff(found, node))
           run.exit(1, '', 'the interface for this address has no link');
         else real(tapped);
@@ -135,6 +139,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
     uptime,
     heard,
     failing,
+    realErrors,
     isCutOff,
     begin() {
       begun = true;

@@ -1,12 +1,16 @@
 /** Reproduces the real cluster's status in a simulated one: service placement, offline nodes and directives. */
 import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { SimulatedCluster } from './cluster.ts';
 
 /** The relevant parts of a status document. */
-export type Today = Pick<StatusDocument, 'nodes' | 'services' | 'locked' | 'maintenance'>;
+export type Today = Pick<
+  StatusDocument,
+  'nodes' | 'services' | 'locked' | 'maintenance' | 'readiness' | 'conditions'
+>;
 
 type Daemon = NonNullable<SimHost['daemon']>;
 
@@ -47,7 +51,41 @@ export async function bringUp(
     if (frozen && isKnown(cluster, id)) await serviceCommand(cluster, 'freeze', id);
   if (today.locked !== undefined) await restrict(cluster, 'lock');
   if (today.maintenance !== undefined) await restrict(cluster, 'maintenance-on');
-  return differences(cluster, known);
+  return [...differences(cluster, known), ...reproduceFaults(cluster, today)];
+}
+
+/** The causes that only the real hosts know. The simulated cluster derives the others from cluster.xml and its state. */
+const HOST_FAULTS: ReadonlySet<string> = new Set([
+  'data',
+  'host',
+  'memory',
+  'health',
+  'failed-start',
+  'member',
+]);
+
+/** Injects the faults that make the real cluster unready for a failover. Returns one line for each. */
+function reproduceFaults(
+  cluster: SimulatedCluster,
+  { readiness, conditions = [] }: Today,
+): readonly string[] {
+  const { config, world, power, failing, realErrors } = cluster;
+  const causes = (readiness?.nodes ?? []).flatMap((one) => one.causes);
+  const notes = causes.flatMap(({ kind, node: name, text, services, pending }) => {
+    const node = config.nodes.find((one) => one.name === name)?.id;
+    if (node === undefined || pending) return [];
+    // A missing fence method is part of cluster.xml, and the simulated file may correct it.
+    const isBroken = conditions.some((one) => hasCode(one, 'fence.device-failed') && one.node === name);
+    if (kind === 'fencing' && isBroken) power.setFence(node, false);
+    else if (kind === 'witness') world.apply({ kind: 'witness', up: false, node });
+    else if (!HOST_FAULTS.has(kind)) return [];
+    for (const service of services) {
+      failing.add(`start ${service}@${node}`);
+      realErrors.set(`start ${service}@${node}`, text);
+    }
+    return [`as in the running cluster: ${text}`];
+  });
+  return [...new Set(notes)];
 }
 
 /** Returns a running daemon, preferring the coordinator and then any member of a view. */

@@ -11,6 +11,7 @@ import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { offlineReason } from '../status/nodes.ts';
+import { readinessNote, readinessProblems } from '../status/readiness.ts';
 import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { healthyServices, serviceFindings } from './services.ts';
@@ -26,6 +27,7 @@ export function clusterFindings(status: StatusDocument, all: readonly StatusDocu
     ...status.nodes.flatMap(fencing),
     ...status.nodes.flatMap((node) => standby(node, status)),
     ...serviceFindings(status),
+    ...readinessFindings(status),
     ...linkFindings(all),
     ...distinct(all).flatMap(([one, reporter]) => {
       if (hasOwnFinding(one, reporter, status, all)) return [];
@@ -113,6 +115,17 @@ function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
   if (state.proven === null)
     return [{ ...about, severity: 'warning', text: `fencing of ${name} has never been tested` }];
   return [];
+}
+
+/** Doctor checks the hosts itself, so these findings add the consequence to a cause that it may already list. */
+function readinessFindings(status: StatusDocument): readonly Finding[] {
+  return readinessProblems(status).map(({ text, causes: [first] }) => ({
+    area: 'services',
+    severity: first === undefined ? 'warning' : 'error',
+    nodes: [],
+    text: first?.fix === undefined || first.steps !== undefined ? text : `${text} (${first.fix})`,
+    steps: oneLine(first?.steps ?? [], picket('status')),
+  }));
 }
 
 function isRebootPending({ reboot }: NodeStatus): boolean {
@@ -204,6 +217,11 @@ function fallback(area: Area, node: string): Step {
   }
 }
 
+function withReadiness(well: Well, status: StatusDocument): Well {
+  const note = status.readiness?.state === 'ready' ? readinessNote(status) : undefined;
+  return note === undefined ? well : { ...well, text: `${well.text}. ${note}` };
+}
+
 export function healthyClusterAreas(status: StatusDocument): readonly Well[] {
   const { nodes, view, at, configVersion } = status;
   if (view === null) return [];
@@ -218,6 +236,6 @@ export function healthyClusterAreas(status: StatusDocument): readonly Well[] {
     { area: 'cluster.xml', text: `version ${configVersion} is active on ${members}` },
     ...(view.quorate ? [{ area: 'quorum', text: `quorate with ${members}` } as const] : []),
     ...healthyLinks(status),
-    ...healthyServices(status),
+    ...healthyServices(status).map((well) => withReadiness(well, status)),
   ];
 }

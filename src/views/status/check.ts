@@ -8,6 +8,7 @@ import { firstOf, listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { newWarnings } from './problems.ts';
+import { readinessProblems } from './readiness.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices } from './services.ts';
 
@@ -116,6 +117,7 @@ function warningReasons(status: StatusDocument, brief = false): readonly string[
     ),
     ...(none.length === 0 ? [] : [`${listed(none)} cannot be fenced`]),
     ...(some.length === 0 ? [] : [`${listed(some)} can only be fenced from some nodes`]),
+    ...(brief ? [] : readinessProblems(status).map(({ text }) => text)),
     ...(brief ? [] : newWarnings(status, thaws).map(({ text }) => text)),
   ];
 }

@@ -12,10 +12,12 @@ import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from '
 import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
 import { problemSections } from './problems.ts';
+import { readinessDetails, readinessImpact, readinessNote, readinessProblems } from './readiness.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
 
 const FENCES_SHOWN = 5;
+const OUTCOMES_SHOWN = 3;
 
 /** A block of lines, usually with a heading. */
 type Section = readonly string[];
@@ -101,7 +103,8 @@ function frozenInWarnings(status: StatusDocument): readonly string[] {
   return status.services.flatMap(({ id, frozen }) => (isWarned && frozen ? [id] : []));
 }
 
-function header(status: StatusDocument, { palette, width }: OutputStyle): readonly string[] {
+function header(status: StatusDocument, style: OutputStyle): readonly string[] {
+  const { palette, width } = style;
   const { view, at } = status;
   const name = `Cluster ${palette.heading(status.cluster)}`;
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
@@ -124,7 +127,26 @@ function header(status: StatusDocument, { palette, width }: OutputStyle): readon
   }
   if (missing !== undefined)
     lines.push(...wrap(oneLine(missing.text), width, missing.steps).map(palette.bad));
-  return lines;
+  return [...lines, ...readinessLines(status, style)];
+}
+
+function readinessLines(status: StatusDocument, { palette, width, all }: OutputStyle): readonly string[] {
+  const note = readinessNote(status);
+  if (note !== undefined)
+    return wrap(oneLine(note), width).map(status.readiness?.state === 'ready' ? palette.good : palette.dim);
+  const outcomes = [
+    ...readinessProblems(status),
+    ...readinessImpact(status).map((text) => ({ text, causes: [] })),
+  ];
+  const shown = all === true ? outcomes : outcomes.slice(0, OUTCOMES_SHOWN);
+  const lines = shown.flatMap(({ text, causes }) => {
+    const details = readinessDetails(all === true ? causes : causes.slice(0, OUTCOMES_SHOWN)).map(
+      ({ title, ...cell }) => [{ text: title, paint: palette.dim }, cell],
+    );
+    return [...wrap(oneLine(text), width).map(palette.careful), ...columns(details, width, 2)];
+  });
+  const hidden = outcomes.length - shown.length;
+  return hidden === 0 ? lines : [...lines, `${hidden} more not shown; run: picket status --all`];
 }
 
 export function withoutView({ viewEnded, at }: StatusDocument): string {

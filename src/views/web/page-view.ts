@@ -11,6 +11,7 @@ import { failoverLine, isAway, partsOf } from '#src/views/status/failover.ts';
 import { ARMED, fenceRows, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';
 import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
+import { readinessImpact, readinessNote } from '#src/views/status/readiness.ts';
 import { failedServices, serviceCounts, serviceRows } from '#src/views/status/services.ts';
 import { withoutView } from '#src/views/status/text.ts';
 import { clockTime } from '#src/views/times.ts';
@@ -30,7 +31,11 @@ export function pageView(status: StatusDocument, events: readonly ClusterEvent[]
     clock: clockTime(status.at, status.at),
     tone: { OK: 'good', WARNING: 'careful', CRITICAL: 'bad', UNKNOWN: 'bad' }[state] as Tone,
     verdict: state,
-    reasons: reasonsOf(status, troubles),
+    reasons: [
+      ...reasonsOf(status, troubles),
+      ...readinessImpact(status),
+      ...[readinessNote(status) ?? []].flat(),
+    ],
     about: about(status),
     troubles,
     nodes: nodesOf(status),

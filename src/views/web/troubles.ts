@@ -19,6 +19,7 @@ import {
   sameWaits,
   untilTitle,
 } from '#src/views/status/problems.ts';
+import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
 import { redundancy } from '#src/views/status/redundancy.ts';
 import { stuckText } from '#src/views/status/services.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
@@ -38,6 +39,7 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
     ...sameFailures(status).map((group) => failed(group, status)),
     ...by('careful'),
     ...noRedundancy(redundancy(status)),
+    ...notReady(status),
     ...warnings(status),
     ...by('plain'),
     ...recentFailover(status),
@@ -66,6 +68,17 @@ function startsBlocked({ view, nodes, locked, maintenance }: StatusDocument): re
 function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
   if (missing === undefined || missing.steps.length === 0) return [];
   return [{ ...plain('redundancy', 'careful'), what: richTextOf(missing.text, missing.steps) }];
+}
+
+function notReady(status: StatusDocument): readonly Trouble[] {
+  return readinessProblems(status).map(({ node = '', text, causes }) => ({
+    ...plain(`readiness ${node}`, 'careful'),
+    what: [text],
+    ways: readinessDetails(causes).map(({ title, text, steps }) => ({
+      title,
+      text: richTextOf(text, steps),
+    })),
+  }));
 }
 
 function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Trouble {

@@ -213,6 +213,10 @@ test('every metric in the catalog is reported if it has a value', async () => {
       links: [{ node: 'node2', link: 'bcn', roundTrip: times, late: times }],
       proposal: null,
     },
+    readiness: {
+      state: 'ready',
+      nodes: [{ node: 'node1', state: 'ready', down: [], bound: [], causes: [] }],
+    },
   });
   const reports = (await renderMetrics(memoryCluster(document))).matchAll(/^# TYPE picket_(\S+)/gm);
   expect([...reports].map(([, name]) => name).sort()).toEqual(Object.keys(METRICS).sort());

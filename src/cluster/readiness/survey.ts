@@ -1,0 +1,148 @@
+/** Reads from the ledger what each member can take over. This is the same whichever node fails. */
+
+import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
+import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { hasPrerequisites } from '#src/cluster/health/cluster-readiness.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import {
+  type HealthFinding,
+  healthFinding,
+  healthRecord,
+  UNFENCE_CHECK,
+} from '#src/cluster/ledger/health-records.ts';
+import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
+import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
+import { failureStanding, failureSummary } from '#src/resources/rules/failed-starts.ts';
+import type { NodeMemory } from '#src/resources/rules/memory.ts';
+import { newEntry } from '#src/resources/rules/service-record.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+
+export type Cause = Omit<ReadinessCause, 'services'>;
+
+export interface SurveyInput {
+  readonly config: ClusterConfig;
+  readonly view: View;
+  readonly ledger: Ledger;
+  readonly agents: AgentRegistry;
+  readonly ports: Pick<NodeContext, 'clock' | 'log'>;
+}
+
+export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
+  readonly members: readonly NodeId[];
+  entry(service: ServiceConfig): ServiceEntry;
+  /** Why the service would not start on the member, regardless of the other services. */
+  obstacle(node: NodeId, service: ServiceConfig): Cause | undefined;
+  unhealthy(node: NodeId, check: string): HealthFinding | undefined;
+  memory(node: NodeId): NodeMemory | undefined;
+  /** Whether the service's owner has no usable copy of its data, and reads it from `node`. */
+  usesDiskOf(node: NodeId, service: ServiceConfig, owner: NodeId): boolean;
+}
+
+export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
+  return { ...(text !== '' && { fix: text }), ...(steps.length > 0 && { steps }) };
+}
+
+export function createSurvey(input: SurveyInput): Survey {
+  const { config, view, ledger, ports } = input;
+  const now = ports.clock.wall();
+  const members = new Map(view.members.map((member) => [member.id, surveyMember(member, input)]));
+  const entry = (service: ServiceConfig): ServiceEntry =>
+    serviceEntry(ledger, service.id) ?? newEntry(service, now);
+
+  /** Placement retries such a node, but the start is likely to fail again. */
+  function failedStart(node: NodeId, service: ServiceConfig): Cause | undefined {
+    const failure = failureStanding(entry(service), node, now);
+    if (failure?.recent !== true || failure.atStart !== true) return undefined;
+    const name = nameOfNode(config.nodes, node);
+    return {
+      kind: 'failed-start',
+      node: name,
+      text: `${service.id} recently failed to start on ${name} (${failureSummary(failure)})`,
+      ...fixedBy(
+        advise`correct the cause on ${name}, then test with: ${picket('relocate', service.id, name)}`,
+      ),
+    };
+  }
+
+  return {
+    config,
+    ports,
+    members: [...members.keys()],
+    entry,
+    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
+    unhealthy: (node, check) => members.get(node)?.unhealthy(check),
+    memory: (node) => members.get(node)?.memory,
+    usesDiskOf(node, service, owner) {
+      if (members.get(owner)?.disks(service.id)?.start === undefined) return false;
+      // Each node has its own instance of a service with instances="all".
+      const there = config.services.find(
+        ({ instanceOf, only }) => only === node && instanceOf === service.instanceOf,
+      );
+      return members.get(node)?.disks((there ?? service).id)?.leave !== undefined;
+    },
+  };
+}
+
+interface MemberSurvey {
+  readonly memory: NodeMemory | undefined;
+  obstacle(service: ServiceConfig): Cause | undefined;
+  unhealthy(check: string): HealthFinding | undefined;
+  disks(service: string): Unready | undefined;
+}
+
+function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: SurveyInput): MemberSurvey {
+  const { boot } = incarnation;
+  const node = nameOfNode(config.nodes, id);
+  const health = healthRecord(ledger, id);
+  const recorded = readinessRecordOf(ledger, id);
+  const disks = recorded?.boot === boot ? recorded.services : undefined;
+  const findings = fitnessOf(ledger, id, boot);
+  const unavailable = standby() ?? unfencing();
+
+  function standby(): Cause | undefined {
+    if (standbyDirective(ledger, id) === undefined) return undefined;
+    const fix = advise`run: ${picket('online', node)}`;
+    return { kind: 'standby', node, text: `${node} is in standby`, ...fixedBy(fix) };
+  }
+
+  function unfencing(): Cause | undefined {
+    if (config.nodes.find((one) => one.id === id)?.unfence === undefined) return undefined;
+    const { ok = false, why = '' } = (health?.boot === boot && health.checks[UNFENCE_CHECK]) || {};
+    if (ok) return undefined;
+    const text = `the unfencing of ${node} has not finished`;
+    return why === '' ? { kind: 'member', node, text, pending: true } : { kind: 'member', node, text };
+  }
+
+  function data(service: ServiceConfig): Cause | undefined {
+    if (!hasPrerequisites(service, agents)) return undefined;
+    if (disks === undefined)
+      return { kind: 'data', node, text: `${node} has not checked its disks yet`, pending: true };
+    // A disconnected copy only prevents a move, but it misses the owner's writes and would be refused afterward.
+    const { start, move } = disks[service.id] ?? {};
+    const why = start ?? move;
+    return why === undefined ? undefined : { kind: 'data', node, text: `on ${node}, ${why}` };
+  }
+
+  function host({ id: service }: ServiceConfig): Cause | undefined {
+    const [finding] = findings[service] ?? [];
+    if (finding?.prevents !== 'start') return undefined;
+    const steps = finding.steps.map((step) => ({ on: node, ...step }));
+    const fix = finding.fix === '' ? '' : `on ${node}, ${finding.fix}`;
+    return { kind: 'host', node, text: `on ${node}, ${finding.cause}`, ...fixedBy({ text: fix, steps }) };
+  }
+
+  return {
+    memory: memoryOf(ledger, id),
+    obstacle: (service) => unavailable ?? data(service) ?? host(service),
+    unhealthy: (check) => healthFinding(health, boot, check),
+    disks: (service) => disks?.[service],
+  };
+}

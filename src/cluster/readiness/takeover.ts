@@ -1,0 +1,223 @@
+/** Runs the coordinator's placement on a copy of the services, as if one member had been fenced. */
+
+import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import { createPlacement } from '#src/cluster/services/placer.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { memoryShortage, memoryText } from '#src/resources/rules/memory.ts';
+import type { NodeRank } from '#src/resources/rules/placement.ts';
+import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { type Cause, fixedBy, type Survey } from './survey.ts';
+
+export interface Takeover {
+  /** The services that are running and would be interrupted, except those in `bound`. */
+  readonly affected: readonly string[];
+  readonly bound: readonly string[];
+  /** Why some of the affected services would stay down. Every such service is listed in at least one cause. */
+  readonly causes: readonly ReadinessCause[];
+}
+
+export function takeover(survey: Survey, failed: NodeId): Takeover {
+  const { config } = survey;
+  const index = createServiceIndex(config.services, (service) => afterLoss(survey.entry(service), failed));
+  const interrupted = interruptedBy(survey, index, failed);
+  for (const service of interrupted) update(index, service.id, released(survey.entry(service)));
+  const survivors = new Set(survey.members.filter((id) => id !== failed));
+  const starting: string[] = [];
+  const overcommitted: WithoutMemory[] = [];
+  const placement = createPlacement({
+    ...survey.ports,
+    config: () => config,
+    index: () => index,
+    nodes: () => config.nodes.filter(({ id }) => survivors.has(id)),
+    members: survivors,
+    leaving: () => NO_NODES,
+    toLeave: () => NO_NODES,
+    standby: () => undefined,
+    behind: () => undefined,
+    isChanging: () => false,
+    almostReady: () => false,
+    // The reasons that depend on a single node all take this route, so that their kind and fix are preserved.
+    needsPrerequisites: () => true,
+    unready(node, service) {
+      const found = survey.obstacle(node, service);
+      return found === undefined ? {} : { start: found.text };
+    },
+    unhealthy: survey.unhealthy,
+    startsBlocked: () => undefined,
+    doubtAbout: () => undefined,
+    apply(id, event) {
+      if (event.type !== 'start') return;
+      // Unless cluster.xml enforces the memory rule, placement starts a guest that does not fit.
+      if (shortage(survey, index, event.node, [id]) > 0) overcommitted.push({ id, node: event.node });
+      update(index, id, { state: 'starting', owner: event.node });
+      starting.push(id);
+    },
+  });
+  // As in a real failover, dependents are placed in a later round, when their dependencies have started.
+  for (placement.place(false); starting.length > 0; placement.place(true))
+    for (const id of starting.splice(0)) update(index, id, { state: 'started' });
+
+  const running = interrupted.filter((service) => isRunning(survey.entry(service)));
+  const bound = running.filter((service) => isBound(survey, index, service, failed));
+  const affected = running.filter((service) => !bound.includes(service));
+  const unplaced = affected.filter(({ id }) => index.entry(id)?.owner === 0);
+  const ids = affected.map(({ id }) => id);
+  // A service that is down already may start or not, but that is no loss.
+  const short = overcommitted.filter(({ id }) => ids.includes(id));
+  const refusals = unplaced.flatMap((service) => {
+    const { id } = service;
+    const ranks = placement.ranks(id);
+    if (!survey.entry(service).frozen)
+      short.push(...ranks.filter(isShortOfMemory).map(({ node }) => ({ id, node })));
+    return whyDown(survey, service, ranks).map((cause) => ({ cause, id }));
+  });
+  const causes = [...memoryCauses(survey, index, short), ...merged(refusals)];
+  return { affected: ids, bound: bound.map(({ id }) => id), causes };
+}
+
+interface WithoutMemory {
+  readonly id: string;
+  readonly node: NodeId;
+}
+
+function isShortOfMemory({ obstacle }: NodeRank): boolean {
+  return String(obstacle) === 'memory';
+}
+
+function shortage(survey: Survey, index: ServiceIndex, node: NodeId, services: readonly string[]): number {
+  const { overcommit } = survey.config;
+  return memoryShortage({ index, node, memory: survey.memory(node), overcommit }, services)?.shortMiB ?? 0;
+}
+
+/** One cause for each node, with the memory that it lacks for all these services together. */
+function memoryCauses(
+  survey: Survey,
+  index: ServiceIndex,
+  found: readonly WithoutMemory[],
+): readonly ReadinessCause[] {
+  for (const { id } of found) update(index, id, { state: 'stopped', owner: 0 });
+  return [...Map.groupBy(found, ({ node }) => node)].map(([id, there]) => {
+    const node = nameOfNode(survey.config.nodes, id);
+    const services = there.map((one) => one.id);
+    const risk = survey.config.overcommit === undefined ? '; placement does not prevent the overcommit' : '';
+    return {
+      kind: 'memory',
+      node,
+      text: `${node} is ${memoryText(shortage(survey, index, id, services))} short of memory${risk}`,
+      services,
+      fix: `add memory to ${node}, shrink or disable guests, or allow overcommit with <rm overcommit="RATIO">`,
+    };
+  });
+}
+
+const NO_NODES: ReadonlySet<NodeId> = new Set();
+
+function update(index: ServiceIndex, id: string, change: Partial<ServiceEntry>): void {
+  const entry = index.entry(id);
+  if (entry !== undefined) index.set(id, { ...entry, ...change });
+}
+
+/** Whether the service is running, or on its way to running. */
+export function isRunning({ state, owner, after }: ServiceEntry): boolean {
+  return owner !== 0 && state !== 'failed' && state !== 'error' && after !== 'stop' && after !== 'disable';
+}
+
+/** Assumes that starts and migrations in progress finish, so that ordinary operations do not change the result. */
+function afterLoss(entry: ServiceEntry, failed: NodeId): ServiceEntry {
+  const { owner, migration } = entry;
+  // The new view ends `picket stop`, so those services compete for the remaining nodes too.
+  if (owner === 0) return entry.held ? { ...entry, held: false } : entry;
+  if (entry.state === 'started' || !isRunning(entry)) return entry;
+  const arrives = migration !== undefined && migration.to !== failed && owner !== failed;
+  return { ...entry, state: 'started', owner: arrives ? migration.to : owner, migration: undefined };
+}
+
+/** The entry of a service once it is proven stopped. The loss of its node ends all retry delays. */
+function released({ state, after, failedOn }: ServiceEntry): Partial<ServiceEntry> {
+  if (state === 'error') return {};
+  return {
+    state: after === 'disable' ? 'disabled' : 'stopped',
+    owner: 0,
+    migration: undefined,
+    after: undefined,
+    held: after === 'stop',
+    unsteady: undefined,
+    failedOn: failedOn.map((failure) => ({ ...failure, worthATry: true })),
+  };
+}
+
+/** The services on the failed node, those that have their only current data there, and their dependents. */
+function interruptedBy(survey: Survey, index: ServiceIndex, failed: NodeId): readonly ServiceConfig[] {
+  const ownerOf = ({ id }: ServiceConfig): NodeId => index.entry(id)?.owner ?? 0;
+  const found = new Set([
+    ...index.on(failed),
+    ...index.services.filter((service) => survey.usesDiskOf(failed, service, ownerOf(service))),
+  ]);
+  for (const service of found)
+    for (const dependent of index.dependents(service.id))
+      if (ownerOf(dependent) === ownerOf(service)) found.add(dependent);
+  return [...found].toSorted(index.compare);
+}
+
+/** Whether cluster.xml allows the service, or one that it depends on, only on this node. */
+function isBound(survey: Survey, index: ServiceIndex, service: ServiceConfig, node: NodeId): boolean {
+  const domain = survey.config.domains.find(({ name }) => name === service.domain);
+  if (service.only !== undefined) return service.only === node;
+  if (domain?.restricted === true && domain.members.every((member) => member.node === node)) return true;
+  return service.depend.some((id) => {
+    const needed = index.find(id);
+    return needed !== undefined && isBound(survey, index, needed, node);
+  });
+}
+
+function whyDown(survey: Survey, service: ServiceConfig, ranks: readonly NodeRank[]): readonly Cause[] {
+  const { id } = service;
+  if (survey.entry(service).frozen)
+    return [{ kind: 'frozen', text: `${id} is frozen`, ...fixedBy(advise`run: ${picket('thaw', id)}`) }];
+  // The nodes that cluster.xml excludes are not worth mentioning.
+  const allowed = ranks.filter(({ objections }) =>
+    objections.every(({ kind }) => kind !== 'domain' && kind !== 'only'),
+  );
+  if (allowed.length === 0)
+    return [{ kind: 'domain', text: `no other node of failover domain ${service.domain} is online` }];
+  return allowed.flatMap((rank): readonly Cause[] => {
+    const { node } = rank;
+    const [first] = rank.objections;
+    if (first === undefined || isShortOfMemory(rank)) return [];
+    const obstacle = survey.obstacle(node, service);
+    if (obstacle !== undefined) return [obstacle];
+    const name = nameOfNode(survey.config.nodes, node);
+    const about = { node: name, ...(first.passing && { pending: true as const }) };
+    if (first.kind === 'health')
+      return [
+        {
+          kind: 'health',
+          ...about,
+          text: `on ${name}, ${first.message}`,
+          ...fixedBy(advise`repair what the health check tests on ${name}; see: ${picket('why', name)}`),
+        },
+      ];
+    return [
+      {
+        kind: 'rule',
+        ...about,
+        text: `${id} cannot start on ${name} (${first.summary ?? first.message})`,
+        ...fixedBy(advise`review its placement rules with: ${picket('explain', id)}`),
+      },
+    ];
+  });
+}
+
+/** Lists each cause once. Placement rules come last, because they are often a consequence of another cause. */
+function merged(found: readonly { readonly cause: Cause; readonly id: string }[]): readonly ReadinessCause[] {
+  return [...Map.groupBy(found, ({ cause }) => cause.text).values()]
+    .flatMap((same) =>
+      same.slice(0, 1).map(({ cause }) => ({ ...cause, services: same.map(({ id }) => id) })),
+    )
+    .toSorted((a, b) => Number(a.kind === 'rule') - Number(b.kind === 'rule'));
+}

@@ -1,0 +1,145 @@
+/** Determines for each member what would happen if it failed now. Every node computes this, and nothing is stored. */
+
+import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
+import { directive, inMaintenance, LOCK } from '#src/cluster/ledger/directive-records.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { type FencingInput, nodeFencing } from '#src/cluster/status/fencing.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import { judgeQuorum } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { type Cause, createSurvey, fixedBy, type SurveyInput } from './survey.ts';
+import { isRunning, takeover } from './takeover.ts';
+
+/** What this node knows in addition to the ledger. */
+export interface Observations {
+  /** The members that do not reach the witness. */
+  readonly withoutWitness: readonly NodeId[];
+  /** The members whose state is about to change, each with a phrase that follows its name. */
+  readonly unsettled: readonly (readonly [node: NodeId, state: string])[];
+  /**
+   * Whether a daemon or a configuration is so new that its first checks may still be running. A member publishes only
+   * faults, so the absence of a record proves nothing until then.
+   */
+  readonly isEarly: boolean;
+}
+
+export interface VerdictInput extends SurveyInput, Observations, Pick<FencingInput, 'self' | 'devices'> {}
+
+/** The state is never `unknown`, which depends on how long the result has been `checking`. */
+export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
+  const { config } = input;
+  const survey = createSurvey(input);
+  const common = commonCauses(input);
+  const members = config.nodes.filter(({ id }) => survey.members.includes(id));
+  return members.map((node): NodeReadiness => {
+    const survivors = survey.members.filter((id) => id !== node.id);
+    const { affected, bound, causes: ofServices } = takeover(survey, node.id);
+    const isAlone = survivors.length === 0;
+    const quorum = isAlone ? [] : quorumCauses(input, survivors);
+    const blocking = isAlone ? [NO_NODE] : [...quorum, ...fencingCauses(input, node), ...common];
+    const all: readonly ReadinessCause[] = [
+      ...blocking.map((cause) => ({ ...cause, services: [] })),
+      ...(isAlone ? [] : ofServices),
+    ];
+    // A service that one node may still be able to take is not known to stay down.
+    const open = new Set(ofServices.flatMap(({ pending, services }) => (pending ? services : [])));
+    const known = all.filter(
+      ({ pending, services }) => !pending && (services.length === 0 || services.some((id) => !open.has(id))),
+    );
+    if (known.length === 0) {
+      const causes = all.filter(({ pending }) => pending);
+      const state = causes.length > 0 || input.isEarly ? 'checking' : 'ready';
+      return { node: node.name, state, down: [], bound, causes };
+    }
+    const stopsAll = quorum.some(({ pending }) => !pending) && config.quorum.noQuorumPolicy !== 'freeze';
+    const candidates = stopsAll
+      ? config.services.flatMap((one) =>
+          isRunning(survey.entry(one)) && !bound.includes(one.id) ? one.id : [],
+        )
+      : affected;
+    const down = candidates.filter((id) =>
+      known.some(({ services }) => services.length === 0 || (services.includes(id) && !open.has(id))),
+    );
+    return { node: node.name, state: 'not-ready', down, bound, causes: known };
+  });
+}
+
+const NO_NODE: Cause = { kind: 'no-node', text: 'no other node is online' };
+
+function quorumCauses(input: VerdictInput, survivors: readonly NodeId[]): readonly Cause[] {
+  const { config, view, withoutWitness, isEarly } = input;
+  const votes = votesOf(config);
+  if (judgeQuorum(votes, survivors).quorate) return [];
+  const { quorate, reason } = judgeQuorum(votes, survivors, true);
+  if (!quorate) {
+    const isComplete = view.members.length === config.nodes.length;
+    const fix = advise`${isComplete ? 'add a witness or a node, or change the votes in cluster.xml' : 'bring the offline nodes back'}`;
+    return [{ kind: 'quorum', text: `the remaining nodes lose quorum (${reason})`, ...fixedBy(fix) }];
+  }
+  // Only the coordinator of the next view requests the vote, but any survivor may become that coordinator.
+  return survivors
+    .filter((id) => withoutWitness.includes(id))
+    .map((id) => {
+      const node = nameOfNode(config.nodes, id);
+      const { host, port } = config.quorum.witness ?? {};
+      return {
+        kind: 'witness',
+        node,
+        text: `${node} needs the witness for quorum and cannot reach it`,
+        fix: `check that picket-witness is running on ${host}, and that ${node} can reach port ${port}/udp there`,
+        ...(isEarly && { pending: true }),
+      };
+    });
+}
+
+/** Any survivor is enough, because the coordinator delegates a fence that it cannot complete. */
+function fencingCauses(input: VerdictInput, target: NodeConfig): readonly Cause[] {
+  const { armed, why } = nodeFencing(target, input);
+  const node = target.name;
+  if (armed === 'unknown')
+    return [
+      {
+        kind: 'fencing',
+        node,
+        text: `the fence devices of ${node} have not been checked yet`,
+        pending: true,
+      },
+    ];
+  if (armed !== 'no') return [];
+  const fix =
+    target.fence.length === 0
+      ? advise`add a fence method for ${node} with: ${picket('config', 'edit')}`
+      : advise`repair its fencing, then verify it with: ${picket('fence', node, '--test')}`;
+  // A node publishes the terms of its watchdog shortly after it has joined.
+  const isEarly = input.isEarly && target.fence.some(({ self }) => self === true);
+  const text = `${node} cannot be fenced (${why})`;
+  return [{ kind: 'fencing', node, text, ...fixedBy(fix), ...(isEarly && { pending: true }) }];
+}
+
+/** The causes that block every failover. */
+function commonCauses({ config, ledger, unsettled }: VerdictInput): readonly Cause[] {
+  const causes: Cause[] = [];
+  if (inMaintenance(ledger)) {
+    const fix = advise`run: ${picket('maintenance', 'off')}`;
+    causes.push({ kind: 'maintenance', text: 'the cluster is in maintenance', ...fixedBy(fix) });
+  }
+  if (directive(ledger, LOCK) !== undefined)
+    causes.push({
+      kind: 'lock',
+      text: 'the cluster is locked',
+      ...fixedBy(advise`run: ${picket('unlock')}`),
+    });
+  for (const { id, name: node } of config.nodes) {
+    const { standing } = nodeRecord(ledger, id);
+    const state =
+      standing === 'held' ? 'is restarting its daemon' : unsettled.find(([one]) => one === id)?.[1];
+    if (standing === 'lost') causes.push({ kind: 'lost', node, text: `${node} is lost and not fenced yet` });
+    else if (state !== undefined)
+      causes.push({ kind: 'member', node, text: `${node} ${state}`, pending: true });
+  }
+  return causes;
+}

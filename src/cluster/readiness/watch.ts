@@ -1,0 +1,167 @@
+/** Keeps the failover readiness up to date, and reports lasting changes as events. */
+
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { OwnDevices } from '#src/cluster/status/fencing.ts';
+import { readinessSummary } from '#src/conditions/readiness.ts';
+import { fenceDevices } from '#src/fencing/agents/device-list.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
+import { sameIncarnation } from '#src/membership/epoch.ts';
+import type { Member, NodeId, View } from '#src/membership/types.ts';
+import { assessMembers, type Observations } from './verdict.ts';
+
+export interface ReadinessWatchDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership'> {
+  readonly self: NodeId;
+  readonly agents: AgentRegistry;
+  readonly events: Pick<EventLog, 'emit'>;
+  readonly devices: OwnDevices;
+  readonly reachesWitness: () => boolean;
+  /** The members that are leaving or waiting to leave. */
+  readonly leaving: () => readonly NodeId[];
+}
+
+export interface ReadinessWatch {
+  start(): void;
+  /** Must be called when the view or the configuration may have changed. */
+  follow(): void;
+  /** Undefined without a view, and in a cluster of one node. */
+  current(): Readiness | undefined;
+  stop(): void;
+}
+
+/** The time for the first checks of a daemon, and for any other result that is expected. */
+const EXPECTED_WITHIN_MS: Millis = 60_000;
+/** A change that is undone sooner, as during a migration or a restart, causes no event. */
+const LASTING_MS: Millis = 20_000;
+const CHECK_INTERVAL_MS: Millis = 5_000;
+/** The result also depends on the time, because failed starts are forgotten. */
+const REUSE_MS: Millis = 60_000;
+
+export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
+  const { self, clock, config, membership } = deps;
+  let timer: Cancel = () => {};
+  let seen: { readonly members: readonly Member[]; readonly version: number } = { members: [], version: 0 };
+  let renewedAt: Millis = 0;
+  let cached: { readonly key: readonly unknown[]; readonly nodes: readonly NodeReadiness[] } | undefined;
+  let pendingSince: Millis | undefined;
+  /** The problems as a string that is empty if there are none. A cluster that starts out ready causes no event. */
+  let latest = { problems: '', since: 0 };
+  let announced = { problems: '', asCoordinator: false };
+
+  function follow(): void {
+    const members = membership().agreement.activeView?.members ?? seen.members;
+    const { version } = config();
+    if (members === seen.members && version === seen.version) return;
+    const isNew = ({ id, incarnation }: Member): boolean =>
+      !seen.members.some((one) => one.id === id && sameIncarnation(one.incarnation, incarnation));
+    if (version !== seen.version || members.some(isNew)) renewedAt = clock.now();
+    seen = { members, version };
+  }
+
+  function unsettled(id: NodeId, leaving: readonly NodeId[]): string | undefined {
+    if (leaving.includes(id)) return 'is leaving the cluster';
+    if (id === self) return undefined;
+    if (membership().held(id) !== undefined) return 'is restarting its daemon';
+    const { state, heartbeat } = membership().peer(id) ?? {};
+    if (state !== 'up') return 'has missed heartbeats';
+    if (heartbeat?.unstored) return 'cannot write its ledger';
+    return heartbeat?.configVersion === config().version ? undefined : 'uses another version of cluster.xml';
+  }
+
+  function observe(view: View): Observations {
+    const ids = view.members.map(({ id }) => id);
+    const leaving = deps.leaving();
+    return {
+      withoutWitness: ids.filter((id) =>
+        id === self ? !deps.reachesWitness() : membership().peer(id)?.heartbeat?.lacksWitness === true,
+      ),
+      unsettled: ids.flatMap((id) => {
+        const state = unsettled(id, leaving);
+        return state === undefined ? [] : [[id, state] as const];
+      }),
+      isEarly: clock.now() - renewedAt < EXPECTED_WITHIN_MS,
+    };
+  }
+
+  function assess(view: View): readonly NodeReadiness[] {
+    const { agents, devices, log } = deps;
+    const { ledger } = membership().agreement;
+    const observed = observe(view);
+    const checked = config().nodes.map((node) =>
+      fenceDevices(node).every(({ label }) => devices.wasChecked(node.name, label)),
+    );
+    const local = JSON.stringify([observed, devices.faults, checked]);
+    const key = [ledger, view, config(), local, Math.floor(clock.now() / REUSE_MS)];
+    if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
+      const input = {
+        ...observed,
+        config: config(),
+        view,
+        ledger,
+        self,
+        agents,
+        devices,
+        ports: { clock, log },
+      };
+      cached = { key, nodes: assessMembers(input) };
+    }
+    return cached.nodes;
+  }
+
+  function current(): Readiness | undefined {
+    const view = membership().agreement.activeView;
+    if (view === undefined || config().nodes.length < 2) return undefined;
+    const isLate = pendingSince !== undefined && clock.now() - pendingSince >= EXPECTED_WITHIN_MS;
+    const nodes = assess(view).map((one) =>
+      isLate && isPending(one) ? { ...one, state: 'unknown' as const } : one,
+    );
+    const worst = WORST_FIRST.find((state) => nodes.some((one) => one.state === state));
+    return { state: worst ?? 'ready', nodes };
+  }
+
+  function announce(readiness: Readiness): void {
+    const problems = problemsOf(readiness);
+    if (problems !== latest.problems) latest = { problems, since: clock.now() };
+    if (problems === announced.problems || clock.now() - latest.since < LASTING_MS) return;
+    const { isCoordinator } = membership().agreement;
+    const services = [...new Set(readiness.nodes.flatMap(({ down }) => down))];
+    const message = readinessSummary(readiness);
+    if (problems !== '') deps.events.emit({ name: 'readiness.lost', message, data: { services } }, 'cluster');
+    else {
+      // A coordinator that has joined since the warning was sent does not know about it, so the sender follows it up.
+      deps.events.emit({ name: 'readiness.restored', message }, announced.asCoordinator ? 'node' : 'cluster');
+    }
+    announced = { problems, asCoordinator: isCoordinator };
+  }
+
+  function check(): void {
+    timer = clock.after(CHECK_INTERVAL_MS, check);
+    const readiness = current();
+    pendingSince = readiness?.nodes.some(isPending) ? (pendingSince ?? clock.now()) : undefined;
+    if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };
+    else announce(readiness);
+  }
+
+  return {
+    start() {
+      timer = clock.after(CHECK_INTERVAL_MS, check);
+    },
+    follow,
+    current,
+    stop: () => timer(),
+  };
+}
+
+const WORST_FIRST = ['not-ready', 'unknown', 'checking'] as const;
+
+function isPending({ causes }: NodeReadiness): boolean {
+  return causes.some(({ pending }) => pending);
+}
+
+/** Omits services and figures, so that a problem is not reported again whenever a service moves or a resync advances. */
+function problemsOf({ nodes }: Readiness): string {
+  const causes = nodes.flatMap(({ state, causes }) => (state === 'checking' ? [] : causes));
+  return [...new Set(causes.map(({ kind, node = '' }) => `${kind} ${node}`))].sort().join('\n');
+}

@@ -1,0 +1,54 @@
+/** The wording of the failover readiness, which the daemon's events and all views share. */
+import { firstOf, listed } from './format.ts';
+
+interface Outcome {
+  readonly node: string;
+  readonly state: string;
+  readonly down: readonly string[];
+  readonly bound: readonly string[];
+  readonly causes: readonly { readonly text: string }[];
+}
+
+const MAX_SERVICES = 4;
+const MAX_NODES = 3;
+
+/** One line about the whole cluster. */
+export function readinessSummary({
+  state,
+  nodes,
+}: {
+  readonly state: string;
+  readonly nodes: readonly Outcome[];
+}): string {
+  const worst = nodes.filter((one) => one.state === state);
+  if (state === 'not-ready') {
+    const more = worst.length > MAX_NODES ? [`${worst.length - MAX_NODES} more nodes are affected`] : [];
+    return [...worst.slice(0, MAX_NODES).map((one) => outcomeText(one, one.causes[0]?.text)), ...more].join(
+      '. ',
+    );
+  }
+  if (state === 'ready') {
+    const bound = nodes.flatMap((one) => one.bound).length;
+    const except =
+      bound === 0
+        ? ''
+        : ` (${bound} node-bound ${bound === 1 ? 'service does' : 'services do'} not fail over)`;
+    return `Failover ready: ${nodes.length === 2 ? 'either' : 'any one'} node can fail${except}`;
+  }
+  const [cause] = worst.flatMap(({ causes }) => causes);
+  const text = `Failover readiness is ${state === 'checking' ? 'still being checked' : 'unknown'}`;
+  return cause === undefined ? text : `${text}: ${cause.text}`;
+}
+
+/** `If n1 fails, vm:db0 and vm:ci stay down: n2 is 22 GiB short of memory`. */
+export function outcomeText(
+  { node, down }: Pick<Outcome, 'node' | 'down'>,
+  cause: string | undefined,
+): string {
+  const names = down.length > MAX_SERVICES ? firstOf(down, MAX_SERVICES - 1) : listed(down);
+  const impact =
+    down.length === 0
+      ? 'no service can be recovered'
+      : `${names} ${down.length === 1 ? 'stays' : 'stay'} down`;
+  return `If ${node} fails, ${impact}${cause === undefined ? '' : `: ${cause}`}`;
+}

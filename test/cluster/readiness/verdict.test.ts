@@ -1,0 +1,215 @@
+/** The verdict for given ledgers. */
+import { expect, test } from 'vitest';
+import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
+import { assessMembers, type VerdictInput } from '#src/cluster/readiness/verdict.ts';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { NO_LOG } from '#src/host/ports.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { simulatedAgents } from '#src/sim/agents.ts';
+import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
+import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
+import { entry, NOW } from '#test/resources/service-samples.ts';
+
+interface Situation extends Partial<Omit<ClusterPlan, 'services'>> {
+  /** The services run on node1 unless their entry differs. */
+  readonly services?: readonly (ClusterPlan['services'][number] & { readonly is?: Partial<ServiceEntry> })[];
+  readonly records?: Readonly<Record<string, unknown>>;
+  readonly config?: Partial<ClusterConfig>;
+  readonly input?: Partial<VerdictInput>;
+}
+
+const bootOf = (node: number): string => view(1, 1, node).members[0]?.incarnation.boot ?? '';
+
+function assess({ nodes = 2, services = [{ name: 'web' }], records = {}, ...rest }: Situation) {
+  const config = { ...clusterConfig({ ...rest, nodes, services }), ...rest.config };
+  const entries = services.map(({ name, id = `service:${name}`, is }) =>
+    record(id, { ...entry('stopped'), state: 'started', owner: 1, ...is }),
+  );
+  return assessMembers({
+    config,
+    view: view(3, 1, ...config.nodes.map(({ id }) => id)),
+    ledger: ledgerOf(...entries, ...Object.entries(records).map(([key, value]) => record(key, value))),
+    agents: simulatedAgents(),
+    ports: { log: NO_LOG, clock: { now: () => 0, wall: () => NOW, after: () => () => {} } },
+    self: 1,
+    devices: { faults: [], wasChecked: () => true },
+    withoutWitness: [],
+    unsettled: [],
+    isEarly: false,
+    ...rest.input,
+  });
+}
+
+/** The outcome if node1 fails, as `state: services that stay down: kinds of causes`. */
+function outcome(situation: Situation): string {
+  const { state, down = [], causes = [] } = assess(situation)[0] ?? {};
+  const names = down.map((id) => id.replace('service:', ''));
+  return [state, names.join(' '), causes.map(({ kind }) => kind).join(' ')].filter(Boolean).join(': ');
+}
+
+const ON = { on: true, who: 'root', since: NOW };
+const WITNESS = { twoNode: false, expectedVotes: 3, witness: { host: '10.0.0.9', port: 695, votes: 1 } };
+const BROKEN = { faults: [{ node: 'node1', device: 'bmc1', since: NOW, why: 'no response' }] };
+const DB = { name: 'db', resources: [{ ...RESOURCE_DEFAULTS, type: 'drbd', name: 'r0', id: 'drbd:r0' }] };
+const disks = (node: number, unready: object) => ({
+  [`ready:${node}`]: { boot: bootOf(node), services: { 'service:db': unready } },
+});
+const lacks = (prevents: 'start' | 'migration', boot = bootOf(2)) => ({
+  [fitnessKey(2)]: fitnessRecord(boot, [
+    ['service:web', [{ prevents, cause: 'no unit', fix: '', steps: [] }]],
+  ]),
+});
+const only = (...nodes: readonly number[]) => [
+  {
+    name: 'only',
+    restricted: true,
+    ordered: false,
+    nofailback: false,
+    members: nodes.map((node) => ({ node, priority: 1 })),
+  },
+];
+const GUESTS = [{ name: 'big' }, { name: 'small', priority: 1 }, { name: 'there', is: { owner: 2 } }];
+const MEMORY = {
+  'memory:2': {
+    capacityMiB: 8192,
+    needs: { 'service:big': 6144, 'service:small': 1024, 'service:there': 4096 },
+  },
+};
+const failedOn = (age: number, atStart?: true) => ({
+  failedOn: [{ node: 2, at: NOW - age, why: 'no such file', ...(atStart && { atStart }) }],
+});
+
+test.each<readonly [string, Situation, string]>([
+  ['a healthy cluster', {}, 'ready'],
+  ['a daemon that has just started', { input: { isEarly: true } }, 'checking'],
+  ['a late peer', { input: { unsettled: [[2, 'has missed heartbeats']] } }, 'checking: member'],
+  ['no other member', { input: { view: view(3, 1, 1) } }, 'not-ready: web: no-node'],
+  ['two of three nodes', { nodes: 3, input: { view: view(3, 1, 1, 2) } }, 'not-ready: web: quorum'],
+  ['a witness', { quorum: WITNESS, input: { withoutWitness: [1] } }, 'ready'],
+  [
+    'a survivor without the witness',
+    { quorum: WITNESS, input: { withoutWitness: [2] } },
+    'not-ready: web: witness',
+  ],
+  ['no fence method', { unfenced: [1] }, 'not-ready: web: fencing'],
+  ['a broken fence device', { records: { 'devices:2': BROKEN } }, 'not-ready: web: fencing'],
+  ['a fence device that one survivor reaches', { nodes: 3, records: { 'devices:2': BROKEN } }, 'ready'],
+  [
+    'an unchecked fence device',
+    { input: { self: 2, devices: { faults: [], wasChecked: () => false } } },
+    'checking: fencing',
+  ],
+  ['a lock', { records: { lock: ON } }, 'not-ready: web: lock'],
+  ['maintenance', { records: { maintenance: ON } }, 'not-ready: web: maintenance'],
+  ['a standby', { records: { 'standby:2': ON } }, 'not-ready: web: standby'],
+  ['a standby among three', { nodes: 3, records: { 'standby:2': ON } }, 'ready'],
+  ['a frozen service', { services: [{ name: 'web', is: { frozen: true } }] }, 'not-ready: web: frozen'],
+  ['a missing unit', { records: lacks('start') }, 'not-ready: web: host'],
+  ['a finding from an earlier boot', { records: lacks('start', 'earlier') }, 'ready'],
+  ['a finding that only prevents a migration', { records: lacks('migration') }, 'ready'],
+  ['a disk that is not checked yet', { services: [DB] }, 'checking: data'],
+  ['a current copy', { services: [DB], records: disks(2, {}) }, 'ready'],
+  ['a disconnected copy', { services: [DB], records: disks(2, { move: 'stale' }) }, 'not-ready: db: data'],
+  [
+    'a dependent of a service without data',
+    { services: [{ name: 'web', depend: ['service:db'] }, DB], records: disks(2, { start: 'Diskless' }) },
+    'not-ready: web db: data rule',
+  ],
+  [
+    'a diskless owner that reads from the failing node',
+    {
+      services: [{ ...DB, is: { owner: 2 } }],
+      records: { ...disks(2, { start: 'Diskless' }), ...disks(1, { leave: 'the only copy' }) },
+    },
+    'not-ready: db: data',
+  ],
+  [
+    'a dependent that is listed first',
+    { services: [{ name: 'web', depend: ['service:db'] }, { name: 'db' }] },
+    'ready',
+  ],
+  [
+    'an exclusive service on the survivor',
+    { services: [{ name: 'web' }, { name: 'x', exclusive: 1, is: { owner: 2 } }] },
+    'not-ready: web: rule',
+  ],
+  [
+    'a keep_apart group without a free node',
+    {
+      services: [
+        { name: 'a', keepApart: 'g' },
+        { name: 'b', keepApart: 'g', is: { owner: 2 } },
+      ],
+    },
+    'not-ready: a: rule',
+  ],
+  ['a health check that has not run', { services: [{ name: 'web', needs: ['lan'] }] }, 'checking: health'],
+  [
+    'a failing health check',
+    {
+      services: [{ name: 'web', needs: ['lan'] }],
+      records: {
+        'health:2': { boot: bootOf(2), checks: { lan: { ok: false, since: NOW, why: 'no carrier' } } },
+      },
+    },
+    'not-ready: web: health',
+  ],
+  [
+    'a recent failed start',
+    { services: [{ name: 'web', is: failedOn(5_000, true) }] },
+    'not-ready: web: failed-start',
+  ],
+  ['an old failed start', { services: [{ name: 'web', is: failedOn(700_000, true) }] }, 'ready'],
+  ['a recent crash', { services: [{ name: 'web', is: failedOn(5_000) }] }, 'ready'],
+  ['too little memory', { services: GUESTS, records: MEMORY }, 'not-ready: big: memory'],
+  [
+    'too little memory, enforced',
+    { services: GUESTS, records: MEMORY, config: { overcommit: 1 } },
+    'not-ready: big: memory',
+  ],
+  ['allowed overcommit', { services: GUESTS, records: MEMORY, config: { overcommit: 1.5 } }, 'ready'],
+  [
+    'a migration',
+    {
+      services: [
+        { name: 'web', is: { state: 'migrating', migration: { to: 2, by: 'picket', since: NOW, why: '' } } },
+      ],
+    },
+    'ready',
+  ],
+  [
+    'a disabled service',
+    { services: [{ name: 'web', is: { state: 'disabled', owner: 0 } }], records: lacks('start') },
+    'ready',
+  ],
+  [
+    'a domain whose other node is offline',
+    {
+      nodes: 5,
+      domains: only(1, 5),
+      services: [{ name: 'web', domain: 'only' }],
+      input: { view: view(3, 1, 1, 2, 3, 4) },
+    },
+    'not-ready: web: domain',
+  ],
+])('%s', (_, situation, expected) => {
+  expect(outcome(situation)).toBe(expected);
+});
+
+test('the shortage of memory covers all services that do not fit', () => {
+  expect(assess({ services: GUESTS, records: MEMORY })[0]?.causes[0]?.text).toContain('node2 is 3 GiB short');
+});
+
+test('services that are bound to a node are listed, but do not make it unready', () => {
+  const services = [
+    { name: 'fs', id: 'service:fs@node1', only: 1, instanceOf: 'service:fs' },
+    { name: 'usb', domain: 'only' },
+    { name: 'fax', depend: ['service:usb'] },
+  ];
+  expect(assess({ services, domains: only(1) })[0]).toMatchObject({
+    state: 'ready',
+    down: [],
+    bound: ['service:fs@node1', 'service:usb', 'service:fax'],
+  });
+});

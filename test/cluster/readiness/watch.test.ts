@@ -1,0 +1,113 @@
+/** The failover readiness of a running cluster, in all its views. */
+import { expect, test } from 'vitest';
+import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
+import { palette } from '#src/apps/cli/terminal.ts';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { readEvents } from '#src/sim/whatif/event-text.ts';
+import { simulate } from '#src/sim/whatif/simulate.ts';
+import type { World } from '#src/sim/world-type.ts';
+import { clusterFindings } from '#src/views/doctor/cluster.ts';
+import { check, checkLine } from '#src/views/status/check.ts';
+import { statusText } from '#src/views/status/text.ts';
+import { pageView } from '#src/views/web/page-view.ts';
+import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+
+const WEB = [{ name: 'web' }];
+const text = (world: World, node = 1): string =>
+  statusText(statusOf(world, node), { width: 200, palette: palette() });
+const states = (world: World) => world.hosts.map(({ id }) => statusOf(world, id).readiness?.state);
+const events = (world: World): readonly string[] =>
+  eventsOf(world, 1).flatMap(({ name, message }) =>
+    name.startsWith('readiness.') ? `${name} ${message}` : [],
+  );
+
+test('a new cluster is checked without a warning, and is then ready without an event', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  expect(states(world)).toEqual(['checking', 'checking']);
+  expect(check(statusOf(world, 1)).state).toBe('OK');
+  await world.run(65_000);
+  expect(text(world, 2)).toContain('Failover ready: either node can fail');
+  expect(statusOf(world, 1).readiness?.nodes[0]).toBe(statusOf(world, 1).readiness?.nodes[0]);
+  await asked(world, world.host(1).daemon?.service({ verb: 'relocate', service: 'service:web' }));
+  await world.run(30_000);
+  expect(events(world)).toEqual([]);
+});
+
+test('a cluster of one node has no verdict', async () => {
+  expect(states(await runningCluster({ nodes: 1, services: WEB }))).toEqual([undefined]);
+});
+
+test('only a lasting change causes an event, and a problem that is already shown is not repeated', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  await world.run(65_000);
+  const restrict = (verb: 'lock' | 'unlock') => asked(world, world.host(1).daemon?.restrict({ verb }));
+  for (const duration of [10_000, 40_000]) {
+    await restrict('lock');
+    await world.run(duration);
+    expect(checkLine(check(statusOf(world, 2)))).toBe('PICKET WARNING: the cluster is locked');
+    await restrict('unlock');
+    await world.run(30_000);
+  }
+  expect(events(world)).toEqual([
+    expect.stringContaining('readiness.lost If node1 fails, service:web stays down: the cluster is locked'),
+    'readiness.restored Failover ready: either node can fail',
+  ]);
+});
+
+test('both nodes know that one of them does not reach the witness', async () => {
+  const witness = { host: '10.0.0.250', port: 695, votes: 1 };
+  const world = await runningCluster({
+    nodes: 2,
+    services: WEB,
+    quorum: { twoNode: false, expectedVotes: 3, witness },
+  });
+  await world.run(65_000);
+  expect(states(world)).toEqual(['ready', 'ready']);
+  world.apply({ kind: 'witness', up: false, node: 2 });
+  await world.run(10_000);
+  expect(states(world)).toEqual(['not-ready', 'not-ready']);
+  expect(checkLine(check(statusOf(world, 1)))).toContain(
+    'node2 needs the witness for quorum and cannot reach it',
+  );
+});
+
+test('status, --check, the web page, doctor, explain and the metrics agree', async () => {
+  const world = await runningCluster({ nodes: 2, services: [{ name: 'web', exclusive: 1 }, { name: 'db' }] });
+  const line = 'If node1 fails, service:web stays down: service:web cannot start on node2';
+  const status = statusOf(world, 2);
+  expect(text(world, 2)).toContain(line);
+  expect(checkLine(check(status))).toContain(`PICKET WARNING: ${line}`);
+  expect(JSON.stringify(pageView(status, []).troubles)).toContain(line);
+  expect(JSON.stringify(clusterFindings(status, [status]))).toContain(line);
+  expect(JSON.stringify(await asked(world, Promise.resolve(world.host(2).daemon?.explain('web'))))).toContain(
+    line,
+  );
+  expect(JSON.stringify(statusMetrics(status))).toContain(
+    '{"labels":{"node":"node1","state":"not-ready"},"value":true}',
+  );
+});
+
+test('simulate reproduces a fault of the real hosts', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  const resources = [{ ...RESOURCE_DEFAULTS, type: 'process', name: 'web', id: 'process:web' }];
+  const config = clusterConfig({ nodes: 2, services: [{ name: 'web', resources }] });
+  const cause = {
+    kind: 'host',
+    node: 'node2',
+    text: 'on node2, the unit is missing',
+    services: ['service:web'],
+  } as const;
+  const nodes = [
+    { node: 'node1', state: 'not-ready', down: cause.services, bound: [], causes: [cause] },
+  ] as const;
+  const today = { ...statusOf(world, 1), readiness: { state: 'not-ready', nodes } } as const;
+  const result = await simulate({
+    config,
+    today,
+    events: readEvents(['power off node1'], config),
+    bootTime: 3_600_000,
+  });
+  expect(result.notes).toEqual(['as in the running cluster: on node2, the unit is missing']);
+  expect(JSON.stringify(result.story)).toContain('the unit is missing');
+});
