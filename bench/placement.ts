@@ -63,6 +63,8 @@ interface Scene {
 function scene(config: ClusterConfig, missing: number): Scene {
   const decided: string[] = [];
   const handler = createServiceController({
+    memory: () => undefined,
+    awaitsMemory: () => false,
     ...UNHINDERED,
     config: () => config,
     ledger: new Map(),

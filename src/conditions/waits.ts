@@ -403,10 +403,18 @@ export const WAITS = {
     area: 'services',
     meaning: 'No node can run a service.',
     title: ({ service }) => `no node can run ${service}`,
-    render(facts: Retry & Named<'cause'> & { standby: readonly string[] }) {
+    render(facts: Retry & Named<'cause'> & { standby: readonly string[]; lacksMemory?: boolean }) {
       const online = facts.standby.map((node) => toRun(picket('online', node)));
       const eligible = 'a node becomes eligible; the service then starts automatically';
-      return { ends: facts.next === undefined ? [eligible, ...online] : retryStart(facts) };
+      const room =
+        facts.lacksMemory === true
+          ? [
+              manual(
+                advise`to free memory, disable a less important guest; to allow more guests, raise overcommit on <rm> with ${picket('config', 'edit')}`,
+              ),
+            ]
+          : [];
+      return { ends: facts.next === undefined ? [eligible, ...online, ...room] : retryStart(facts) };
     },
   },
   'service.start-failed': {

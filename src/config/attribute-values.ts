@@ -15,11 +15,13 @@ export const FLAG_VALUES: readonly string[] = [...FLAGS.keys()];
 export const PATTERN_TEXTS = {
   name: '[\\p{L}\\p{N}_][\\p{L}\\p{N}_.@+\\-]*',
   label: '[^\\p{C}]+',
+  factor: '[1-9](\\.[0-9]{1,2})?',
 } as const;
 
 export const PATTERNS = {
   name: new RegExp(`^${PATTERN_TEXTS.name}$`, 'u'),
   label: new RegExp(`^${PATTERN_TEXTS.label}$`, 'u'),
+  factor: new RegExp(`^${PATTERN_TEXTS.factor}$`),
 } as const;
 
 export const LONGEST_NAME = 64;

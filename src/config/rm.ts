@@ -1,4 +1,5 @@
 /** `<rm>`: failover domains, resources, services and guests. */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { resourceNames } from '#src/config/grammar/resource-rules.ts';
 import { element as bareRule } from '#src/config/grammar/rules.ts';
@@ -10,6 +11,8 @@ import { expectNoChildren, readChildren, together } from './children.ts';
 import { RM_DEFAULTS, SERVICE_DEFAULTS } from './defaults.ts';
 import { readDomains } from './domains.ts';
 import { readFailback } from './failback.ts';
+import { complaint } from './grammar/fits.ts';
+import { FACTOR } from './grammar/rules.ts';
 import { expandInstances } from './instances.ts';
 import type { ClusterConfig, HealthCheck, NodeConfig } from './model.ts';
 import type { Problems } from './problems.ts';
@@ -21,7 +24,7 @@ import { readServices } from './services.ts';
 
 export type RmConfig = Pick<
   ClusterConfig,
-  'domains' | 'services' | 'health' | 'statusPollInterval' | 'maxParallel'
+  'domains' | 'services' | 'health' | 'statusPollInterval' | 'maxParallel' | 'overcommit'
 >;
 
 const INTERVAL = 10_000;
@@ -45,6 +48,14 @@ export function readRm(
   // 0 means the default, as in rgmanager.
   const statusPollInterval = attributes.duration('status_poll_interval', 0) || RM_DEFAULTS.statusPollInterval;
   const maxParallel = attributes.integer('max_parallel', RM_DEFAULTS.maxParallel);
+  const overcommit = attributes.text('overcommit');
+  const invalid = overcommit === undefined ? undefined : complaint(FACTOR, overcommit);
+  if (invalid !== undefined)
+    attributes.wrong(
+      'overcommit',
+      `overcommit must be ${invalid.what}, not "${overcommit}"`,
+      '1.0 allows no overcommit, and 1.2 allows 20%',
+    );
   if (attributes.flag('disabled', false)) {
     const message = `disabled="${attributes.text('disabled')}" prevented rgmanager from starting, so another resource manager runs these services`;
     attributes.error('disabled', message, 'stop that resource manager on every node, then set disabled="0"');
@@ -71,7 +82,8 @@ export function readRm(
   reportReading(reading, { domains: [...entries.values()], services: read }, element, problems);
   const domains = [...entries.values()].map(({ domain }) => domain);
   const services = expandInstances(asRead(read, reading), nodes ?? [], domains);
-  return { domains, services, health, statusPollInterval, maxParallel };
+  const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
+  return { domains, services, health, statusPollInterval, maxParallel, ...memory };
 }
 
 /** Reports and removes resources that are direct children of `<rm>`. */

@@ -109,6 +109,8 @@ export type Action =
   | { readonly kind: 'disk'; readonly node: At; readonly mode: DiskMode }
   /** `tear` makes the next power loss leave a partial write. `corrupt` flips bits in the ledger immediately. */
   | { readonly kind: 'tear' | 'corrupt'; readonly node: At }
+  /** Sets the memory that a host has for managed guests. See memory.ts. */
+  | { readonly kind: 'memory'; readonly node: At; readonly mebibytes: number }
   /** The wall clock jumps by that much. */
   | { readonly kind: 'clock'; readonly node: At; readonly by: Millis }
   // Services, named as in cluster.xml, such as `service:web`.

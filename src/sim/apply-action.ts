@@ -91,6 +91,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return false;
     case 'corrupt':
       return corrupt(parts, what.node);
+    case 'memory':
+      world.memory.set(what.node, { capacityMiB: what.mebibytes });
+      return true;
     case 'clock':
       world.host(what.node).jump(what.by);
       return what.by !== 0;

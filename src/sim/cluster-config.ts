@@ -14,6 +14,7 @@ export interface ClusterPlan {
   readonly quorum?: Partial<ClusterConfig['quorum']>;
   readonly fencing?: Partial<ClusterConfig['fencing']>;
   readonly maxParallel?: number;
+  readonly overcommit?: number;
   /** Nodes without a fence method. */
   readonly unfenced?: readonly number[];
 }
@@ -59,6 +60,7 @@ export function clusterConfig(plan: ClusterPlan): ClusterConfig {
     services: plan.services.map(serviceConfig),
     ...RM_DEFAULTS,
     ...(plan.maxParallel === undefined ? {} : { maxParallel: plan.maxParallel }),
+    ...(plan.overcommit === undefined ? {} : { overcommit: plan.overcommit }),
   };
 }
 

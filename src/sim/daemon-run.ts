@@ -35,6 +35,7 @@ import type { Disk } from './disk.ts';
 import { createFiles } from './files.ts';
 import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
+import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
 import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
@@ -57,6 +58,7 @@ export interface WorldParts {
   readonly follow: Follow;
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
+  readonly memory: MemoryWorld;
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
@@ -121,6 +123,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
         // This uses the daemon's clock, which stalls and stops with the daemon.
         parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
+    measureMemory: (config) => parts.memory.measure(self.id, config),
     events,
     runDirectory: '/run/picket',
     inSyncPath: `${STATE}/drbd.json`,

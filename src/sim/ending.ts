@@ -226,7 +226,7 @@ function serviceProblem(
   return shown;
 }
 
-/** Whether the service's relations prevent it from running, and status reports that. */
+/** Whether the service's relations or a lack of memory prevent it from running, and status reports that. */
 function isKeptOff(world: World, id: string): boolean {
   const { config } = world;
   const service = config.services.find((one) => one.id === id);
@@ -234,7 +234,8 @@ function isKeptOff(world: World, id: string): boolean {
   const { depend, keepApart, keepTogether, needs } = service;
   const wants =
     depend.length > 0 || keepApart !== undefined || keepTogether !== undefined || needs.length > 0;
-  if (!wants && config.services.every(({ exclusive }) => exclusive !== 1)) return false;
+  if (!wants && config.overcommit === undefined && config.services.every(({ exclusive }) => exclusive !== 1))
+    return false;
   return isReported(world, id, 'service.no-node', 'service.dependency-off');
 }
 

@@ -1,4 +1,5 @@
 /** The interface of a simulated cluster, as used by faults, operators and the final checks. See world.ts. */
+
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Action } from './action.ts';
 import type { Counts } from './counts.ts';
@@ -6,6 +7,7 @@ import type { DrbdWorld } from './drbd.ts';
 import type { SimHost } from './host.ts';
 import type { LockWorld } from './lock-manager.ts';
 import type { WorldLog } from './log.ts';
+import type { MemoryWorld } from './memory.ts';
 import type { Network } from './network.ts';
 import type { Outsider } from './outsider.ts';
 import type { PowerWorld } from './power.ts';
@@ -32,6 +34,7 @@ export interface World {
   readonly power: PowerWorld;
   readonly services: ServiceWorld;
   readonly drbd: DrbdWorld;
+  readonly memory: Pick<MemoryWorld, 'set'>;
   /** See DirectiveInvariants. */
   lifting(): void;
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;

@@ -2,6 +2,7 @@
  * A simulated cluster of hosts that run the real daemon, with a network, power, fence devices and services, all driven
  * by one seed. The safety rules are checked against the real state after every step.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
@@ -31,6 +32,7 @@ import { createInvariants, Violation } from './invariants.ts';
 import { createKeyFiles } from './key-files.ts';
 import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
 import { createWorldLog } from './log.ts';
+import { createMemoryWorld } from './memory.ts';
 import { createNetwork } from './network.ts';
 import { outsider } from './outsider.ts';
 import { createPeerInvariants } from './peer-invariants.ts';
@@ -111,6 +113,7 @@ export function createWorldFrom(
     return found;
   };
   const hasDisks = (service: string, node: number): boolean => drbd.isWritable(service, node);
+  const memory = createMemoryWorld(invariants);
   const relations = createRelationInvariants(config.services, invariants);
   /**
    * As with S2, starts are excused on a node whose device reported a false result. Further resources of a service that
@@ -128,6 +131,7 @@ export function createWorldFrom(
       startBegins(service, node) {
         if (!locks.isContinuingStart(service, node)) checkStart(service, node);
         if (!invariants.where(service).includes(node)) stops.began(service, node);
+        memory.arrives(service, node);
         counter.started();
       },
       stopBegins: (service, node) => stops.stopBegins(service, node),
@@ -161,6 +165,7 @@ export function createWorldFrom(
         witness: {
           switched(service, from, to) {
             counter.migrated();
+            memory.arrives(service, to);
             stops.began(service, to);
             views.comesTo(service, to);
             recordEvent(
@@ -272,6 +277,7 @@ export function createWorldFrom(
       sessions,
       witness,
       locks,
+      memory,
       readTimer: power.timerReader(self.id),
       programs: new Map([
         [FENCE_PROGRAM, power.program(self.id)],
@@ -475,6 +481,7 @@ export function createWorldFrom(
     drbd,
     lifting: directives.lifting,
     locks,
+    memory,
     confirmOff: (node) => invariants.nodeProven(node),
     end() {
       for (const one of hosts) one.powerOff();

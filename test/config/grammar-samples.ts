@@ -82,6 +82,8 @@ function examples(rule: ValueRule): readonly string[] {
       return ['/x y'];
     case 'flag':
       return ['1', 'Yes', 'off'];
+    case 'factor':
+      return ['1', '1.2', '9.99'];
     case 'integer':
       return Number.isFinite(rule.max) ? [String(rule.min), String(rule.max)] : ['-5'];
     case 'choice':

@@ -46,6 +46,7 @@ describe('random scenarios', () => {
       | 'confirm-blindly'
       | 'mount'
       | 'unmount'
+      | 'memory'
       | 'kernel';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       'power-on': true,

@@ -50,6 +50,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
     error: fc.constantFrom('ok', 'ENETUNREACH', 'EPERM'),
   }),
   mtu: one('mtu', { link: LINK, bytes: fc.nat(9_000) }),
+  memory: one('memory', { node: NODE, mebibytes: fc.nat(9_000) }),
   key: one('key', { node: NODE, file: fc.constantFrom('shared', 'own', 'other-cluster') }),
   kernel: one('kernel', { node: NODE, version: fc.constantFrom('6.1', '6.19') }),
   reinstall: one('reinstall', { node: NODE }),

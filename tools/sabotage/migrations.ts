@@ -223,4 +223,18 @@ export const MIGRATIONS: readonly Sabotage[] = [
     seeds: 1,
     scenario: 'post-copy',
   },
+  {
+    name: 'incoming-guests-need-no-memory',
+    what: 'A migration in progress is not counted on its target, so parallel migrations all use the same free memory.',
+    rules: ['memory'],
+    patches: [
+      {
+        file: 'resources/rules/memory.ts',
+        find: 'return mayRunOn(entry).includes(node) ||',
+        replace: 'return mayRunOn(entry)[0] === node ||',
+      },
+    ],
+    seeds: 1,
+    scenario: 'guests-wait-for-memory',
+  },
 ];

@@ -140,7 +140,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'memory',
-    "Free memory in MiB that a migration target needs. Used only if the target does not have the guest's definition yet.",
+    "Memory in MiB that the guest needs, for placement and migration. Used only while the guest's definition is unknown.",
     { type: 'integer', ...LIVE },
   ),
   attribute(

@@ -122,6 +122,14 @@ export const NodeHealth = object({
   why: text(),
 });
 
+const sizes = (description: string) => described(v.record(v.string(), number()), description);
+const NodeMemory = object({
+  capacityMiB: optional(number('Memory for managed guests, without huge pages; absent if unknown')),
+  hugePagesMiB: optional(number('Huge pages for managed guests')),
+  needs: sizes('MiB that each service with guests needs, by service ID; 0 if unknown'),
+  hugePageNeeds: optional(sizes('The part of `needs` that is backed by huge pages')),
+});
+
 export type NodeStatus = Infer<typeof NodeStatus>;
 export const NodeStatus = object({
   id: integer(),
@@ -135,6 +143,7 @@ export const NodeStatus = object({
   summary: optional(text('`why` without its remedy; absent if it has none')),
   steps: optional(steps),
   health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
+  memory: optional(described(NodeMemory, 'Last reported figures; only in a cluster with guests')),
   watchdog: optional(WatchdogStatus),
   standby: optional(described(Said, 'The node accepts no services and moves its own away')),
   reboot: optional(RebootStatus),

@@ -66,7 +66,7 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(isBare && !watchdog ? [one('fence_daemon', { allow_none: 'yes' })] : []),
-    one('rm', undefined),
+    one('rm', { overcommit: '1.0' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

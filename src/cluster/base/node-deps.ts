@@ -10,6 +10,7 @@ import type { Drbd, Host } from '#src/host/ports.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
 import type { EventLog } from './event-log.ts';
@@ -33,6 +34,8 @@ export interface NodeDeps
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiDirectory?: string;
   readonly drbd?: Drbd;
+  /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */
+  readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
     Pick<Host, 'commands' | 'files'> &

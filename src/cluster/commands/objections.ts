@@ -63,7 +63,9 @@ function targetObjection(
   if (target === 0) return undefined;
   const rank = services.ranks(id, { withGroup: type === 'relocate' }).find((one) => one.node === target);
   if (rank === undefined) return { code: 'NODE', message: `node ${target} cannot run ${id}` };
-  if (rank.eligible || rank.passing) return undefined;
+  // A move begins immediately, so it cannot wait for memory that is about to be released.
+  const isFull = services.entry(id)?.owner !== 0 && rank.objections.some(({ kind }) => kind === 'memory');
+  if (rank.eligible || (rank.passing && !isFull)) return undefined;
   const isKept = services.keptByStandby(id).includes(rank.name);
   return {
     code: obstacleCode(rank.obstacle),
@@ -167,6 +169,7 @@ function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
     case 'member':
     case 'ready':
     case 'health':
+    case 'memory':
     case 'failed':
     case undefined:
       return 'NODE';

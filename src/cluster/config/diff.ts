@@ -83,6 +83,8 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(`no_quorum_grace becomes ${took(after.quorum.noQuorumGrace)}`);
   if (noQuorumPolicy !== after.quorum.noQuorumPolicy)
     lines.push(`no_quorum_policy becomes ${after.quorum.noQuorumPolicy}`);
+  if (before.overcommit !== after.overcommit)
+    lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
     lines.push('<rm> settings');
   return lines;

@@ -16,6 +16,7 @@ import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { createClusterHealth } from '#src/cluster/health/cluster-health.ts';
+import { createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
 import { createClusterReadiness } from '#src/cluster/health/cluster-readiness.ts';
 import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
@@ -23,6 +24,7 @@ import { createDirectives, type Directives } from '#src/cluster/ledger/directive
 import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
 import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts';
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
+import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
@@ -223,7 +225,17 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed: () => services.evaluate(),
   });
 
+  const memory = createClusterMemory({
+    view,
+    ledger,
+    submit: deps.submit,
+    clock,
+    changed: () => services.evaluate(),
+  });
+
   const services = createServiceController({
+    memory: memory.of,
+    awaitsMemory: (service) => canMoveExternally(service, deps.agents) && memory.isAwaited(service.id),
     unhealthy: health.finding,
     healthySince: health.since,
     config,
@@ -388,6 +400,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       else if (key === devicesKey(node)) store(key, readDevices(text));
       else if (key === watchdogKey(node)) store(key, publishedTerms(text));
       else if (key === readinessKey(node)) readiness.onReport(node, text);
+      else if (key === memoryKey(node)) memory.onReport(node, text);
       else if (key === drbdKey(node)) store(key, readCopyRecords(text));
       else if (key === warningsKey(node)) store(key, readWarnings(text));
       else if (key === fitnessKey(node)) store(key, readFitness(text));
@@ -421,6 +434,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       services.stop();
       health.stop();
       readiness.stop();
+      memory.stop();
       drain.stop();
       rebooting.stop();
       selfFences.stop();

@@ -12,8 +12,8 @@ export interface GuestLifecycle {
   start(operation: Operation, run: Run): Promise<OperationResult>;
   stop(operation: Operation, run: Run): Promise<OperationResult>;
   migrate(operation: Operation, run: Run): Promise<OperationResult>;
-  /** Admits an incoming live migration for as long as the ledger records it. Never rejects. */
-  admitIncoming(operation: Operation): Promise<void>;
+  /** Admits an incoming live migration for as long as the ledger records it. */
+  prepare(operation: Operation, run: Run): Promise<OperationResult>;
 }
 
 /** Without `guestsDirectory` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
@@ -45,10 +45,7 @@ function guard(agent: Agent, lifecycle: () => GuestLifecycle): Agent {
         ...migration,
         migrate: (operation, ...rest) =>
           lifecycle().migrate(operation, (given) => migration.migrate(given, ...rest)),
-        async prepare(operation: Operation): Promise<OperationResult> {
-          await lifecycle().admitIncoming(operation);
-          return migration.prepare(operation);
-        },
+        prepare: (operation) => lifecycle().prepare(operation, (given) => migration.prepare(given)),
       },
     }),
   };

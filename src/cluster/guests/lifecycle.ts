@@ -2,6 +2,7 @@
  * The steps that run before and after the operations of the `vm` agent. They announce this daemon's starts to libvirt's
  * hook, update a guest before it starts, and record the guest's state before it stops or moves.
  */
+
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -9,6 +10,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
@@ -28,6 +30,8 @@ export interface GuestLifecycleDeps {
   readonly config: () => Pick<ClusterConfig, 'services'>;
   readonly ledger: () => Ledger;
   readonly notes: GuestNotes;
+  /** The cluster's definition of a guest, if there is one. Never rejects. */
+  readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly synchronizer: Pick<Synchronizer, 'sync' | 'exclusive'>;
   readonly peers: Pick<Peers, 'collect'>;
   /** Returns the name of another member whose libvirt runs the guest, if any responds that it does. Never rejects. */
@@ -156,10 +160,17 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
         ? run(withTimeLeft(operation, began))
         : refused(`cannot migrate a guest with snapshots: ${error}`);
     },
-    async admitIncoming({ resource: { name } }) {
-      if (incoming.has(name)) return;
-      incoming.add(name);
-      await notes.admit(name, 'coming');
+    async prepare(operation, run) {
+      const { resource } = operation;
+      if (!incoming.has(resource.name)) {
+        incoming.add(resource.name);
+        await notes.admit(resource.name, 'coming');
+      }
+      // Before the guest's first migration to this host, the local libvirt does not know how much memory it needs.
+      const stored = parseDomain((await deps.storedDefinition(resource.name)) ?? '');
+      if (stored === undefined) return run(operation);
+      const memory = stored.hugePages ? '' : String(Math.ceil(stored.memoryKiB / 1024));
+      return run({ ...operation, resource: { ...resource, attributes: { ...resource.attributes, memory } } });
     },
     follow() {
       void notes.managed(deps.config());

@@ -11,7 +11,13 @@ import {
   SYNC_QUESTION,
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { guestName, isGuestKey, nextGuestRecord, PARTS } from '#src/cluster/ledger/guest-records.ts';
+import {
+  guestName,
+  guestRecord,
+  isGuestKey,
+  nextGuestRecord,
+  PARTS,
+} from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
@@ -26,6 +32,8 @@ import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from 
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
+import { createMemoryMeter } from './memory-meter.ts';
+import { createMemoryWatch } from './memory-watch.ts';
 import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
@@ -112,6 +120,24 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     clock,
     log,
   });
+  const liveXml = new Map<string, string | undefined>();
+  const storedDefinition = async (guest: string): Promise<string | undefined> => {
+    const record = guestRecord(ledger(), guest);
+    return record && store.obtain(record.digest);
+  };
+  const meter = createMemoryMeter({ ports, stored: storedDefinition, live: (guest) => liveXml.get(guest) });
+  const memory = createMemoryWatch({
+    self: self.id,
+    config,
+    ledger,
+    epoch,
+    clock,
+    sendReport: (report) => deps.rpc().sendReport(report),
+    measure: async (active) =>
+      node.measureMemory?.(active) ??
+      (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : meter(guestsOf(active))),
+  });
+  const warn = createGuestWarnings(deps);
   const synchronizer = createSynchronizer({
     self: self.id,
     nodeName,
@@ -123,13 +149,17 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     emit: (event) => node.events.emit(event),
     guests: kept,
     isMember: () => epoch() !== undefined,
-    polled: createGuestWarnings(deps),
+    polled(guest, round) {
+      if (round?.result.silent === undefined) liveXml.set(guest, round?.result.local?.live);
+      warn(guest, round);
+    },
   });
   const lifecycle: NodeGuestLifecycle = createGuestLifecycle({
     self: self.id,
     config,
     ledger,
     notes,
+    storedDefinition,
     synchronizer,
     peers,
     runsOn: async (guest) => (await askOthers(guest, START_TIMEOUT)).find(({ runs }) => runs)?.node,
@@ -204,11 +234,15 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       replicating.set(key, done);
     },
     follow() {
+      memory.follow();
       if (state === undefined) return;
       lifecycle.follow();
       synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
     },
-    stop: () => synchronizer.stop(),
+    stop() {
+      memory.stop();
+      synchronizer.stop();
+    },
   };
 }

@@ -30,6 +30,7 @@ import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleanup } from './clean-up.ts';
 import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
+import { createMemoryBudget, type MemoryBudget, type MemoryFacts } from './memory-budget.ts';
 import { type Perform, withRetries } from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
@@ -43,7 +44,10 @@ const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {
   disable: 'disabled',
 };
 
-export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
+export interface ServiceControllerDeps
+  extends NodeFacts,
+    MemoryFacts,
+    Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;
   readonly perform: Perform;
@@ -80,6 +84,7 @@ export interface ServiceControllerDeps extends NodeFacts, Pick<NodeContext, 'clo
 
 export interface ServiceController
   extends Pick<Placement, 'ranks' | 'unplaced' | 'nextTry' | 'isPassing' | 'keptByStandby'>,
+    Pick<MemoryBudget, 'isTight'>,
     Pick<Relocation, 'companions' | 'move' | 'moveRanks'> {
   /** Resumes every service from its ledger entry, then places the waiting services. */
   begin(): void;
@@ -164,8 +169,9 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   });
   // All entries of a batch are stored together, and each notification causes a scan of every service.
   const notifyStored = oncePerBurst(() => void (stopped || deps.changed()));
-  const placing = createPlacement({ ...deps, index, doubtAbout, apply });
-  const moving = createRelocation({ ...deps, index, ranks: placing.ranks, apply, nodeName });
+  const budget = createMemoryBudget({ ...deps, index });
+  const placing = createPlacement({ ...deps, index, budget, doubtAbout, apply });
+  const moving = createRelocation({ ...deps, index, budget, ranks: placing.ranks, apply, nodeName });
   const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped);
 
   function doubtAbout(id: string): string | undefined {
@@ -343,6 +349,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     nextTry: placing.nextTry,
     isPassing: placing.isPassing,
     keptByStandby: placing.keptByStandby,
+    isTight: budget.isTight,
     companions: moving.companions,
     move: moving.move,
     moveRanks: moving.moveRanks,

@@ -22,7 +22,7 @@ import type { ServiceController } from './controller.ts';
 import { createEvacuations, type EvacuationDeps, type Evacuations } from './evacuations.ts';
 
 export interface DrainDeps extends EvacuationDeps {
-  readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks'>;
+  readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks' | 'isTight'>;
 }
 
 /** Services that are left on a node in standby. */
@@ -161,7 +161,9 @@ export function createDrain(deps: DrainDeps): Drain {
     // A reboot that is over keeps the node in standby until all members have stored that.
     if (standby.reboot !== undefined && directives.reboot(node) === undefined) return;
     const name = nameOf(node);
-    for (const service of inDrainOrder()) {
+    // If not all guests fit elsewhere, those with the highest priority get the memory.
+    const order = services.isTight(node) ? services.index.on(node) : inDrainOrder();
+    for (const service of order) {
       if ([...moves.values()].filter((from) => from === node).length >= deps.config().maxParallel) return;
       const plan = planFor(service, node, standby);
       if (plan.kind !== 'move') continue;

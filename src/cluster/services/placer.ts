@@ -2,6 +2,7 @@
  * Chooses a node for each waiting service, on the coordinator. The ranking is in resources/rules/placement.ts, and the
  * relations between services are in resources/rules/relations.ts.
  */
+
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -33,6 +34,7 @@ import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { Evacuation } from '#src/resources/service-entry.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 
 /** The facts about nodes that affect placement, other than the services on them. */
 export interface NodeFacts {
@@ -60,6 +62,7 @@ export interface NodeFacts {
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly index: () => ServiceIndex;
+  readonly budget: MemoryBudget;
   /**
    * Why starts are blocked, if they are. `inPlace` asks about a restart on the same node, which is allowed despite a
    * cluster lock or lost nodes.
@@ -102,7 +105,7 @@ export interface Placement {
 }
 
 export function createPlacement(deps: PlacingDeps): Placement {
-  const { index, clock, log } = deps;
+  const { index, clock, log, budget } = deps;
   /** The services that no node could take in the last placement. */
   const unplaceable = new Set<string>();
 
@@ -185,10 +188,10 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return entry !== undefined && wantsStart(entry);
   }
 
-  /** Whether other services or health checks affect the placement. Usually only the domain and the load do. */
+  /** Whether other services, health checks or memory affect the placement. Usually only the domain and the load do. */
   function hasSurroundings(service: ServiceConfig): boolean {
     const hasConstraints = service.exclusive !== 0 || service.needs.length > 0;
-    return hasConstraints || index().isRelated(service);
+    return hasConstraints || index().isRelated(service) || budget.isEnforced();
   }
 
   /**
@@ -258,6 +261,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       if (withGroup && node !== undefined) found.push(...groupObjections(service, node));
       const together = withGroup ? undefined : togetherObjection(about, service, at);
       if (together !== undefined) found.push(together);
+      found.push(...budget.objections(service, at));
       const strands = waiting.filter(
         (other) => node !== undefined && refusal(other, node) !== undefined,
       ).length;
@@ -276,6 +280,20 @@ export function createPlacement(deps: PlacingDeps): Placement {
   function backOn(id: string): NodeId {
     const entry = index().entry(id);
     return entry === undefined ? 0 : returnsTo(entry);
+  }
+
+  /** Whether the objection will clear soon, or names a dependency that can start and needs no memory itself. */
+  function clearsSoon({ depend }: ServiceConfig, { passing, kind }: Objection): boolean {
+    if (passing || kind !== 'depend') return passing;
+    const needed = depend.flatMap((id) => index().find(id) ?? index().instances(id)).filter(isWaiting);
+    return needed.length > 0 && needed.every(({ id }) => !budget.appliesTo(id) && best(ranks(id)) !== 0);
+  }
+
+  /** Sets memory aside for a guest that is only delayed, so that guests of a lower priority do not overtake it. */
+  function claimMemory(service: ServiceConfig, found: readonly NodeRank[]): void {
+    const likely =
+      awaited(found) ?? found.find((one) => one.objections.every((each) => clearsSoon(service, each)));
+    if (likely !== undefined) budget.claims.set(service.id, likely.node);
   }
 
   function unplaced(id: string): string | undefined {
@@ -297,6 +315,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     ranks,
     place(own) {
       if (!own) unplaceable.clear();
+      budget.claims.clear();
       const waiting = index()
         .waiting()
         .filter((service) => !unplaceable.has(service.id) || index().isRelated(service))
@@ -306,12 +325,15 @@ export function createPlacement(deps: PlacingDeps): Placement {
       if (waiting.length === 0) return;
       const onlyInPlace = startsHeldBack !== undefined;
       if (onlyInPlace && deps.startsBlocked(true) !== undefined) return;
-      for (const { id } of waiting) {
+      for (const service of waiting) {
+        const { id } = service;
         const found = ranks(id);
         if (onlyInPlace && !found.some(({ node, eligible }) => eligible && node === backOn(id))) continue;
         const node = onlyInPlace ? backOn(id) : awaited(found) === undefined ? best(found) : 0;
         if (node === 0) {
-          unplaceable.add(id);
+          // A guest is reconsidered every time, because any other guest that stops may make room for it.
+          if (budget.appliesTo(id)) claimMemory(service, found);
+          else unplaceable.add(id);
           continue;
         }
         if (pauseOn(id, node) !== undefined) continue;

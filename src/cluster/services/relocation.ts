@@ -26,10 +26,12 @@ import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { isExclusive, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 import type { NodeFacts, RankOptions } from './placer.ts';
 
 export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly index: () => ServiceIndex;
+  readonly budget: Pick<MemoryBudget, 'appliesTo' | 'isTight'>;
   /** Why starts are blocked, if they are. Optional moves are then postponed. */
   readonly startsBlocked: () => string | undefined;
   /** Describes a member that may already be dead, in which case a service stopped now might find no node. */
@@ -138,6 +140,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
         const stops = entry?.state === 'stopping' || entry?.state === 'recovering';
         if (stops && entry.after === 'restart') apply(id, { type: 'withdraw', why });
       }
+      // If not all guests fit elsewhere, those with the highest priority get the memory.
+      if (deps.budget.isTight(node))
+        for (const one of going) if (canMigrate(one) && runs(index().entry(one.id))) move(one.id, { why });
       for (const { id } of stopWaves(going).flat()) {
         if (index().entry(id)?.state !== 'started') continue;
         const service = index().find(id);
@@ -184,12 +189,14 @@ export function createRelocation(deps: MovingDeps): Relocation {
     // A service that cannot migrate is placed after it has stopped.
     const live = canMigrate(service) && to !== undefined && deps.startsBlocked() === undefined;
     if (!must && (to === undefined || (canMigrate(service) && !live))) return false;
+    // A stopping guest reserves memory on its target, so that parallel moves do not count on the same memory.
+    const isFixed = live || (to !== undefined && group.some(deps.budget.appliesTo));
     for (const each of group) {
       const one = index().find(each);
       const reason = each === id ? why : `${why} (kept together with ${id})`;
       if (live && one !== undefined && canMigrate(one))
         apply(each, { type: 'migrate', target: to, why: reason });
-      else apply(each, { type: 'relocate', target: live ? to : target, why: reason });
+      else apply(each, { type: 'relocate', target: isFixed ? to : target, why: reason });
     }
     return true;
   }

@@ -14,6 +14,7 @@ import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits } from '#src/cluster/fencing/status.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
+import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
@@ -247,6 +248,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     ...offlineReason(node, input),
     ...standbyField(ledger, node.id),
     ...healthField(input, node.id),
+    ...memoryField(input, node.id),
     fencing: nodeFencing(node, input),
     ...watchdogField(input, node.id),
     links,
@@ -367,7 +369,7 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);
   const coordinator = view.epoch.proposer;
   const elsewhere = coordinator === input.self ? undefined : nameOfNode(config.nodes, coordinator);
-  return serviceWaits({ ...input, members, elsewhere, entry });
+  return serviceWaits({ ...input, members, elsewhere, entry, memory: (node) => memoryOf(ledger, node) });
 }
 
 /** The health checks of a member, including `unfence`. Absent if cluster.xml defines none. */
@@ -384,6 +386,11 @@ function healthField({ config, ledger, view }: StatusInput, node: NodeId): Pick<
     return { name, state: state.ok ? 'ok' : 'failing', since: state.since, why: state.why };
   });
   return { health };
+}
+
+function memoryField({ ledger }: StatusInput, node: NodeId): Pick<NodeStatus, 'memory'> {
+  const memory = memoryOf(ledger, node);
+  return memory === undefined || Object.keys(memory.needs).length === 0 ? {} : { memory };
 }
 
 /** The state of this node's own watchdog, or the terms that another node has published. */

@@ -8,10 +8,12 @@ import { picket } from '#src/conditions/picket.ts';
 import { toRun } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
+import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingWait } from './flapping.ts';
@@ -25,6 +27,7 @@ export interface ServiceWaitsInput {
   /** Wall clock. */
   readonly now: Millis;
   readonly entry: (service: string) => ServiceEntry | undefined;
+  readonly memory?: ((node: NodeId) => NodeMemory | undefined) | undefined;
   /** Why a service is not placed, from the coordinator; undefined on other members. */
   readonly unplaced: (service: string) => string | undefined;
   /** The next start attempt of a service that has failed on every node, from the coordinator. */
@@ -78,9 +81,22 @@ function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): reado
   return [condition('service.dependency-off', { service: service.id, ids: off, cause, since: record.since })];
 }
 
-/** A failed start, as reported by a member other than the coordinator. */
+/** Describes each member that lacks the memory for a service. Empty unless placement enforces memory. */
+function memoryShortages({ id }: ServiceConfig, input: ServiceWaitsInput): readonly string[] {
+  const { overcommit, nodes } = input.config;
+  if (overcommit === undefined) return [];
+  return input.members.flatMap((node) => {
+    const found = memoryShortage({ index: input, node, memory: input.memory?.(node), overcommit }, [id]);
+    return found === undefined ? [] : [`${nameOfNode(nodes, node)}: ${shortageText(found)}`];
+  });
+}
+
+/** A failed start or a lack of memory on all members, as reported by a member other than the coordinator. */
 function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const record = toStart(service, input);
+  const shortages = record === undefined || record.frozen ? [] : memoryShortages(service, input);
+  if (shortages.length === input.members.length)
+    return placeWait(service, { ...input, unplaced: () => shortages.join('; ') });
   const failed = record && failedStarts(record, input.config);
   if (failed === undefined) return [];
   return [
@@ -102,7 +118,8 @@ function undecided(input: ServiceWaitsInput): readonly Condition[] {
     return record === undefined ||
       record.failedOn.length > 0 ||
       now - record.since < USUAL_MS ||
-      dependencyWait(service, input).length > 0
+      dependencyWait(service, input).length > 0 ||
+      placedElsewhere(service, input).length > 0
       ? []
       : [{ id: service.id, since: record.since }];
   });
@@ -145,7 +162,10 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
   if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
   const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
   const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
-  return [condition('service.no-node', { ...facts, cause: why, nodes, standby, since: record.since })];
+  const lacksMemory = memoryShortages(service, input).length > 0;
+  return [
+    condition('service.no-node', { ...facts, cause: why, nodes, standby, lacksMemory, since: record.since }),
+  ];
 }
 
 function stopWait(

@@ -23,6 +23,8 @@ export function complaint(rule: ValueRule, value: string): Complaint | undefined
       return value.startsWith('/') ? undefined : { what: 'an absolute path' };
     case 'flag':
       return parseFlag(value) === undefined ? { what: 'yes or no' } : undefined;
+    case 'factor':
+      return PATTERNS.factor.test(value) ? undefined : { what: 'a number from 1.0 to 9.99' };
     case 'integer':
       return integerComplaint(rule, value);
     case 'choice': {

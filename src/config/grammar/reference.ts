@@ -110,6 +110,8 @@ function describe(rule: ValueRule): string {
       return 'absolute path';
     case 'flag':
       return 'yes or no';
+    case 'factor':
+      return '1.0 to 9.99';
     case 'integer':
       return Number.isFinite(rule.max) ? `${rule.min} to ${rule.max}` : 'integer';
     case 'choice':

@@ -48,6 +48,8 @@ function patternsOf(rule: ValueRule): readonly string[] {
       return [matching(FLAG_VALUES.map(anyCase).join('|'))];
     case 'choice':
       return [matching([...rule.choices, ...(rule.formerly ?? [])].map(anyCase).join('|'))];
+    case 'factor':
+      return [matching(PATTERN_TEXTS.factor)];
     case 'integer':
       return [integer(rule.min, rule.max)];
     case 'time':

@@ -15,6 +15,8 @@ export type ValueRule =
   /** An absolute path. */
   | { readonly kind: 'path' }
   | { readonly kind: 'integer'; readonly min: number; readonly max: number }
+  /** A decimal number from 1 to 9.99. */
+  | { readonly kind: 'factor' }
   | { readonly kind: 'flag' }
   /** One of `choices`, case-insensitive. `formerly` lists legacy values that are accepted but never suggested. */
   | { readonly kind: 'choice'; readonly choices: readonly string[]; readonly formerly?: readonly string[] }
@@ -57,6 +59,7 @@ export const TEXT: ValueRule = { kind: 'text' };
 export const NAME: ValueRule = { kind: 'name' };
 export const LABEL: ValueRule = { kind: 'label' };
 export const PATH: ValueRule = { kind: 'path' };
+export const FACTOR: ValueRule = { kind: 'factor' };
 export const FLAG: ValueRule = { kind: 'flag' };
 
 const SECOND = 1000;

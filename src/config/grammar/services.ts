@@ -4,6 +4,7 @@ import {
   choice,
   either,
   element,
+  FACTOR,
   FLAG,
   ignoring,
   integer,
@@ -254,6 +255,11 @@ export const RM = element(
       integer(1, 1000),
       'The maximum number of concurrent operations on one node.',
       String(RM_DEFAULTS.maxParallel),
+    ),
+    overcommit: may(
+      FACTOR,
+      "Limits the guests on a node to this multiple of the node's memory. Guests that do not fit wait. See [Memory](guests.md#memory).",
+      'no limit',
     ),
     read_as: may(
       choice(...READ_AS),

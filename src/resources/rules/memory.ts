@@ -10,13 +10,13 @@ import { mayRunOn } from './service-record.ts';
 /** The figures that a node publishes, in MiB. */
 export interface NodeMemory {
   /** The memory for managed guests: the total less the host's reserve, its huge pages and unmanaged guests. */
-  readonly capacityMiB?: number | undefined;
+  readonly capacityMiB?: number;
   /** The host's pool of huge pages. */
-  readonly hugePagesMiB?: number | undefined;
+  readonly hugePagesMiB?: number;
   /** The memory that each service with guests needs, by service ID. It is 0 if unknown. */
   readonly needs: Readonly<Record<string, number>>;
   /** The part of each need that is backed by huge pages. */
-  readonly hugePageNeeds?: Readonly<Record<string, number>> | undefined;
+  readonly hugePageNeeds?: Readonly<Record<string, number>>;
 }
 
 export interface MemoryShortage {
@@ -76,6 +76,13 @@ function demand({ needs, hugePageNeeds, hugePagesMiB = 0 }: NodeMemory, services
     huge += hugePageNeeds?.[id] ?? 0;
   }
   return all - Math.min(huge, hugePagesMiB);
+}
+
+export function shortageText({ neededMiB, freeMiB }: MemoryShortage): string {
+  // Rounding must not make the two sizes look equal.
+  const [needed, free] = [memoryText(neededMiB), memoryText(Math.max(0, freeMiB))];
+  const sizes = needed === free ? [`${neededMiB} MiB`, `${freeMiB} MiB`] : [needed, free];
+  return `not enough memory (${sizes[0]} needed, ${sizes[1]} available)`;
 }
 
 /** Formats a size as `512 MiB`, `1.5 GiB` or `22 GiB`. */

@@ -116,7 +116,9 @@ export function best(ranks: readonly NodeRank[]): number {
 export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   const [first] = ranks;
   if (first?.eligible !== true || first.asked) return undefined;
-  return ranks.find(({ passing, preference, lastResort }) => {
+  return ranks.find(({ passing, preference, lastResort, objections }) => {
+    // Memory is released by a shutdown or a migration, which can take minutes.
+    if (objections.some(({ kind }) => kind === 'memory')) return false;
     return passing && !lastResort && preference < first.preference;
   });
 }

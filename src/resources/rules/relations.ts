@@ -18,7 +18,8 @@ export type Obstacle =
   | 'depend'
   | 'exclusive'
   | 'apart'
-  | 'together';
+  | 'together'
+  | 'memory';
 
 export interface Objection {
   readonly kind: Obstacle;

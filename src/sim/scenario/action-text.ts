@@ -124,6 +124,7 @@ const FORMS: FormTable<Action['kind']> = {
   disk: [keyword('disk'), AT, field('mode', DISK_MODES)],
   tear: [keyword('tear'), AT],
   corrupt: [keyword('corrupt'), AT],
+  memory: [keyword('memory'), AT, field('mebibytes', count), keyword('MiB')],
   clock: [keyword('clock'), AT, field('by', jump)],
   crash: [
     keyword('crash'),

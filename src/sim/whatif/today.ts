@@ -31,9 +31,13 @@ export async function bringUp(
   today: Today | undefined,
 ): Promise<readonly string[]> {
   const { world, config, place } = cluster;
-  world.powerOnAll();
   const idOf = (name: string | null): number | undefined =>
     config.nodes.find((node) => node.name === name)?.id;
+  for (const { name, memory } of today?.nodes ?? []) {
+    const node = idOf(name);
+    if (node !== undefined && memory !== undefined) world.memory.set(node, memory);
+  }
+  world.powerOnAll();
   const known = new Map(today?.services.map((service) => [service.id, service]));
   for (const { id } of config.services) {
     const service = known.get(id);

@@ -25,6 +25,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
     },
     synchronizer: { sync: async () => ({ outdated, problems: [] }), exclusive: async () => undefined },
     peers: { collect: async () => unrecorded },
+    storedDefinition: async () => undefined,
     runsOn: async () => there,
     ports: {
       ...virshPorts(async () => ({ kind: 'exited', code: 0, stdout: '<domain/>', stderr: '' }) as never),

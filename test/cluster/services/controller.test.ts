@@ -27,6 +27,8 @@ function coordinator(web: ServiceEntry, doubts: readonly Doubt[] = []): Probe {
   const config = clusterConfig({ nodes: 3, services: [{ name: 'web' }] });
   const orders: string[] = [];
   const controller = createServiceController({
+    memory: () => undefined,
+    awaitsMemory: () => false,
     ...UNHINDERED,
     config: () => config,
     ledger: ledgerOf(record(WEB, web)),

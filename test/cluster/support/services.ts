@@ -93,6 +93,8 @@ export function bench(
   }
 
   const controller = createServiceController({
+    memory: () => undefined,
+    awaitsMemory: () => false,
     ...UNHINDERED,
     ...(plan.guests && { canMoveExternally: () => true }),
     config: () => config,
