@@ -2,7 +2,6 @@
  * Measures the memory that this host has for managed guests, and what each of them needs. All figures are configured
  * sizes, so they change only when an operator changes the host or a guest.
  */
-import { guestSettings } from '#src/agents/vm/settings.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
@@ -58,7 +57,7 @@ export function createMemoryMeter({ ports, stored, live }: MemoryMeterDeps): Mea
 
   async function guestSize(guest: KeptGuest): Promise<Size> {
     const { name, attributes } = guest.resource;
-    const configured = { memoryKiB: (guestSettings(attributes).memoryMiB ?? 0) * 1024, hugePages: false };
+    const configured = { memoryKiB: Math.max(0, Number(attributes['memory']) || 0) * 1024, hugePages: false };
     const next = (await definedSize(guest)) ?? configured;
     // A running guest keeps its size until it is restarted with a smaller definition.
     const current = sizeOf(live(name));
