@@ -1,6 +1,7 @@
 /** Runs the coordinator's placement on a copy of the services, as if one member had been fenced. */
 
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import { createMemoryBudget } from '#src/cluster/services/memory-budget.ts';
 import { createPlacement } from '#src/cluster/services/placer.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -33,6 +34,13 @@ export function takeover(survey: Survey, failed: NodeId): Takeover {
     ...survey.ports,
     config: () => config,
     index: () => index,
+    budget: createMemoryBudget({
+      config: () => config,
+      index: () => index,
+      members: survivors,
+      memory: survey.memory,
+      awaitsMemory: () => false,
+    }),
     nodes: () => config.nodes.filter(({ id }) => survivors.has(id)),
     members: survivors,
     leaving: () => NO_NODES,
@@ -86,7 +94,7 @@ interface WithoutMemory {
 }
 
 function isShortOfMemory({ obstacle }: NodeRank): boolean {
-  return String(obstacle) === 'memory';
+  return obstacle === 'memory';
 }
 
 function shortage(survey: Survey, index: ServiceIndex, node: NodeId, services: readonly string[]): number {
