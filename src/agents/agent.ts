@@ -85,7 +85,11 @@ export interface Unready {
   readonly down?: boolean;
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */
   readonly replica?: ReplicaState;
+  /** The fault of a replicated disk that is the reason for `move`. */
+  readonly copy?: { readonly resource: string; readonly fault: (typeof COPY_FAULTS)[number] };
 }
+
+export const COPY_FAULTS = ['diskless', 'disconnected', 'resyncing'] as const;
 
 /** This node's copy of a replicated disk. */
 export interface ReplicaState {

@@ -28,6 +28,11 @@ import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import { createClockWatch } from '#src/cluster/health/clock-watch.ts';
+import {
+  createFitnessWatch,
+  type FitnessWatch,
+  type FitnessWatchDeps,
+} from '#src/cluster/health/fitness-watch.ts';
 import { createLinkWatch } from '#src/cluster/health/link-watch.ts';
 import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-warnings.ts';
 import { stallWarnings } from '#src/cluster/health/peer-warnings.ts';
@@ -71,6 +76,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
+  readonly checkRequirements: FitnessWatchDeps['check'] | undefined;
   readonly strays: NodeStrays;
   readonly events: EventLog;
   readonly redact: HealthWatchDeps['redact'];
@@ -86,6 +92,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   /** The current warnings, except those about fence devices. */
   warnings(): readonly Condition[];
   readonly sinceOf: OwnWarnings['sinceOf'];
+  readonly guestChecked: FitnessWatch['guestChecked'];
   readonly devices: OwnDevices;
   readonly tests: FenceTests;
   readonly unfence: UnfenceController;
@@ -181,13 +188,25 @@ export function createWatches(deps: WatchesDeps): Watches {
 
   const clocks = createClockWatch({ self, peers: () => membership().peers(), nodeName, clock });
   const restarts = createRestartWatch(nodeName, clock);
+  const fitness = createFitnessWatch({
+    self,
+    nodeName: nodeName(self),
+    boot: deps.boot,
+    config,
+    ledger,
+    epoch,
+    sendReport,
+    clock,
+    check: deps.checkRequirements ?? (async () => ({ unmet: [], timedOut: false })),
+    redact: deps.redact,
+  });
   const own = createOwnWarnings({
     self,
     ledger,
     epoch,
     sendReport,
     clock,
-    find: deps.ownWarnings,
+    find: () => [...deps.ownWarnings(), ...fitness.warnings()],
     findMore: () => {
       const { agreement } = membership();
       return unstoredWarnings({
@@ -341,6 +360,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       links.start();
       clocks.start();
       own.start();
+      fitness.start();
       health.start();
       unfence.follow();
       powerUp.start();
@@ -352,6 +372,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       devices.start();
       health.start();
       unfence.follow();
+      fitness.start();
       notifier.reloaded();
       deps.strays.follow();
     },
@@ -363,6 +384,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       deps.copies.follow();
       readiness.follow();
       own.follow();
+      fitness.follow();
       loops.follow();
       lifeSign.follow();
       deps.strays.follow();
@@ -393,8 +415,10 @@ export function createWatches(deps: WatchesDeps): Watches {
       }),
       ...untold(restarts.warnings(), peerWarnings()),
       ...notifier.warnings(),
+      ...fitness.warnings(),
     ],
     sinceOf: own.sinceOf,
+    guestChecked: fitness.guestChecked,
     devices: {
       get faults() {
         return devices.knownFaults();
@@ -428,6 +452,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       links.stop();
       clocks.stop();
       own.stop();
+      fitness.stop();
       health.stop();
       unfence.stop();
     },

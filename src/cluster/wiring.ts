@@ -209,6 +209,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager: () => configManager,
     tests: () => watches.tests,
     warn: hooks.warn,
+    checked: (guest, findings) => watches.guestChecked(guest, findings),
   });
   const strays = createNodeStrays(node, local, configManager, membership, rpc);
   const doctor = createNodeDoctor({
@@ -231,6 +232,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     boot: incarnation.boot,
     copies: drbd.copies,
     catalog: node.catalog,
+    checkRequirements: node.checkRequirements,
     dmiDirectory: node.dmiDirectory,
     events: node.events,
     runDirectory,

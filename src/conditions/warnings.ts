@@ -176,6 +176,37 @@ export const WARNINGS = {
       action: run(node, 'drbdadm', 'resume-io', resource),
     }),
   },
+  'drbd.copy-unusable': {
+    area: 'storage',
+    meaning: "A node's copy of a DRBD resource has no disk, is disconnected, or is being resynced.",
+    render({
+      service,
+      node,
+      resource,
+      cause,
+      fault,
+    }: Named<'service' | 'node' | 'resource' | 'cause'> & {
+      fault: 'diskless' | 'disconnected' | 'resyncing';
+    }) {
+      const adjust = run(node, 'drbdadm', 'adjust', resource);
+      const remedies = {
+        diskless: [
+          advise`repair the disk of ${node}, then run there: ${whenRepaired('the disk works again', adjust)}`,
+        ],
+        disconnected: [
+          advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
+        ],
+        resyncing: [],
+      };
+      // The agent's reason for a missing disk already ends with a remedy.
+      const reason = fault === 'diskless' ? `DRBD ${resource} is Diskless` : cause;
+      return {
+        summary: `${service} has no usable copy on ${node}: ${reason}`,
+        cause: reason,
+        remedies: remedies[fault],
+      };
+    },
+  },
   'drbd.split-brain': {
     area: 'storage',
     meaning: 'Both copies of a DRBD resource were used separately.',
@@ -233,6 +264,15 @@ export const WARNINGS = {
     area: 'services',
     meaning: 'This host lacks something that a service requires.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({ summary: `${service}: ${cause}` }),
+  },
+  'service.requirement-missing': {
+    area: 'services',
+    meaning:
+      'A running service could not fail over to this node, which lacks a unit, program, file, device or interface.',
+    render: ({ services, node, cause, fix }: Named<'services' | 'node' | 'cause'> & { fix: Advice }) => ({
+      summary: `${services} cannot start on ${node}: ${cause}`,
+      remedies: [fix],
+    }),
   },
   'service.stop-failed': {
     area: 'services',

@@ -41,6 +41,8 @@ export interface DrbdResource {
   readonly suspended: readonly string[];
   /** State of this node's disk, one for each volume. */
   readonly disks: readonly string[];
+  /** This node is configured without a disk, for example as a tiebreaker (DRBD 9). */
+  readonly isClient?: true;
   readonly connections: readonly DrbdConnection[];
 }
 
@@ -53,6 +55,8 @@ export interface DrbdConnection {
   readonly state: string;
   readonly peerRole: string;
   readonly peerDisks: readonly string[];
+  /** The peer is configured without a disk. */
+  readonly isClient?: true;
   /** Volumes that are not in sync with the peer. Absent if all are in sync. */
   readonly resyncs?: readonly DrbdResync[];
 }

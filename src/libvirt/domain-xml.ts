@@ -23,6 +23,8 @@ export interface DomainDefinition {
   readonly networks: readonly DomainNetwork[];
   /** Required files other than disks, such as the kernel and firmware. */
   readonly files: readonly { readonly what: string; readonly path: string }[];
+  /** The PCI devices and directories of the host that the guest uses. `what` includes the address or the path. */
+  readonly hostPaths: DomainDefinition['files'];
   /** Reasons why the guest is tied to a host and cannot migrate. */
   readonly tied: readonly string[];
   /** Its TPM: the directory or file with the state of an emulated one, or `host` for the host's own chip. */
@@ -87,6 +89,7 @@ export function parseDomain(xml: string): DomainDefinition | undefined {
     disks: find(root, 'devices', 'disk').map(diskOf),
     networks: find(root, 'devices', 'interface').map(networkOf),
     files: filesOf(root),
+    hostPaths: hostPathsOf(root),
     tied: tiesOf(root),
     tpm: tpmOf(root),
     secrets: [...new Set(find(root, 'devices').flatMap(secretsOf))],
@@ -157,6 +160,26 @@ function filesOf(root: XmlNode): DomainDefinition['files'] {
     path: textAt(root, 'os', what),
   }));
   return named.filter(({ path }) => path.startsWith('/'));
+}
+
+function hostPathsOf(root: XmlNode): DomainDefinition['hostPaths'] {
+  const devices = [...find(root, 'devices', 'hostdev'), ...find(root, 'devices', 'interface')]
+    .filter(({ attributes }) => ['pci', 'hostdev'].includes(attributes['type'] ?? ''))
+    .flatMap((device) => find(device, 'source', 'address'))
+    .filter(({ attributes }) => attributes['slot'] !== undefined)
+    .map(({ attributes }) => {
+      const hex = (name: string, digits: number): string =>
+        Number(attributes[name] ?? 0)
+          .toString(16)
+          .padStart(digits, '0');
+      const address = `${hex('domain', 4)}:${hex('bus', 2)}:${hex('slot', 2)}.${hex('function', 1)}`;
+      return { what: `PCI device ${address}`, path: `/sys/bus/pci/devices/${address}` };
+    });
+  const directories = find(root, 'devices', 'filesystem', 'source')
+    .map(({ attributes }) => attributes['dir'] ?? '')
+    .filter((path) => path.startsWith('/'))
+    .map((path) => ({ what: `shared directory ${path}`, path }));
+  return [...devices, ...directories];
 }
 
 function tiesOf(root: XmlNode): readonly string[] {

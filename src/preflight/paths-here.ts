@@ -10,6 +10,8 @@ export interface Observation {
   readonly is: 'missing' | 'unclear' | 'directory' | 'file' | 'program' | 'other';
   /** Path of a program of that name in PATH. */
   readonly elsewhere?: string;
+  /** The path is missing because it leads through a symbolic link whose target is missing. */
+  readonly dangles?: true;
 }
 
 /** Maximum number of paths per shell, so that they fit in its argument list. */
@@ -39,8 +41,9 @@ look() {
   elif [ -e "$2" ]; then echo "$1 other"
   else
     above=$2
-    while [ -n "$above" ] && [ ! -d "$above" ]; do above=\${above%/*}; done
-    if [ -x "\${above:-/}" ]; then find "\${2##*/}"; echo "$1 missing $found"
+    kind=missing
+    while [ -n "$above" ] && [ ! -d "$above" ]; do [ -L "$above" ] && kind=dangling; above=\${above%/*}; done
+    if [ -x "\${above:-/}" ]; then find "\${2##*/}"; echo "$1 $kind $found"
     else echo "$1 unclear"; fi
   fi
 }
@@ -80,7 +83,8 @@ async function inspectBatch(
   const output = await askForPartialOutput(ports, 'sh', ['-c', INSPECT_SCRIPT, 'sh', ...asked]);
   return [...output.matchAll(/^(\d+) (\w+) ?(\/.*)?$/gm)].flatMap(([, number, is, elsewhere]) => {
     const path = asked[Number(number)];
-    const info = { is, ...(elsewhere !== undefined && { elsewhere }) } as Observation;
+    const kind = is === 'dangling' ? { is: 'missing', dangles: true } : { is };
+    const info = { ...kind, ...(elsewhere !== undefined && { elsewhere }) } as Observation;
     return path === undefined ? [] : [[path, info] as const];
   });
 }

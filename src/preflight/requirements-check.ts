@@ -9,7 +9,7 @@ import { lockFindings, readGroups } from './lockspaces/group-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths-here.ts';
 import { unitFindings } from './units-here.ts';
-import type { Finding, Wanted } from './wanted.ts';
+import type { Finding, Thing, Wanted } from './wanted.ts';
 
 const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
@@ -93,7 +93,7 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
 }
 
 /** Returns the path whose existence proves that the requirement is met, if there is one. */
-function pathOf(wanted: Wanted): string | undefined {
+export function pathOf(wanted: Thing): string | undefined {
   switch (wanted.kind) {
     case 'interface':
       return `${INTERFACES}/${wanted.name}`;

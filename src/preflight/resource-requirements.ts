@@ -84,6 +84,13 @@ export function wantsOf({ type, name, attributes }: ResourceConfig): readonly Re
   ];
 }
 
+/** The directories on which the resources mount file systems, without trailing slashes. */
+export function mountPointsOf(resources: readonly ResourceConfig[]): readonly string[] {
+  return resources
+    .flatMap(wantsOf)
+    .flatMap(({ thing }) => (thing.kind === 'mountpoint' ? [thing.path.replace(/\/+$/, '')] : []));
+}
+
 function ofOcf(
   agent: string | undefined,
   parameters: Attributes,

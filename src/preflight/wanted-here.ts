@@ -10,8 +10,8 @@ import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
 import { placeIn, resourcePlaces } from './places.ts';
-import { type ResourceWant, wantsOf } from './resource-requirements.ts';
-import type { Wanted } from './wanted.ts';
+import { mountPointsOf, type ResourceWant, wantsOf } from './resource-requirements.ts';
+import type { Thing, Wanted } from './wanted.ts';
 
 export interface File {
   /** `<cluster>` */
@@ -73,10 +73,8 @@ function ownAddresses({ cluster, config }: File, node: number): readonly Wanted[
 }
 
 /** Whether a service mounts, activates or attaches the item, so that it exists only where the service runs. */
-function broughtBy(resources: readonly ResourceConfig[]): (wanted: Wanted) => boolean {
-  const mounts = resources
-    .flatMap(wantsOf)
-    .flatMap(({ thing }) => (thing.kind === 'mountpoint' ? [thing.path.replace(/\/+$/, '')] : []));
+export function broughtBy(resources: readonly ResourceConfig[]): (wanted: Thing) => boolean {
+  const mounts = mountPointsOf(resources);
   const kinds = resources.map(({ type, name, attributes }) => {
     const program =
       type === 'systemd' || type === 'script' ? name : (attributes['agent'] ?? attributes['type']);

@@ -127,6 +127,10 @@ export type Action =
       readonly operation: 'start' | 'stop' | 'monitor' | 'migrate';
       readonly manner: Manner;
     }
+  /** Removes or restores the service's unit on a node. Without it, a start there or a migration there fails. */
+  | { readonly kind: 'unit'; readonly service: string; readonly node: At; readonly missing: boolean }
+  /** A disk under DRBD fails and is detached, or an operator replaces and attaches it. Only an in-sync copy can fail. */
+  | { readonly kind: 'drbd-disk'; readonly resource: string; readonly node: At; readonly dead: boolean }
   /** Operator commands, sent to the daemon on `node`. */
   | {
       readonly kind: 'operator';

@@ -107,6 +107,10 @@ export function apply(parts: ActionParts, what: Action): boolean {
       );
     case 'behave':
       return behave(world, what);
+    case 'unit':
+      return world.services.setUnitMissing(what.service, what.node, what.missing);
+    case 'drbd-disk':
+      return world.drbd.setDiskDead(what.resource, what.node, what.dead);
     case 'operator':
       return operator(parts, what);
     case 'standby':

@@ -40,6 +40,7 @@ import { type Network, PORT } from './network.ts';
 import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import type { Dice } from './random.ts';
+import { simulatedRequirements } from './requirements.ts';
 import type { SharedSealers } from './sealers.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
 import type { SimWitness } from './witness.ts';
@@ -62,6 +63,7 @@ export interface WorldParts {
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
+  readonly isUnitMissing: (service: string) => boolean;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
   /** Called with each version of cluster.xml that the daemon reads. */
   readonly configured: (config: ClusterConfig) => void;
@@ -146,6 +148,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     restart: parts.restart,
     reboot: parts.reboot,
     ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
+    checkRequirements: simulatedRequirements(self.id, parts.isUnitMissing),
     configuration,
   });
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));

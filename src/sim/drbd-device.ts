@@ -11,6 +11,8 @@ export interface Side {
   up: boolean;
   role: 'Primary' | 'Secondary';
   disk: Disk;
+  /** The disk has failed, so DRBD reports Diskless. `disk` is Inconsistent, the state in which a new disk attaches. */
+  dead: boolean;
   frozen: boolean;
   /** Whether this side allows two Primaries. */
   twoPrimaries: boolean;
@@ -85,6 +87,7 @@ function newSide(): Side {
     up: false,
     role: 'Secondary',
     disk: 'Consistent',
+    dead: false,
     frozen: false,
     twoPrimaries: false,
     standAlone: false,

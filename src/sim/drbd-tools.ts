@@ -1,6 +1,6 @@
 /** Simulates `drbdadm` and `drbdsetup` with the messages and exit codes of DRBD 8.4. */
 import type { DrbdWorld } from './drbd.ts';
-import type { Device } from './drbd-device.ts';
+import type { Device, Side } from './drbd-device.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
 
@@ -144,12 +144,16 @@ const HELD = refused('(-12) Device is held open by someone');
 const BOTH =
   'r0: Failure: (164) Can not clear allow_two_primaries while\nthere a both nodes primary in the cluster';
 
+function diskOf({ dead, disk }: Side): string {
+  return dead ? 'Diskless' : disk;
+}
+
 function statusText(world: DrbdWorld, device: Device, node: number): readonly string[] {
   const mine = world.side(device, node);
   const peer = world.side(device, 3 - node);
   if (!mine.up) return [];
   const suspended = mine.frozen ? ' suspended:fencing' : '';
-  const head = `${device.name} role:${mine.role}${suspended}\n  disk:${mine.disk}\n`;
+  const head = `${device.name} role:${mine.role}${suspended}\n  disk:${diskOf(mine)}\n`;
   if (mine.standAlone) return [head];
   if (device.handshaking)
     return [`${head}  peer role:Unknown\n${mine.peerOutdated ? '    peer-disk:Outdated\n' : ''}`];
@@ -157,5 +161,5 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
   const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;
   const progress = device.resync === undefined ? '' : ` done:${device.resync.toFixed(2)}`;
-  return [`${head}  peer role:${peer.role}\n    ${sync} peer-disk:${peer.disk}${progress}\n`];
+  return [`${head}  peer role:${peer.role}\n    ${sync} peer-disk:${diskOf(peer)}${progress}\n`];
 }

@@ -51,6 +51,8 @@ export interface DrbdWorld {
   down(device: Device, node: number): void;
   /** The node drops its connection and does not retry. */
   disconnect(device: Device, node: number): void;
+  /** Fails or replaces the node's disk. Returns false if nothing has changed. */
+  setDiskDead(resource: string, node: number, isDead: boolean): boolean;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
   /** Demotes the service's disks on that node, as an operator would manually. */
@@ -221,7 +223,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       each.peerOutdated = target !== undefined && each !== target;
       each.disk = each === target ? 'Inconsistent' : 'UpToDate';
     }
-    if (target !== undefined) device.resync = 0;
+    if (target?.dead === false) device.resync = 0;
   }
 
   function sync(device: Device): void {
@@ -248,10 +250,13 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       if (one.data < device.written && one.disk !== 'Inconsistent' && !isExcused)
         parts.report('S6', `${service} is running on node ${node} with a stale copy of ${device.name}`);
       // Writes are not acknowledged without a reply from the peer.
-      if (one.frozen || (device.connected && !reaches)) continue;
+      if (one.frozen || (device.connected ? !reaches : one.dead)) continue;
       device.written += 1;
-      one.data = device.written;
-      if (device.connected && device.resync === undefined) side(device, 3 - node).data = device.written;
+      if (!one.dead) one.data = device.written;
+      const peer = side(device, 3 - node);
+      // A Primary that is being resynced reads and writes through its peer.
+      const isReplicated = device.resync === undefined || one.disk === 'Inconsistent';
+      if (device.connected && isReplicated && !peer.dead) peer.data = device.written;
     }
   }
 
@@ -307,6 +312,20 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       disconnectGracefully(device, node);
       if (device.connected) lose(device);
       side(device, node).standAlone = true;
+    },
+    setDiskDead(resource, node, isDead) {
+      const device = all.find(({ name }) => name === resource);
+      const one = device?.sides[node - 1];
+      if (device === undefined || one === undefined || one.dead === isDead) return false;
+      const isInSync =
+        device.connected && !device.broken && device.sides.every(({ disk }) => disk === 'UpToDate');
+      if (isDead && !isInSync) return false;
+      one.dead = isDead;
+      one.disk = 'Inconsistent';
+      if (isDead) side(device, 3 - node).peerOutdated = true;
+      else if (device.connected) device.resync = 0;
+      changed();
+      return true;
     },
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),

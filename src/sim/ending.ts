@@ -69,7 +69,11 @@ export function repair(world: World, invariants: Invariants): void {
     host.disk.tears = false;
     power.setMode(host.id, 'ok');
     for (const { id } of world.hosts) power.setPath(host.id, id, true);
-    for (const { id } of config.services) services.behave(id, host.id, {});
+    for (const { id } of config.services) {
+      services.behave(id, host.id, {});
+      services.setUnitMissing(id, host.id, false);
+    }
+    for (const { name } of world.drbd.devices) world.drbd.setDiskDead(name, host.id, false);
     host.copyKey();
     if (invariants.excused.has(host.id)) host.powerOff();
   }

@@ -9,6 +9,7 @@ import type { Guest, GuestParts, Guests } from './guests.ts';
 import type { Invariants } from './invariants.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
+import { unitOf } from './requirements.ts';
 
 export interface Manners {
   readonly start?: Manner;
@@ -22,6 +23,9 @@ export interface ServiceWorld {
   /** Sets the behavior of the service's operations on that node, optionally for one resource only. */
   behave(service: string, node: number, how: Manners, resource?: string): void;
   manners(service: string, node: number): Manners;
+  /** Returns false if nothing has changed. */
+  setUnitMissing(service: string, node: number, isMissing: boolean): boolean;
+  isUnitMissing(service: string, node: number): boolean;
   /** Whether a monitor or stop has found a withdrawn resource on the node since it booted. */
   needsReset(node: number): boolean;
   /** Crashes a running service, or only that resource. */
@@ -104,6 +108,7 @@ export function createServiceWorld(
   const manners = new Map<string, Manners>();
   const starting = new Map<string, number>();
   const withdrawn = new Set<number>();
+  const missingUnits = new Set<string>();
   const starts: string[] = [];
   const stops: string[] = [];
   /** Resources of each service, including those of later configurations. */
@@ -111,6 +116,17 @@ export function createServiceWorld(
   const attributes = new Map<string, string>();
   const of = (service: string, node: number, resource = ''): Manners =>
     manners.get(`${service}@${node}/${resource}`) ?? manners.get(`${service}@${node}`) ?? {};
+
+  function unitError(service: string, node: number): string | undefined {
+    return missingUnits.has(`${service}@${node}`) ? `Unit ${unitOf(service)} not found` : undefined;
+  }
+
+  function prepare(run: Run, service: string, node: number): void {
+    run.after(dice.between(5, 50), () => {
+      const error = unitError(service, node);
+      run.exit(error === undefined ? 0 : 1, '', error);
+    });
+  }
 
   function setActive(service: string, node: number, is: boolean, resource: string): void {
     const before = invariants.where(service).includes(node);
@@ -158,7 +174,7 @@ export function createServiceWorld(
       const error = guests.hasCopy(service, node)
         ? 'Domain is already active'
         : witness.hasDisks(service, node)
-          ? undefined
+          ? unitError(service, node)
           : READ_ONLY;
       if (error !== undefined) {
         over();
@@ -278,6 +294,13 @@ export function createServiceWorld(
     behave: (service, node, how, resource) =>
       void manners.set(`${service}@${node}${resource === undefined ? '' : `/${resource}`}`, how),
     manners: (service, node) => of(service, node),
+    setUnitMissing(service, node, isMissing) {
+      const key = `${service}@${node}`;
+      const wasMissing = missingUnits.delete(key);
+      if (isMissing) missingUnits.add(key);
+      return wasMissing !== isMissing;
+    },
+    isUnitMissing: (service, node) => unitError(service, node) !== undefined,
     needsReset: (node) => withdrawn.has(node),
     crash(service, node, resource) {
       if (resource === undefined) allGone(service, node);
@@ -324,7 +347,7 @@ export function createServiceWorld(
       if (op === 'monitor') monitor(run, service, node, resource);
       else if (op === 'probe-passively') probePassively(run, service, node, resource);
       else if (op === 'start') settled(run, service, node, () => start(run, service, node, resource));
-      else if (op === 'prepare') run.after(dice.between(5, 50), () => run.exit(0));
+      else if (op === 'prepare') prepare(run, service, node);
       else if (op === 'migrate' || op === 'migrate-paused')
         guests.migrate(
           run,

@@ -296,6 +296,7 @@ export function createWorldFrom(
       log,
       agents,
       hostCheckOf,
+      isUnitMissing: (service) => services.isUnitMissing(service, self.id),
       bootTime,
       fact(text) {
         recordEvent('world', text);

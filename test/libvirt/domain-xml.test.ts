@@ -20,7 +20,7 @@ const XML = `<domain type='kvm'>
     <interface type='bridge'><source bridge='br0'/></interface>
     <interface type='network'><source network='default'/></interface>
     <interface type='direct'><source dev='eth1' mode='bridge'/></interface>
-    <hostdev mode='subsystem' type='pci'/>
+    <hostdev mode='subsystem' type='pci'><source><address domain='0x0000' bus='0x3b' slot='0x02' function='0x1'/></source></hostdev>
     <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0' state='connected'/></channel>
   </devices>
 </domain>`;
@@ -59,6 +59,7 @@ test('parses a definition', () => {
       { what: 'loader', path: '/usr/share/OVMF.fd' },
       { what: 'nvram', path: '/var/lib/web0.fd' },
     ],
+    hostPaths: [{ what: 'PCI device 0000:3b:02.1', path: '/sys/bus/pci/devices/0000:3b:02.1' }],
     tied: ['a host pci device is passed through to the guest'],
     agent: 'connected',
   });

@@ -41,7 +41,7 @@ test('each path is classified correctly regardless of its name', async () => {
     [at("it's")]: { is: 'file' },
     [at('plain')]: { is: 'file' },
     [at('pipe')]: { is: 'other' },
-    [at('to-gone')]: { is: 'missing' },
+    [at('to-gone')]: { is: 'missing', dangles: true },
     [at('gone')]: { is: 'missing' },
     [at('gone/deeper')]: { is: 'missing' },
     [at('sleep')]: { is: 'missing', elsewhere },

@@ -38,7 +38,7 @@ describe('random scenarios', () => {
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
-    // Only written scenarios have a slow watchdog.
+    // Only written scenarios have a slow watchdog, a missing unit or a dead DRBD disk.
     type Never =
       | 'watchdog-latency'
       | 'manual-migration'
@@ -47,7 +47,9 @@ describe('random scenarios', () => {
       | 'mount'
       | 'unmount'
       | 'memory'
-      | 'kernel';
+      | 'kernel'
+      | 'unit'
+      | 'drbd-disk';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       'power-on': true,
       'power-off': true,

@@ -53,6 +53,8 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   memory: one('memory', { node: NODE, mebibytes: fc.nat(9_000) }),
   key: one('key', { node: NODE, file: fc.constantFrom('shared', 'own', 'other-cluster') }),
   kernel: one('kernel', { node: NODE, version: fc.constantFrom('6.1', '6.19') }),
+  unit: one('unit', { service: SERVICE, node: NODE, missing: fc.boolean() }),
+  'drbd-disk': one('drbd-disk', { resource: fc.constant('r0'), node: NODE, dead: fc.boolean() }),
   reinstall: one('reinstall', { node: NODE }),
   loss: one('loss', { lost: SHARE, doubled: SHARE, late: SHARE }),
   latency: one('latency', { ms: MS }),

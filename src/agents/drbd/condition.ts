@@ -86,6 +86,17 @@ export function unready(resource: DrbdResource, node: string): Unready {
   };
 }
 
+/** Classifies the fault of the local copy, for the warning on all nodes. Undefined if it has none. */
+export function copyFault(resource: DrbdResource): Unready['copy'] {
+  const { name, disks, connections, isClient } = resource;
+  if (isClient === true) return undefined;
+  if (disks.length === 0 || disks.some((disk) => NO_DISK.has(disk)))
+    return { resource: name, fault: 'diskless' };
+  if (mayPromote(resource, true).kind === 'yes') return undefined;
+  const isWhole = connections.length > 0 && connections.every(({ state }) => state === 'Connected');
+  return { resource: name, fault: isWhole || hasResync(resource) ? 'resyncing' : 'disconnected' };
+}
+
 /** Undefined while a volume has no disk, or is still attaching. */
 export function replicaState({
   role,
@@ -129,14 +140,10 @@ export function faultOf(
   if (isStandAlone) faults.push(standAlone(name));
   const away = connections.filter(({ state }) => state !== 'Connected' && state !== 'StandAlone');
   if (away.length > 0) faults.push(`writes are not replicated because ${away.map(awayText).join(', ')}`);
+  faults.push(...connections.flatMap((connection) => peerDiskFault(name, connection) ?? []));
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;
-  if (isResynced)
-    faults.push(
-      isStalled
-        ? `resync has stalled (run drbdadm disconnect ${name}, then drbdadm connect ${name})`
-        : 'resync in progress',
-    );
+  if (isResynced) faults.push(isStalled ? `resync has stalled (${reconnect(name)})` : 'resync in progress');
   if (faults.length === 0) return undefined;
   const reason = faults.join('; ');
   const percent = resyncDone(resource);
@@ -146,6 +153,22 @@ export function faultOf(
   return { reason, progress: { percent: whole, words: `${whole} %${left}` } };
 }
 
+/** A connected peer without an up-to-date disk cannot take over. A resync is reported separately. */
+function peerDiskFault(name: string, connection: DrbdConnection): string | undefined {
+  const { state, peerDisks, resyncs = [], isClient } = connection;
+  if (state !== 'Connected' || isClient === true) return undefined;
+  const peer = peerOf(connection);
+  if (peerDisks.some((disk) => NO_DISK.has(disk))) return `${peer} has no disk (on ${peer}, ${attach(name)})`;
+  const stale = resyncs.length > 0 ? undefined : peerDisks.find((disk) => STALE.has(disk));
+  return stale && `the disk of ${peer} is ${stale} (to start a resync, ${reconnect(name)})`;
+}
+
+function reconnect(name: string): string {
+  return `run drbdadm disconnect ${name}, then drbdadm connect ${name}`;
+}
+
+/** The other states that are not UpToDate last only until DRBD has compared the copies. */
+const STALE: ReadonlySet<string> = new Set(['Inconsistent', 'Outdated']);
 const NO_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed', 'Detaching']);
 
 /** Percentage of the slowest volume that is being resynced; undefined without a resync. */

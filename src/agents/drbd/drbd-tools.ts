@@ -187,6 +187,7 @@ function resource(value: unknown): DrbdResource {
     role: text(fields, 'role'),
     suspended: named,
     disks,
+    ...(list(fields, 'devices').some((device) => device['client'] === true) && { isClient: true }),
     connections: list(fields, 'connections').map((one) => connection(one, disks.length)),
   };
 }
@@ -203,6 +204,7 @@ function connection(fields: Fields, volumes: number): DrbdConnection {
     state: connectionState({ state: text(fields, 'connection-state'), peerRole }, replication, volumes),
     peerRole,
     peerDisks: devices.map((device) => text(device, 'peer-disk-state')),
+    ...(devices.some((device) => device['peer-client'] === true) && { isClient: true }),
     ...(resyncs.length > 0 && { resyncs }),
   };
 }

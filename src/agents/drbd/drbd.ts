@@ -7,7 +7,7 @@ import { pause } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unready } from '../agent.ts';
 import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
-import { faultOf, replicaState, unready } from './condition.ts';
+import { copyFault, faultOf, replicaState, unready } from './condition.ts';
 import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
@@ -88,7 +88,8 @@ export function createDrbdAgent(): Agent {
     const found = await watching(operation).query(name);
     if (found !== undefined && !('problem' in found)) {
       const replica = replicaState(found);
-      return { ...unready(found, operation.nodeName), ...(replica && { replica }) };
+      const copy = copyFault(found);
+      return { ...unready(found, operation.nodeName), ...(replica && { replica }), ...(copy && { copy }) };
     }
     const why =
       found === undefined

@@ -52,6 +52,7 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
     }
     const resource = resources.at(-1);
     if (resource === undefined) return undefined;
+    if (fields.get('client') === 'yes') resource.isClient = true;
     if (fields.has('disk')) resource.disks.push(fields.get('disk') ?? '');
     else if (!first.includes(':')) resource.connections.push(connection(first, fields));
     const peerDisk = fields.get('peer-disk');
@@ -59,6 +60,7 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
     if (peer === undefined || peerDisk === undefined) continue;
     const state = fields.get('replication') ?? (REMEMBERED.has(peerDisk) ? 'Off' : 'Established');
     peer.peerDisks.push(peerDisk);
+    if (fields.get('peer-client') === 'yes') peer.isClient = true;
     peer.replication.push(state);
     if (isResync(state))
       peer.resyncs = [...(peer.resyncs ?? []), { state, done: percent(fields.get('done')) }];

@@ -42,6 +42,7 @@ const drbdConnection = object({
   state: text(),
   peerRole: text(),
   peerDisks: list(text()),
+  isClient: optional(onlyTrue('The peer is configured without a disk')),
   resyncs: optional(list(object({ state: text(), done: optional(number('Percent')) }))),
 });
 
@@ -51,6 +52,7 @@ const drbdResource = schemaOf<DrbdResource>()(
     role: text(),
     suspended: list(text()),
     disks: list(text()),
+    isClient: optional(onlyTrue('The node is configured without a disk')),
     connections: list(drbdConnection),
   }),
 );

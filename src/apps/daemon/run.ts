@@ -21,6 +21,7 @@ import { createDurableDirectory, type DurableDirectory } from '#src/membership/d
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
+import { checkRequirements, requirementsOf } from '#src/preflight/service-fitness.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
 import { createHostCheck } from './host-check.ts';
@@ -125,6 +126,7 @@ export async function runDaemon(
     ...handlers,
     configuration,
     checkHost: createHostCheck(host, { node: self.name, runDirectory: options.run, path: options.config }),
+    checkRequirements: (config) => checkRequirements(host, requirementsOf(config, self.id)),
     inspectHost: async () => {
       const slowest = timed.slowest();
       return { ...(await inspectHost(host, options.state)), ...(slowest && { slowest }) };

@@ -10,6 +10,7 @@ import type { Drbd, Host } from '#src/host/ports.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
@@ -52,6 +53,8 @@ export interface NodeDeps
    */
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;
+  /** Finds what this host lacks in order to start the services; absent if unsupported. Never rejects or hangs. */
+  readonly checkRequirements?: (config: ClusterConfig) => Promise<RequirementsResult>;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
   readonly inspectHost?: () => Promise<HostFacts>;
   /** Collects this host's part of `picket report`; absent if unsupported. */

@@ -14,11 +14,12 @@ import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite, ServicePrerequisites } from '#src/resources/node/local-types.ts';
 import { type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
+import { createCopyWarnings } from './copy-warnings.ts';
 
 export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly boot: string;
-  readonly config: () => Pick<ClusterConfig, 'nodes'>;
+  readonly config: () => ClusterConfig;
   /** The DRBD resources of cluster.xml. */
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
   readonly unready: ServicePrerequisites['unready'];
@@ -64,6 +65,14 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     clock,
   });
 
+  const unusable = createCopyWarnings({
+    self: self.id,
+    config: deps.config,
+    ledger: () => agreement().ledger,
+    view: () => agreement().activeView,
+    clock,
+  });
+
   function copiesOf(resource: string): Copies {
     const { ledger, activeView } = agreement();
     const copy = ({ id, name }: CopyTrackerDeps['self']): Copy => ({
@@ -80,6 +89,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       if (replica !== undefined)
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall())));
     publisher.follow();
+    unusable.follow();
   }
 
   return {
@@ -112,7 +122,14 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       else records.set(resource, before);
       follow();
     },
-    warnings: () => known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []),
+    warnings() {
+      const splits = known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []);
+      // Only the remedy for the split brain reconnects such a resource.
+      const others = unusable
+        .warnings()
+        .filter(({ resource }) => !splits.some((one) => one.resource === resource));
+      return [...splits, ...others];
+    },
     stop: () => publisher.stop(),
   };
 }

@@ -19,7 +19,6 @@ import {
   PARTS,
 } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -38,14 +37,15 @@ import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
-import { createGuestWarnings } from './warnings.ts';
+import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
-export interface GuestManagerDeps extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'> {
+export interface GuestManagerDeps
+  extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'>,
+    Pick<GuestWarningsDeps, 'warn' | 'checked'> {
   readonly node: NodeDeps;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
-  readonly warn: (about: string, warning: Condition | undefined) => void;
 }
 
 type StateQuestion =

@@ -1,20 +1,21 @@
 /** Warns in status for as long as a guest would lose state, or could not start, if it moved. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
-import { standbyFindings } from '#src/preflight/guests/fits-here.ts';
 import type { Finding } from '#src/preflight/guests/guest-types.ts';
 import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
+import { createStandbyCheck } from './standby-check.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
 import type { SyncResult } from './sync-guest.ts';
@@ -24,18 +25,18 @@ import type { SynchronizerDeps } from './synchronizer.ts';
 export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
   /** Sets or clears a persistent warning for this node. */
   readonly warn: (about: string, warning: Condition | undefined) => void;
+  /** Receives everything that prevents the guest from starting on this node or migrating to it. */
+  readonly checked: (guest: string, findings: readonly FitnessFinding[]) => void;
 }
 
-/** Checking a host starts several programs, so a check without findings is rarely repeated. */
-const RECHECK: Millis = 60 * 60_000;
-const RECHECK_FAILED: Millis = 20_000;
+/** Installing an update restarts libvirt, which must not cause a warning. */
+const LIBVIRT_GRACE: Millis = 10_000;
 
 export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['polled'] {
   const shown = new Map<string, number>();
-  const checked = new Map<
-    string,
-    { readonly digest: string; readonly until: Millis; readonly findings: readonly Finding[] }
-  >();
+  const standby = createStandbyCheck(deps.config);
+  /** When libvirt first failed to respond about each guest, monotonic ms. */
+  const silentSince = new Map<string, Millis>();
   const waiting = new Map<string, Parameters<SynchronizerDeps['polled']>[1]>();
 
   function show(guest: string, warnings: readonly Condition[]): void {
@@ -44,41 +45,43 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     shown.set(guest, warnings.length);
   }
 
-  async function hostFindings(context: SyncContext): Promise<readonly Finding[]> {
-    const { guest, ports } = context;
-    const digest = guestRecord(context.ledger(), guest)?.digest ?? '';
-    const last = checked.get(guest);
-    if (last?.digest === digest && ports.clock.now() < last.until) return last.findings;
-    const definition = await context.store.read(digest);
-    const kept = guestsOf(deps.config()).get(guest);
-    if (definition === undefined || kept === undefined) return [];
-    // If other resources of the service provide the guest's paths, those paths exist only where the service runs.
-    const findings = await standbyFindings(ports, context.virsh, {
-      definition,
-      volumes: kept.volumes,
-      hasAllPaths: isSelfContained(deps.config(), context.service),
-    });
-    checked.set(guest, {
-      digest,
-      findings,
-      until: ports.clock.now() + (findings.length > 0 ? RECHECK_FAILED : RECHECK),
-    });
-    return findings;
+  function isStandby(context: SyncContext): boolean {
+    return context.runsOn !== undefined && isEligible(deps.config(), context);
   }
 
-  /** Warns about what the guest would lack if it moved to this node. */
+  /** Reports a libvirt that is not running. One that is only slow leaves the previous findings in place. */
+  async function checkLibvirt(context: SyncContext): Promise<void> {
+    const { guest, ports } = context;
+    if (!isStandby(context)) return deps.checked(guest, []);
+    const since = silentSince.get(guest) ?? ports.clock.now();
+    silentSince.set(guest, since);
+    if (ports.clock.now() - since < LIBVIRT_GRACE) return;
+    const answer = await context.virsh(['domstate', '--domain', guest]);
+    if (answer.kind !== 'silent' || answer.late) return;
+    deps.checked(guest, [await libvirtDown(ports.files, answer.missing)]);
+  }
+
+  /** Reports what the guest would lack if it moved to this node. Returns the warnings about state that it would lose. */
   async function asStandby(context: SyncContext): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
-    if (context.runsOn === undefined || !isEligible(deps.config(), context)) return [];
-    const warnings = (await hostFindings(context)).map(({ severity, text, fix }) =>
-      condition('guest.host-unfit', {
-        guest,
-        node: nodeName,
-        cause: text,
-        fix,
-        canStart: severity !== 'error',
-      }),
+    if (!isStandby(context)) {
+      standby.forget(guest);
+      deps.checked(guest, []);
+      return [];
+    }
+    const findings = await standby.findings(context);
+    const losesState = ({ stops, severity }: Finding): boolean => stops === 'start' && severity === 'warning';
+    deps.checked(
+      guest,
+      findings
+        .filter((finding) => !losesState(finding))
+        .map(({ stops, text, fix, steps = [] }) => ({ prevents: stops, cause: text, fix, steps })),
     );
+    const warnings = findings
+      .filter(losesState)
+      .map(({ text, fix }) =>
+        condition('guest.host-unfit', { guest, node: nodeName, cause: text, fix, canStart: true }),
+      );
     const usage = usageRecord(context.ledger(), guest);
     if (usage === undefined || usage.consoles.length === 0 || context.hasFile) return warnings;
     const own = await definitionWithPasswords(context.virsh, guest);
@@ -135,8 +138,13 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
   /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
   async function drain(): Promise<void> {
     for (const [guest, round] of waiting) {
-      if (round === undefined) show(guest, []);
-      else if (round.result.silent === undefined) show(guest, await find(round.context, round.result));
+      if (round?.result.silent === undefined) silentSince.delete(guest);
+      if (round === undefined) {
+        show(guest, []);
+        standby.forget(guest);
+        deps.checked(guest, []);
+      } else if (round.result.silent === undefined) show(guest, await find(round.context, round.result));
+      else await checkLibvirt(round.context);
       const next = waiting.get(guest);
       waiting.delete(guest);
       if (next !== round) waiting.set(guest, next);
@@ -160,10 +168,24 @@ function revertedDisks({ guest, nodeName, ledger }: SyncContext, definition: str
     .map(({ target, source }) => condition('guest.disk-reverted', { guest, disk: target, image: source }));
 }
 
-function isSelfContained({ services }: ClusterConfig, id: string): boolean {
-  const service = services.find((one) => one.id === id);
-  if (service === undefined || service.depend.length > 0) return false;
-  return startOrder(service).every(({ type }) => ['vm', 'drbd', 'lvm', 'clvm', 'ip'].includes(type));
+async function libvirtDown(
+  files: SyncContext['ports']['files'],
+  isMissing: boolean,
+): Promise<FitnessFinding> {
+  if (isMissing)
+    return {
+      prevents: 'start',
+      cause: 'libvirt is not installed',
+      fix: 'install it on this host',
+      steps: [],
+    };
+  // Newer distributions enable one daemon per hypervisor instead of libvirtd.
+  const modular = await files
+    .stat('/etc/systemd/system/sockets.target.wants/virtqemud.socket')
+    .catch(() => undefined);
+  const { text: fix, steps } =
+    advise`run on this host: ${{ command: ['systemctl', 'start', modular === undefined ? 'libvirtd' : 'virtqemud'] }}`;
+  return { prevents: 'start', cause: 'libvirt is not running', fix, steps };
 }
 
 function isEligible({ services, domains }: ClusterConfig, { service, self }: SyncContext): boolean {

@@ -11,7 +11,7 @@ import { isStep } from './warning-records.ts';
 export interface FitnessFinding {
   /** `start` also prevents a live migration to the node. */
   readonly prevents: 'start' | 'migration';
-  /** A clause that may refer to the node as "this host": `unit shop.service does not exist on this host`. */
+  /** A clause such as `unit shop.service does not exist`. */
   readonly cause: string;
   /** An instruction in lowercase, including the commands of `steps`. Empty if none is known. */
   readonly fix: string;

@@ -2,7 +2,7 @@
  * The unmet prerequisites of services on a node, such as a disk that is not up to date. They are kept in the ledger
  * (`ready:ID`), so that every coordinator can use them for placement.
  */
-import type { Unready } from '#src/agents/agent.ts';
+import { COPY_FAULTS, type Unready } from '#src/agents/agent.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -42,8 +42,12 @@ export function readinessRecordOf(ledger: Ledger, node: NodeId): ReadinessRecord
   return readRecord(ledger.get(readinessKey(node))?.value);
 }
 
+/** Ignores `copy`, because the record would otherwise be resent forever to an older coordinator, which drops that field. */
 export function isReadinessStored(ledger: Ledger, node: NodeId, mine: ReadinessRecord): boolean {
-  return JSON.stringify(readinessRecordOf(ledger, node)) === JSON.stringify(mine);
+  const [stored, current] = [readinessRecordOf(ledger, node), mine].map((record) =>
+    JSON.stringify(record, (key, value: unknown) => (key === 'copy' ? undefined : value)),
+  );
+  return stored === current;
 }
 
 export function readReadiness(text: string): ReadinessRecord | undefined {
@@ -62,5 +66,8 @@ function inOrder(unready: Unready): Unready {
     const why: unknown = (unready as Unready | null)?.[field];
     return typeof why === 'string' ? [[field, why] as const] : [];
   });
-  return Object.fromEntries(reasons);
+  const { resource, fault } = (unready as Unready | null)?.copy ?? {};
+  const known = COPY_FAULTS.find((one) => one === fault);
+  const hasCopy = typeof resource === 'string' && known !== undefined;
+  return { ...Object.fromEntries(reasons), ...(hasCopy && { copy: { resource, fault: known } }) };
 }

@@ -53,7 +53,7 @@ export async function disksHere(
 }
 
 /** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
-function isOn(volume: string, path: string): boolean {
+export function isOn(volume: string, path: string): boolean {
   if (path === volume) return true;
   // Device mapper doubles the dashes in a name, so a second dash means a different group with a longer name.
   return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';

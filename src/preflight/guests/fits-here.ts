@@ -9,7 +9,7 @@ import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
-import { disksHere, type HostPorts } from './disks-here.ts';
+import { disksHere, type HostPorts, isOn } from './disks-here.ts';
 import {
   error,
   type Finding,
@@ -48,27 +48,72 @@ export async function fitsHere(
   return { guests: fits };
 }
 
-/** Finds problems that would prevent the guest from starting on this host, or make it lose state. Never rejects. */
-export async function standbyFindings(
+/**
+ * What exists only where the guest's service runs: its logical volumes (see KeptGuest) and everything below the
+ * directories. `anything` means that the service may create any file or interface.
+ */
+export type Provided =
+  | { readonly volumes: readonly string[]; readonly directories: readonly string[] }
+  | 'anything';
+
+export interface StandbyFit {
+  readonly findings: readonly Finding[];
+  /** Paths that must exist for the guest to start. */
+  readonly required: readonly string[];
+  /** Further paths that indicate a change of the host when they appear or disappear. */
+  readonly indicators: readonly string[];
+}
+
+/** Finds problems that would prevent the guest from moving to this host, or make it lose state. Never rejects. */
+export async function standbyFit(
   ports: HostPorts,
   virsh: Virsh,
-  {
+  definition: string,
+  provided: Provided,
+): Promise<StandbyFit | undefined> {
+  const whole = parseDomain(definition);
+  if (whole === undefined) return undefined;
+  const domain = withoutProvided(whole, provided);
+  const { findings, disks } = await fitOf(ports, virsh, domain, {
     definition,
-    volumes,
-    hasAllPaths,
-  }: { readonly definition: string; readonly volumes: readonly string[]; readonly hasAllPaths: boolean },
-): Promise<readonly Finding[]> {
-  const domain = parseDomain(definition);
-  if (domain === undefined) return [];
-  if (!hasAllPaths) return stateFindings(virsh, domain);
-  const { findings } = await fitOf(ports, virsh, domain, {
-    definition,
-    volumes,
     runningCpu: '',
     drbd: [],
     peers: [],
   });
-  return findings.filter(({ stops, fix }) => stops === 'start' && fix !== LATE);
+  const isPath = (path: string): boolean => path.startsWith('/');
+  const required = [
+    ...disks.map(({ source }) => source),
+    ...[...domain.files, ...domain.hostPaths].map(({ path }) => path).filter((path) => !isLibvirtState(path)),
+    ...domain.networks.flatMap(({ kind, source }) =>
+      kind === 'bridge' || kind === 'direct' ? [`/sys/class/net/${source}`] : [],
+    ),
+    domain.emulator ?? '',
+  ];
+  // libvirt keeps a file for each active network and for each secret.
+  const indicators = [
+    ...domain.networks.flatMap(({ kind, source }) =>
+      kind === 'network' ? [`/run/libvirt/network/${source}.xml`] : [],
+    ),
+    ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
+  ];
+  return { findings, required: required.filter(isPath), indicators };
+}
+
+function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDefinition {
+  if (provided === 'anything') return { ...domain, disks: [], files: [], hostPaths: [], networks: [] };
+  const { directories, volumes } = provided;
+  const isOwn = (path: string): boolean =>
+    !directories.some((one) => `${path}/`.startsWith(`${one}/`)) && !volumes.some((one) => isOn(one, path));
+  return {
+    ...domain,
+    // The path of a pool's volume is unknown while the pool's storage is not active.
+    disks: domain.disks.filter(
+      ({ kind, source, optional }) =>
+        !optional && (kind === 'volume' ? directories.length + volumes.length === 0 : isOwn(source)),
+    ),
+    files: domain.files.filter(({ path }) => isOwn(path)),
+    hostPaths: domain.hostPaths.filter(({ path }) => isOwn(path)),
+  };
 }
 
 type Peers = FitQuestion['guests'][number]['peers'];
@@ -113,6 +158,7 @@ async function fitOf(
         ]),
     ...findings,
     ...(await fileFindings(ports, domain)),
+    ...(await hostPathFindings(ports, domain)),
     ...(await stateFindings(virsh, domain)),
     ...(await networkFindings(ports, virsh, domain)),
     ...(await memoryFindings(ports, domain)),
@@ -201,6 +247,16 @@ async function fileFindings({ files }: HostPorts, domain: DomainDefinition): Pro
 }
 
 const COPY_FIX = 'copy the file to that host, or keep it on shared storage';
+
+async function hostPathFindings({ files }: HostPorts, domain: DomainDefinition): Promise<readonly Finding[]> {
+  const there = await Promise.all(
+    domain.hostPaths.map(({ path }) => files.stat(path).catch(() => undefined)),
+  );
+  const fix = `provide it on this host, or remove it from the guest with virsh edit ${domain.name}`;
+  return domain.hostPaths
+    .filter((_, index) => there[index] === undefined)
+    .map(({ what }) => error(`${what} does not exist`, fix));
+}
 
 async function networkFindings(
   { files }: HostPorts,

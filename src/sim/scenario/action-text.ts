@@ -152,6 +152,20 @@ const FORMS: FormTable<Action['kind']> = {
     field('operation', OPERATIONS),
     field('manner', MANNERS),
   ],
+  unit: [
+    keyword('unit'),
+    field('service', service),
+    keyword('on'),
+    AT,
+    field('missing', either('missing', 'ok')),
+  ],
+  'drbd-disk': [
+    keyword('drbd-disk'),
+    field('resource', resource),
+    keyword('on'),
+    AT,
+    field('dead', either('dead', 'ok')),
+  ],
   fence: [
     keyword('operator'),
     AT,

@@ -1,6 +1,6 @@
 /** What each DRBD state means for a service: the promotion rule, device faults and their remedies. */
 import { describe, expect, test } from 'vitest';
-import { faultOf, mayPromote, unready } from '#src/agents/drbd/condition.ts';
+import { copyFault, faultOf, mayPromote, unready } from '#src/agents/drbd/condition.ts';
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
 
 const PEER: DrbdConnection = {
@@ -79,9 +79,26 @@ describe('a device in use', () => {
     ['has lost its disk', { disks: ['Diskless'] }, 'then run drbdadm adjust r0'],
     ['is StandAlone', { connections: [] }, 'drbdadm connect --discard-my-data r0'],
     ['is not replicated', { connections: [AWAY] }, 'the peer is not connected (Connecting)'],
+    [
+      'has a diskless peer',
+      { connections: [{ ...PEER, peerDisks: ['Diskless'] }] },
+      'on the peer, repair the disk',
+    ],
+    [
+      'has an outdated peer',
+      { connections: [{ ...PEER, peerDisks: ['Outdated'] }] },
+      'the disk of the peer is Outdated',
+    ],
     ['is frozen', { suspended: ['fencing'] }, 'I/O is suspended (fencing)'],
   ])('%s', (_what, state, message) => {
     expect(used(state)?.reason).toContain(message);
+  });
+
+  test('is healthy with a tiebreaker, which has no disk by design', () => {
+    expect(
+      used({ connections: [PEER, { ...PEER, peerDisks: ['Diskless'], isClient: true }] }),
+    ).toBeUndefined();
+    expect(copyFault({ ...WELL, disks: ['Diskless'], isClient: true })).toBeUndefined();
   });
 
   test('is being resynced', () => {

@@ -21,6 +21,7 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
   const polled = createGuestWarnings({
     config: () => CONFIG as never,
     nodeName: String,
+    checked: () => {},
     warn: (_about, warning) => void codes.push(warning?.code ?? ''),
   });
   const context = {

@@ -1,0 +1,74 @@
+/**
+ * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
+ * so every node derives the same warnings from the ledger.
+ */
+import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+
+export interface CopyWarningsDeps {
+  readonly self: NodeId;
+  readonly config: () => ClusterConfig;
+  readonly ledger: () => Ledger;
+  readonly view: () => View | undefined;
+  readonly clock: Pick<Clock, 'now' | 'wall'>;
+}
+
+export interface CopyWarnings {
+  /** Call this when the ledger or the view has changed. */
+  follow(): void;
+  warnings(): readonly Condition[];
+}
+
+/** A copy connects and catches up within this time after a routine restart. */
+const SETTLE_MS: Millis = 15_000;
+
+export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWarningsDeps): CopyWarnings {
+  let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
+
+  function find() {
+    const members = view()?.members ?? [];
+    return members.flatMap(({ id, incarnation }) => {
+      const record = readinessRecordOf(ledger(), id);
+      if (record?.boot !== incarnation.boot) return [];
+      return Object.entries(record.services).flatMap(([service, { copy, move: cause }]) =>
+        copy === undefined || cause === undefined
+          ? []
+          : [{ key: `${id} ${service}`, id, service, cause, ...copy }],
+      );
+    });
+  }
+
+  function isShown({ id, service, fault }: ReturnType<typeof find>[number]): boolean {
+    const configured = config().services.find((one) => one.id === service);
+    if (configured === undefined || !mayRunOn(configured, config(), id)) return false;
+    const entry = serviceEntry(ledger(), service);
+    const owner = entry?.state === 'started' ? entry.owner : undefined;
+    // The node that runs the service reports its own disk and any resync as `resource.degraded`.
+    if (owner === self && (id === self || fault === 'resyncing')) return false;
+    if (fault !== 'disconnected') return true;
+    // Both sides report a lost connection, but only the copy that is not in use becomes stale.
+    return owner !== id && (view()?.members.length ?? 0) > 1;
+  }
+
+  return {
+    follow() {
+      const first = { at: clock.now(), since: Math.round(clock.wall()) };
+      faults = new Map(find().map(({ key }) => [key, faults.get(key) ?? first]));
+    },
+    warnings: () =>
+      (faults.size === 0 ? [] : find()).flatMap((found) => {
+        const { key, id, ...facts } = found;
+        const first = faults.get(key);
+        if (first === undefined || clock.now() - first.at < SETTLE_MS || !isShown(found)) return [];
+        const node = nameOfNode(config().nodes, id);
+        return [condition('drbd.copy-unusable', { ...facts, node, since: first.since })];
+      }),
+  };
+}

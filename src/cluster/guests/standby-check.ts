@@ -1,0 +1,119 @@
+/**
+ * Checks whether this host could take over a guest that is running elsewhere. The full check starts several programs, so
+ * it is repeated only if the guest's definition has changed or one of its paths has appeared or disappeared.
+ */
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+import { type Provided, type StandbyFit, standbyFit } from '#src/preflight/guests/fits-here.ts';
+import type { Finding } from '#src/preflight/guests/guest-types.ts';
+import { inspectPaths, type Observation } from '#src/preflight/paths-here.ts';
+import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
+import { mayProvideAnything, resourcesBefore } from '#src/preflight/service-fitness.ts';
+import type { SyncContext } from './sync-context.ts';
+
+export interface StandbyCheck {
+  /** Returns the previous findings if the check is inconclusive. Never rejects. */
+  findings(context: SyncContext): Promise<readonly Finding[]>;
+  forget(guest: string): void;
+}
+
+interface Checked extends StandbyFit {
+  readonly digest: string;
+  /** The state of the paths before the check. */
+  readonly observed: string;
+  readonly at: Millis;
+}
+
+const RECHECK: Millis = 60 * 60_000;
+/** The interval while a finding's repair would not be visible in the guest's paths. */
+const RECHECK_FAILED: Millis = 20_000;
+/** The guests share one inspection of all their paths for this long. */
+const OBSERVATION_AGE: Millis = 15_000;
+/** A process that hangs on dead storage may be unkillable, so an inspection that timed out is not repeated soon. */
+const TIMED_OUT_AGE: Millis = 2 * 60_000;
+
+export function createStandbyCheck(config: () => ClusterConfig): StandbyCheck {
+  const checked = new Map<string, Checked>();
+  let shared = { until: 0, asked: new Set<string>(), seen: new Map() as ReadonlyMap<string, Observation> };
+
+  /** Returns the state of each path, or undefined if the storage of one of them did not respond. */
+  async function observe(
+    { ports }: SyncContext,
+    paths: readonly string[],
+  ): Promise<readonly string[] | undefined> {
+    if (ports.clock.now() >= shared.until || !paths.every((path) => shared.asked.has(path))) {
+      const asked = new Set([...paths, ...[...checked.values()].flatMap((one) => pathsOf(one))]);
+      const seen = await inspectPaths(ports, [...asked]);
+      shared = {
+        asked,
+        seen,
+        until: ports.clock.now() + (seen.size < asked.size ? TIMED_OUT_AGE : OBSERVATION_AGE),
+      };
+    }
+    const states = paths.flatMap((path) => shared.seen.get(path)?.is ?? []);
+    return states.length === paths.length ? states : undefined;
+  }
+
+  async function fullCheck(context: SyncContext, digest: string): Promise<StandbyFit | undefined> {
+    const definition = await context.store.read(digest);
+    if (definition === undefined) return undefined;
+    let isInconclusive = false;
+    const virsh: Virsh = async (...args) => {
+      const answer = await context.virsh(...args);
+      isInconclusive ||= answer.kind === 'silent';
+      return answer;
+    };
+    const fit = await standbyFit(context.ports, virsh, definition, providedFor(config(), context));
+    return isInconclusive ? undefined : fit;
+  }
+
+  return {
+    async findings(context) {
+      const { guest, ports } = context;
+      const digest = guestRecord(context.ledger(), guest)?.digest ?? '';
+      const last = checked.get(guest);
+      const current = last?.digest === digest ? last : undefined;
+      // The paths of a new definition are not known yet, so the next round repeats its check once.
+      const states = current === undefined ? [] : await observe(context, pathsOf(current));
+      if (states === undefined) return last?.findings ?? [];
+      const observed = states.join(' ');
+      if (current?.observed === observed && ports.clock.now() - current.at < intervalOf(current, states))
+        return current.findings;
+      const fit = await fullCheck(context, digest);
+      if (fit !== undefined) checked.set(guest, { ...fit, digest, observed, at: ports.clock.now() });
+      return (fit ?? last)?.findings ?? [];
+    },
+    forget: (guest) => void checked.delete(guest),
+  };
+}
+
+function pathsOf({ required, indicators }: StandbyFit): readonly string[] {
+  return [...required, ...indicators];
+}
+
+function intervalOf({ findings, required }: StandbyFit, states: readonly string[]): Millis {
+  const isPathMissing = states.slice(0, required.length).includes('missing');
+  return findings.some(({ stops }) => stops === 'start') && !isPathMissing ? RECHECK_FAILED : RECHECK;
+}
+
+/** What the guest's service, and those that it depends on, set up before the guest starts. */
+function providedFor(config: ClusterConfig, { guest, service: id }: SyncContext): Provided {
+  const service = config.services.find((one) => one.id === id);
+  if (service === undefined) return 'anything';
+  const own = startOrder(service);
+  const others = resourcesBefore(service, config);
+  const earlier = own.slice(
+    0,
+    own.findIndex(({ type, name }) => type === 'vm' && name === guest),
+  );
+  if ([...others, ...earlier].some(mayProvideAnything)) return 'anything';
+  const hasDevices = others.some(({ type }) => ['lvm', 'clvm'].includes(type));
+  return {
+    volumes: guestsOf(config).get(guest)?.volumes ?? [],
+    directories: [...mountPointsOf([...others, ...own]), ...(hasDevices ? ['/dev'] : [])],
+  };
+}

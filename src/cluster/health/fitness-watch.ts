@@ -1,0 +1,173 @@
+/**
+ * Tracks what this node lacks in order to take over each service. It publishes the findings in the ledger, and warns
+ * about those that would make a failover fail.
+ */
+import {
+  type FitnessFinding,
+  type FitnessRecord,
+  fitnessKey,
+  fitnessOf,
+  fitnessRecord,
+} from '#src/cluster/ledger/fitness-records.ts';
+import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { firstOf } from '#src/conditions/format.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
+
+export interface FitnessWatchDeps
+  extends Pick<PublisherDeps<FitnessRecord>, 'epoch' | 'sendReport' | 'clock'> {
+  readonly self: NodeId;
+  readonly nodeName: string;
+  readonly boot: string;
+  readonly config: () => ClusterConfig;
+  readonly ledger: () => Ledger;
+  readonly check: (config: ClusterConfig) => Promise<RequirementsResult>;
+  readonly redact: (text: string) => string;
+}
+
+export interface FitnessWatch {
+  /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
+  start(): void;
+  /** Replaces the findings about a guest, which guests/warnings.ts checks. */
+  guestChecked(guest: string, findings: readonly FitnessFinding[]): void;
+  /** Must be called when the ledger or the view has changed. */
+  follow(): void;
+  warnings(): readonly Condition[];
+  stop(): void;
+}
+
+const INTERVAL_MS: Millis = 20_000;
+/** A change must be seen twice, because a package upgrade removes files for a moment. */
+const CONFIRM_MS: Millis = 3_000;
+/** A process that hangs on dead storage may be unkillable, so checks become less frequent while they time out. */
+const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
+const NAMES_SHOWN = 3;
+
+export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
+  const { self, boot, clock, nodeName: node } = deps;
+  const guests = new Map<string, readonly FitnessFinding[]>();
+  let seen: readonly Unmet[] | undefined;
+  let confirmed: readonly Unmet[] | undefined;
+  let record: FitnessRecord | undefined;
+  let interval = INTERVAL_MS;
+  let timer: Cancel = () => {};
+  let run = 0;
+  const publisher = createPublisher({
+    ...deps,
+    key: fitnessKey(self),
+    fact: () => record,
+    isStored: ({ services }) => sameJson(services, fitnessOf(deps.ledger(), self, boot)),
+  });
+
+  /** The findings are displayed on every node, where "this host" would be ambiguous. */
+  function named(finding: FitnessFinding): FitnessFinding {
+    const text = (one: string): string => deps.redact(one).replaceAll(/\b(?:this|that) host\b/g, node);
+    const steps = finding.steps.map((step) => ({ ...step, on: node }));
+    return { ...finding, cause: text(finding.cause), fix: text(finding.fix), steps };
+  }
+
+  function ofServices(): readonly (readonly [service: string, finding: FitnessFinding])[] {
+    return (confirmed ?? []).map(({ service, cause, fix }) => [
+      service,
+      named({ prevents: 'start', cause, fix: fix.text, steps: fix.steps }),
+    ]);
+  }
+
+  function publish(): void {
+    if (confirmed === undefined) return;
+    const kept = guestsOf(deps.config());
+    const ofGuests = [...guests].flatMap(([guest, findings]) => {
+      const service = kept.get(guest)?.service;
+      return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
+    });
+    const byService = Map.groupBy([...ofServices(), ...ofGuests], ([service]) => service);
+    record = fitnessRecord(
+      boot,
+      [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]),
+    );
+    publisher.follow();
+  }
+
+  async function check(mine: number): Promise<void> {
+    const { unmet, timedOut } = await deps.check(deps.config());
+    if (run !== mine) return;
+    // A check that timed out does not prove that an earlier fault has been repaired.
+    const found = timedOut ? withoutDuplicates([...(confirmed ?? []), ...unmet]) : withoutDuplicates(unmet);
+    if (sameJson(found, seen) && !sameJson(found, confirmed)) {
+      confirmed = found;
+      publish();
+    }
+    seen = found;
+    const pause = sameJson(found, confirmed) ? interval : CONFIRM_MS;
+    interval = timedOut ? Math.min(2 * interval, LONGEST_INTERVAL_MS) : INTERVAL_MS;
+    timer = clock.after(timedOut ? pause : Math.min(pause, INTERVAL_MS), () => void check(mine));
+  }
+
+  /** If a service is not running, status already explains why. */
+  function runsElsewhere(service: string): boolean {
+    const entry = serviceEntry(deps.ledger(), service);
+    return entry?.state === 'started' && entry.owner !== self;
+  }
+
+  return {
+    start() {
+      timer();
+      run += 1;
+      void check(run);
+    },
+    guestChecked(guest, findings) {
+      const current = findings.map(named);
+      if (sameJson(current, guests.get(guest) ?? [])) return;
+      if (current.length === 0) guests.delete(guest);
+      else guests.set(guest, current);
+      publish();
+    },
+    follow: () => publisher.follow(),
+    warnings() {
+      const services = ofServices().filter(([service]) => runsElsewhere(service));
+      const ofGuests = [...guests].flatMap(([guest, findings]) =>
+        findings.filter(({ prevents }) => prevents === 'start').map((finding) => [guest, finding] as const),
+      );
+      return [
+        ...grouped(services).map(({ names, cause, fix, steps }) =>
+          condition('service.requirement-missing', {
+            services: names,
+            node,
+            cause,
+            fix: { text: fix, steps },
+          }),
+        ),
+        ...grouped(ofGuests).map(({ names, cause, fix }) =>
+          condition('guest.host-unfit', { guest: names, node, cause, fix, canStart: false }),
+        ),
+      ];
+    },
+    stop() {
+      run += 1;
+      timer();
+      publisher.stop();
+    },
+  };
+}
+
+function withoutDuplicates(all: readonly Unmet[]): readonly Unmet[] {
+  return [...new Map(all.map((one) => [`${one.service} ${one.cause}`, one])).values()];
+}
+
+/** Merges equal findings, so that one missing bridge does not cause thirty warnings. */
+function grouped(
+  all: readonly (readonly [name: string, finding: FitnessFinding])[],
+): readonly (FitnessFinding & { readonly names: string })[] {
+  const groups = Map.groupBy(all, ([, { cause, fix }]) => `${cause}\n${fix}`);
+  return [...groups.values()].flatMap((group) => {
+    const names = firstOf(group.map(([name]) => name).toSorted(), NAMES_SHOWN);
+    return group.slice(0, 1).map(([, finding]) => ({ ...finding, names }));
+  });
+}

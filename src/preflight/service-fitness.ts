@@ -1,0 +1,192 @@
+/**
+ * The periodic check of what this host lacks in order to start each service. It starts at most one shell for all paths
+ * and one systemctl for all units. Unlike `picket check`, it omits every requirement that the service itself may provide.
+ */
+import { originOf } from '#src/agents/ocf.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Commands } from '#src/host/ports.ts';
+import type { AskPorts } from './ask-host.ts';
+import { inspectPaths, type Observation } from './paths-here.ts';
+import { pathOf } from './requirements-check.ts';
+import { mountPointsOf, wantsOf } from './resource-requirements.ts';
+import { type UnitProperties, unitStates } from './unit-states.ts';
+import type { Thing } from './wanted.ts';
+import { broughtBy } from './wanted-here.ts';
+
+export interface Requirement {
+  readonly service: string;
+  readonly thing: Thing;
+  /** The path may be a link into storage that the service mounts. Such a link dangles where the service is not running. */
+  readonly mayDangle?: boolean;
+}
+
+export interface Unmet {
+  readonly service: string;
+  readonly cause: string;
+  readonly fix: Advice;
+}
+
+export interface RequirementsResult {
+  readonly unmet: readonly Unmet[];
+  /** A program timed out, so further requirements may be unmet. */
+  readonly timedOut: boolean;
+}
+
+const CHECKED: readonly Thing['kind'][] = [
+  'unit',
+  'program',
+  'agent',
+  'file',
+  'directory',
+  'device',
+  'interface',
+];
+/** Programs and files in these places belong to the host, whatever the service mounts or creates. */
+const SYSTEM_PATH = /^(?:[^/]|\/(?:usr|etc|s?bin|lib|lib64)\/)/;
+
+const known = new WeakMap<ClusterConfig, readonly Requirement[]>();
+
+/** The requirements of the services that may run on this host, which is `node`. */
+export function requirementsOf(config: ClusterConfig, node: number): readonly Requirement[] {
+  const requirements = known.get(config) ?? collect(config, node);
+  known.set(config, requirements);
+  return requirements;
+}
+
+function collect(config: ClusterConfig, node: number): readonly Requirement[] {
+  const isBrought = broughtBy(config.services.flatMap(startOrder));
+  return config.services
+    .filter((service) => mayRunOn(service, config, node))
+    .flatMap((service) => {
+      const before = resourcesBefore(service, config);
+      const hasMounts = mountPointsOf([...before, ...startOrder(service)]).length > 0;
+      let isAfterProvider = before.some(mayProvideAnything);
+      return startOrder(service).flatMap((resource) => {
+        const things = wantsOf(resource)
+          .map(({ thing }) => thing)
+          .filter((thing) => CHECKED.includes(thing.kind) && !isBrought(thing))
+          .filter((thing) => !isAfterProvider || belongsToHost(thing));
+        const mayDangle = hasMounts || isAfterProvider;
+        isAfterProvider ||= mayProvideAnything(resource);
+        return things.map((thing) => ({ service: service.id, thing, mayDangle }));
+      });
+    });
+}
+
+/** The resources of the services that `service` depends on, directly or indirectly. */
+export function resourcesBefore(
+  service: ServiceConfig,
+  { services }: ClusterConfig,
+): readonly ResourceConfig[] {
+  const found = new Set([service]);
+  for (const { depend } of found)
+    for (const other of services) if (depend.includes(other.id)) found.add(other);
+  return [...found].slice(1).flatMap(startOrder);
+}
+
+/** Whether Picket cannot determine which files, devices or interfaces the resource creates. */
+export function mayProvideAnything(resource: ResourceConfig): boolean {
+  return (
+    ['script', 'systemd', 'process', 'ocf'].includes(resource.type) && mountPointsOf([resource]).length === 0
+  );
+}
+
+function belongsToHost(thing: Thing): boolean {
+  return 'path' in thing ? SYSTEM_PATH.test(thing.path) : thing.kind !== 'interface';
+}
+
+/** Never rejects. */
+export async function checkRequirements(
+  { commands }: AskPorts,
+  requirements: readonly Requirement[],
+): Promise<RequirementsResult> {
+  let timedOut = false;
+  const run: Commands['run'] = async (command) => {
+    const outcome = await commands.run(command);
+    timedOut ||= outcome.kind === 'timed-out';
+    return outcome;
+  };
+  const ports = { commands: { run } };
+  const paths = requirements.flatMap(({ thing }) => pathOf(thing) ?? []);
+  const roots = ROOTS.filter((root) => paths.some((path) => path.startsWith(`${root}/`)));
+  const units = [
+    ...new Set(requirements.flatMap(({ thing }) => (thing.kind === 'unit' ? [thing.name] : []))),
+  ];
+  const [seen, states] = await Promise.all([
+    inspectPaths(ports, [...paths, ...roots]),
+    units.length === 0 ? undefined : unitStates(ports, units),
+  ]);
+  const absentRoots = roots.filter((root) => seen.get(root)?.is !== 'directory');
+  const unmet = requirements.flatMap(({ service, thing, mayDangle }) => {
+    const path = pathOf(thing) ?? '';
+    if (mayDangle === true && seen.get(path)?.dangles === true) return [];
+    if (absentRoots.some((root) => path.startsWith(`${root}/`))) return [];
+    const found =
+      thing.kind === 'unit'
+        ? unitFault(thing.name, states?.get(thing.name))
+        : pathFault(thing, path, seen.get(path));
+    return found === undefined ? [] : [{ service, ...found }];
+  });
+  return { unmet, timedOut };
+}
+
+/** Without these directories, as in a container without udev, a missing entry proves nothing. */
+const ROOTS = ['/sys/class/net', '/dev/disk'];
+
+type Fault = Omit<Unmet, 'service'>;
+
+function unitFault(name: string, { LoadState }: UnitProperties = {}): Fault | undefined {
+  const systemctl = (...args: readonly string[]) => ({ command: ['systemctl', ...args] });
+  switch (LoadState) {
+    case 'not-found':
+      return {
+        cause: `unit ${name} does not exist`,
+        fix: advise`install the unit on this host, then run there: ${systemctl('daemon-reload')}`,
+      };
+    case 'masked':
+      return { cause: `unit ${name} is masked`, fix: advise`run on this host: ${systemctl('unmask', name)}` };
+    case 'bad-setting':
+    case 'error':
+      return {
+        cause: `systemd cannot load unit ${name}`,
+        fix: advise`correct the unit file on this host; to see the error, run there: ${systemctl('status', name)}`,
+      };
+    default:
+      return undefined;
+  }
+}
+
+function pathFault(thing: Thing, path: string, observation: Observation | undefined): Fault | undefined {
+  const isProgram = thing.kind === 'program' || thing.kind === 'agent';
+  if (isProgram && observation?.is === 'file')
+    return {
+      cause: `${path} is not executable`,
+      fix: advise`run on this host: ${{ command: ['chmod', '+x', path] }}`,
+    };
+  if (observation?.is !== 'missing') return undefined;
+  switch (thing.kind) {
+    case 'interface':
+      return {
+        cause: `network interface ${thing.name} does not exist`,
+        fix: advise`create the interface on this host, as on the other nodes`,
+      };
+    case 'agent':
+      return {
+        cause: `OCF agent ${thing.name} is not installed`,
+        fix: advise`on this host, ${originOf(thing.name.replace(/:.*/, ''), path)}`,
+      };
+    case 'device':
+      return {
+        cause: `device ${path} does not exist`,
+        fix: advise`attach the device to this host; to list its disks, run there: ${{ command: ['lsblk'] }}`,
+      };
+    default:
+      return {
+        cause: `${thing.kind} ${path} does not exist`,
+        fix: advise`${thing.kind === 'directory' ? 'create' : 'install'} it on this host, as on the other nodes`,
+      };
+  }
+}

@@ -1,0 +1,29 @@
+/** The systemd units of simulated hosts. Each service has one, which the real check finds missing if a fault removes it. */
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { Commands } from '#src/host/ports.ts';
+import { checkRequirements } from '#src/preflight/service-fitness.ts';
+
+export function unitOf(service: string): string {
+  return `${service.slice(service.indexOf(':') + 1)}.service`;
+}
+
+/** The simulated systemctl takes no time, so that the periodic check does not shift the random numbers of a scenario. */
+export function simulatedRequirements(
+  node: number,
+  lacks: (service: string) => boolean,
+): NonNullable<NodeDeps['checkRequirements']> {
+  return (config) => {
+    const services = config.services.filter((service) => mayRunOn(service, config, node));
+    const missing = services.filter(({ id }) => lacks(id)).map(({ id }) => unitOf(id));
+    const run: Commands['run'] = async ({ args }) => {
+      const units = args.slice(args.indexOf('--') + 1);
+      const states = units.map((unit) => `LoadState=${missing.includes(unit) ? 'not-found' : 'loaded'}\n`);
+      return { kind: 'exited', code: 0, stdout: states.join('\n'), stderr: '' };
+    };
+    return checkRequirements(
+      { commands: { run } },
+      services.map(({ id }) => ({ service: id, thing: { kind: 'unit', name: unitOf(id) } })),
+    );
+  };
+}
