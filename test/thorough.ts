@@ -28,6 +28,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'installation',
   'npm-package',
   'pressure',
+  'readiness-facts',
   'simulate',
 ];
 

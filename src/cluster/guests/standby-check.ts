@@ -71,21 +71,31 @@ export function createStandbyCheck(config: () => ClusterConfig): StandbyCheck {
     return isInconclusive ? undefined : fit;
   }
 
+  /**
+   * The paths of a new definition are known only after its check, and may have changed in between. Unless the check and
+   * the paths agree that nothing is missing, the result matches no later observation, so the check is repeated.
+   */
+  async function firstBaseline(context: SyncContext, fit: StandbyFit): Promise<string> {
+    const states = await observe(context, pathsOf(fit));
+    return states === undefined || preventsStart(fit) || lacksPath(fit, states) ? '' : states.join(' ');
+  }
+
   return {
     async findings(context) {
       const { guest, ports } = context;
       const digest = guestRecord(context.ledger(), guest)?.digest ?? '';
       const last = checked.get(guest);
       const current = last?.digest === digest ? last : undefined;
-      // The paths of a new definition are not known yet, so the next round repeats its check once.
       const states = current === undefined ? [] : await observe(context, pathsOf(current));
       if (states === undefined) return last?.findings ?? [];
       const observed = states.join(' ');
       if (current?.observed === observed && ports.clock.now() - current.at < intervalOf(current, states))
         return current.findings;
       const fit = await fullCheck(context, digest);
-      if (fit !== undefined) checked.set(guest, { ...fit, digest, observed, at: ports.clock.now() });
-      return (fit ?? last)?.findings ?? [];
+      if (fit === undefined) return last?.findings ?? [];
+      const baseline = current === undefined ? await firstBaseline(context, fit) : observed;
+      checked.set(guest, { ...fit, digest, observed: baseline, at: ports.clock.now() });
+      return fit.findings;
     },
     forget: (guest) => void checked.delete(guest),
   };
@@ -95,9 +105,16 @@ function pathsOf({ required, indicators }: StandbyFit): readonly string[] {
   return [...required, ...indicators];
 }
 
-function intervalOf({ findings, required }: StandbyFit, states: readonly string[]): Millis {
-  const isPathMissing = states.slice(0, required.length).includes('missing');
-  return findings.some(({ stops }) => stops === 'start') && !isPathMissing ? RECHECK_FAILED : RECHECK;
+function preventsStart({ findings }: StandbyFit): boolean {
+  return findings.some(({ stops }) => stops === 'start');
+}
+
+function lacksPath({ required }: StandbyFit, states: readonly string[]): boolean {
+  return states.slice(0, required.length).includes('missing');
+}
+
+function intervalOf(fit: StandbyFit, states: readonly string[]): Millis {
+  return preventsStart(fit) && !lacksPath(fit, states) ? RECHECK_FAILED : RECHECK;
 }
 
 /** What the guest's service, and those that it depends on, set up before the guest starts. */

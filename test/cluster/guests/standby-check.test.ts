@@ -1,0 +1,78 @@
+/** The standby notices when a guest's file or bridge disappears, without repeating the full check in between. */
+import { expect, test } from 'vitest';
+import { createStandbyCheck } from '#src/cluster/guests/standby-check.ts';
+import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { pretend } from '#test/preflight/pretended-host.ts';
+
+const XML = `<domain type='kvm'><name>g</name><devices>
+  <disk type='file' device='cdrom'><source file='/iso/tools.iso'/><target dev='hdc'/></disk>
+  <disk type='file' device='disk'><source file='/mnt/g/root.img'/><target dev='vda'/></disk>
+  <interface type='bridge'><source bridge='br0'/></interface>
+  <hostdev type='usb'/>
+</devices></domain>`;
+const GUEST = { type: 'vm', name: 'g', attributes: {}, children: [] };
+const MOUNT = {
+  type: 'fs',
+  name: 'g',
+  attributes: { device: '/dev/sdb', mountpoint: '/mnt/g' },
+  children: [GUEST],
+};
+const CONFIG = { services: [{ id: 'service:g', depend: [], resources: [MOUNT] }] };
+const TIED = 'migration: a host usb device is passed through to the guest';
+
+function standby() {
+  const paths: Record<string, 'file' | 'directory'> = {
+    '/iso/tools.iso': 'file',
+    '/sys/class/net/br0': 'directory',
+  };
+  const state = { now: 0, fullChecks: 0, paths, hangs: [] as string[] };
+  const check = createStandbyCheck(() => CONFIG as never);
+  const context = {
+    guest: 'g',
+    service: 'service:g',
+    ledger: () => new Map([[guestKey('g'), { value: { digest: 'd' } }]]),
+    store: { read: async () => XML },
+    async virsh([verb]: readonly string[]) {
+      if (verb === 'domcapabilities') state.fullChecks += 1;
+      return { kind: 'done', stdout: '' };
+    },
+    ports: {
+      ...pretend(state),
+      clock: { now: () => state.now },
+      files: {
+        stat: async (path: string) => paths[path] && { kind: paths[path], size: 1 },
+        read: async () => undefined,
+      },
+    },
+  };
+  async function round(): Promise<readonly string[]> {
+    state.now += 30_000;
+    return (await check.findings(context as never)).map(({ stops, text }) => `${stops}: ${text}`);
+  }
+  return { state, round };
+}
+
+test('a fault and its repair are each found in the next round, with one full check', async () => {
+  const { state, round } = standby();
+  for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([TIED]);
+  expect(state.fullChecks).toBe(1);
+  for (const [path, text] of [
+    ['/iso/tools.iso', 'start: disk hdc: /iso/tools.iso does not exist'],
+    ['/sys/class/net/br0', 'start: bridge br0 does not exist'],
+  ] as const) {
+    const before = state.fullChecks;
+    Reflect.deleteProperty(state.paths, path);
+    for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([text, TIED]);
+    state.paths[path] = 'file';
+    expect(await round()).toEqual([TIED]);
+    expect(state.fullChecks).toBe(before + 2);
+  }
+});
+
+test('storage that does not respond is not reported as missing', async () => {
+  const { state, round } = standby();
+  await round();
+  state.hangs.push('sh');
+  Reflect.deleteProperty(state.paths, '/iso/tools.iso');
+  expect(await round()).toEqual([TIED]);
+});

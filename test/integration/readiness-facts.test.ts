@@ -1,0 +1,111 @@
+/** Faults that appear on the standby while everything runs, on two hosts with a real systemd and libvirt. */
+import { afterAll, afterEach, beforeAll, test } from 'vitest';
+import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
+import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
+import {
+  createSystemdHosts,
+  type SystemdHosts,
+  startPicket,
+  systemdMissing,
+} from '#test/lab/systemd-hosts.ts';
+
+const missing = (await systemdMissing()) ?? (await libvirtMissing());
+const packages = missing === undefined ? await obtainLibvirtUnits().catch(() => undefined) : undefined;
+
+const ISO = '/var/lib/tools.iso';
+const UNIT = '[Service]\nExecStart=/bin/sleep infinity\n';
+const RM = `<rm>
+  <failoverdomains><failoverdomain name="n1" ordered="1"><failoverdomainnode name="n1" priority="1"/></failoverdomain></failoverdomains>
+  <service name="shop" domain="n1"><systemd name="shop"/></service>
+  <service name="db" domain="n1"><systemd name="db"/></service>
+  <service name="job" domain="n1"><process name="job" command="/var/lib/job"/></service>
+  <vm name="web" domain="n1" migrate_transport="tcp"/>
+</rm>`;
+const CODES = ['service.requirement-missing', 'guest.host-unfit'];
+
+let hosts: SystemdHosts;
+let guest: Guest;
+beforeAll(async () => {
+  if (packages === undefined) return;
+  hosts = await createSystemdHosts(async (lab) => {
+    guest = await (await installLibvirt(lab)).addGuest('web');
+  });
+  await installLibvirtUnits(hosts, packages);
+  await guest.define('n1');
+  for (const node of hosts.lab.nodes) {
+    for (const name of ['shop', 'db'])
+      await hosts.write(node, `/usr/lib/systemd/system/${name}.service`, UNIT);
+    await hosts.write(node, '/var/lib/job', '#!/bin/sh\nexec sleep infinity\n', 0o755);
+    await hosts.shell(node, `truncate -s 1M ${ISO}; ip link add br7 type veth peer name br7-peer`);
+  }
+  const timing = { keepalive: '500ms', warntime: '5s', deadtime: LONG_DEADTIME, initdead: '60s' };
+  await startPicket(hosts, { name: 'facts', timing, rm: RM });
+  await hosts.statusWhen('n1', 'everything on n1', ({ services }) =>
+    services.every(({ state, owner }) => state === 'started' && owner === 'n1'),
+  );
+  await hosts.shell(
+    'n1',
+    `virsh attach-disk web ${ISO} hdc --type cdrom --mode readonly --config; virsh attach-interface web bridge br7 --config`,
+  );
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await hosts.lastOutput());
+});
+afterAll(() => hosts?.lab.destroy());
+
+/** Waits until both nodes show one warning for each pattern and no others, and returns the commands that they suggest. */
+async function shown(...patterns: readonly RegExp[]): Promise<readonly string[]> {
+  const statuses = await Promise.all(
+    hosts.lab.nodes.map((node) =>
+      hosts.statusWhen(
+        node,
+        `the warnings ${patterns.join(', ')}`,
+        ({ conditions = [] }) => {
+          const texts = conditions.filter(({ code }) => CODES.includes(code)).map(({ text }) => text);
+          return (
+            texts.length === patterns.length && patterns.every((one) => texts.some((text) => one.test(text)))
+          );
+        },
+        60_000,
+      ),
+    ),
+  );
+  return (statuses[0]?.warnings ?? []).flatMap((text) => /run on n2: (.*)/i.exec(text)?.[1] ?? []);
+}
+
+test.skipIf(packages === undefined)(
+  'missing units, files and bridges are shown on both nodes, and clear after their repair',
+  async () => {
+    await hosts.shell(
+      'n2',
+      `until virsh domiflist web | grep -q br7; do sleep 0.5; done
+       mv /usr/lib/systemd/system/shop.service /var/lib; systemctl mask db; chmod -x /var/lib/job; rm ${ISO}; ip link del br7`,
+    );
+    const commands = await shown(
+      /service:shop cannot start on n2: unit shop.service does not exist/,
+      /service:db cannot start on n2: unit db.service is masked/,
+      /service:job cannot start on n2: \/var\/lib\/job is not executable/,
+      /web cannot start on n2: disk hdc: \S+tools.iso does not exist/,
+      /web cannot start on n2: bridge br7 does not exist/,
+    );
+    await hosts.shell(
+      'n2',
+      `${commands.join('\n')}
+       mv /var/lib/shop.service /usr/lib/systemd/system; truncate -s 1M ${ISO}; ip link add br7 type veth peer name br7-peer`,
+    );
+    await shown();
+  },
+  180_000,
+);
+
+test.skipIf(packages === undefined)(
+  'a libvirt that is stopped on the standby is shown on both nodes, with the command that starts it',
+  async () => {
+    await hosts.shell('n2', "systemctl stop 'libvirtd*.socket' libvirtd");
+    const commands = await shown(/web cannot start on n2: libvirt is not running/);
+    await hosts.shell('n2', commands.join('\n'));
+    await shown();
+  },
+  180_000,
+);
