@@ -4,11 +4,13 @@
  */
 import { originOf } from '#src/agents/ocf.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Commands } from '#src/host/ports.ts';
 import type { AskPorts } from './ask-host.ts';
+import type { Provided } from './guests/fits-here.ts';
 import { inspectPaths, type Observation } from './paths-here.ts';
 import { pathOf } from './requirements-check.ts';
 import { mountPointsOf, wantsOf } from './resource-requirements.ts';
@@ -76,11 +78,27 @@ function collect(config: ClusterConfig, node: number): readonly Requirement[] {
     });
 }
 
+/** What the guest's service, and those that it depends on, set up before the guest starts. */
+export function providedFor(config: ClusterConfig, guest: string): Provided {
+  const kept = guestsOf(config).get(guest);
+  const service = config.services.find(({ id }) => id === kept?.service);
+  if (service === undefined) return 'anything';
+  const own = startOrder(service);
+  const others = resourcesBefore(service, config);
+  const earlier = own.slice(
+    0,
+    own.findIndex(({ type, name }) => type === 'vm' && name === guest),
+  );
+  if ([...others, ...earlier].some(mayProvideAnything)) return 'anything';
+  const hasDevices = others.some(({ type }) => ['lvm', 'clvm'].includes(type));
+  return {
+    volumes: kept?.volumes ?? [],
+    directories: [...mountPointsOf([...others, ...own]), ...(hasDevices ? ['/dev'] : [])],
+  };
+}
+
 /** The resources of the services that `service` depends on, directly or indirectly. */
-export function resourcesBefore(
-  service: ServiceConfig,
-  { services }: ClusterConfig,
-): readonly ResourceConfig[] {
+function resourcesBefore(service: ServiceConfig, { services }: ClusterConfig): readonly ResourceConfig[] {
   const found = new Set([service]);
   for (const { depend } of found)
     for (const other of services) if (depend.includes(other.id)) found.add(other);
@@ -88,7 +106,7 @@ export function resourcesBefore(
 }
 
 /** Whether Picket cannot determine which files, devices or interfaces the resource creates. */
-export function mayProvideAnything(resource: ResourceConfig): boolean {
+function mayProvideAnything(resource: ResourceConfig): boolean {
   return (
     ['script', 'systemd', 'process', 'ocf'].includes(resource.type) && mountPointsOf([resource]).length === 0
   );

@@ -3,16 +3,13 @@
  * it is repeated only if the guest's definition has changed or one of its paths has appeared or disappeared.
  */
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
-import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { type Provided, type StandbyFit, standbyFit } from '#src/preflight/guests/fits-here.ts';
+import { type StandbyFit, standbyFit } from '#src/preflight/guests/fits-here.ts';
 import type { Finding } from '#src/preflight/guests/guest-types.ts';
 import { inspectPaths, type Observation } from '#src/preflight/paths-here.ts';
-import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
-import { mayProvideAnything, resourcesBefore } from '#src/preflight/service-fitness.ts';
+import { providedFor } from '#src/preflight/service-fitness.ts';
 import type { SyncContext } from './sync-context.ts';
 
 export interface StandbyCheck {
@@ -67,7 +64,7 @@ export function createStandbyCheck(config: () => ClusterConfig): StandbyCheck {
       isInconclusive ||= answer.kind === 'silent';
       return answer;
     };
-    const fit = await standbyFit(context.ports, virsh, definition, providedFor(config(), context));
+    const fit = await standbyFit(context.ports, virsh, definition, providedFor(config(), context.guest));
     return isInconclusive ? undefined : fit;
   }
 
@@ -115,22 +112,4 @@ function lacksPath({ required }: StandbyFit, states: readonly string[]): boolean
 
 function intervalOf(fit: StandbyFit, states: readonly string[]): Millis {
   return preventsStart(fit) && !lacksPath(fit, states) ? RECHECK_FAILED : RECHECK;
-}
-
-/** What the guest's service, and those that it depends on, set up before the guest starts. */
-function providedFor(config: ClusterConfig, { guest, service: id }: SyncContext): Provided {
-  const service = config.services.find((one) => one.id === id);
-  if (service === undefined) return 'anything';
-  const own = startOrder(service);
-  const others = resourcesBefore(service, config);
-  const earlier = own.slice(
-    0,
-    own.findIndex(({ type, name }) => type === 'vm' && name === guest),
-  );
-  if ([...others, ...earlier].some(mayProvideAnything)) return 'anything';
-  const hasDevices = others.some(({ type }) => ['lvm', 'clvm'].includes(type));
-  return {
-    volumes: guestsOf(config).get(guest)?.volumes ?? [],
-    directories: [...mountPointsOf([...others, ...own]), ...(hasDevices ? ['/dev'] : [])],
-  };
 }
