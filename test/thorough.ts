@@ -29,6 +29,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'npm-package',
   'pressure',
   'readiness-facts',
+  'readiness-memory',
   'simulate',
 ];
 

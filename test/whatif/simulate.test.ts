@@ -1,5 +1,7 @@
 /** The predictions of `picket simulate` for small clusters: where services end up, and what an operator must do. */
+
 import { describe, expect, test } from 'vitest';
+import { whatIf } from '#src/sim/whatif/question.ts';
 import type { Today } from '#src/sim/whatif/today.ts';
 import { clusterXml, read, serviceOf, simulated, timelineText } from './support.ts';
 
@@ -141,4 +143,26 @@ test('the same file and events give the same result, and no password is in it', 
   const [one, other] = [await simulated(TWO_OUTLETS, events), await simulated(TWO_OUTLETS, events)];
   expect(other).toEqual(one);
   expect(JSON.stringify(one)).not.toContain('geheim');
+});
+
+describe('memory', () => {
+  const rm = '<vm name="ci" memory="4096"/><vm name="db" memory="4096"/>';
+  const text = clusterXml({ rm }).replace('<rm>', '<rm overcommit="1.0">');
+  const reported = today({ 'vm:ci': 'node1', 'vm:db': 'node2' });
+  const memory = { capacityMiB: 16_384, needs: { 'vm:ci': 8_192, 'vm:db': 12_288 } };
+  const nodes = reported.nodes.map((node) => ({ ...node, memory }));
+
+  test.each([
+    ['--memory', { memory: '6144' }, '4 GiB needed, 2 GiB available'],
+    ['the running cluster', { today: { ...reported, nodes } }, '8 GiB needed, 4 GiB available'],
+  ])('keeps a guest down according to the figures of %s', async (_, given, figures) => {
+    const result = await whatIf({ text, file: 'cluster.xml', ...given }, ['power off node1 at 10s']);
+    expect(result.notes).toEqual([]);
+    expect(serviceOf(result, 'vm:ci')).toMatchObject({ before: 'node1', lost: true });
+    expect(serviceOf(result, 'vm:ci').why.join()).toContain(figures);
+  });
+
+  test('rejects a size that is not a number', async () => {
+    await expect(whatIf({ text, file: 'cluster.xml', memory: 'lots' }, [])).rejects.toThrow('invalid memory');
+  });
 });

@@ -16,15 +16,25 @@ import {
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
+import { memoryWarnings } from '#src/cluster/readiness/new-guest.ts';
+import { createSurvey } from '#src/cluster/readiness/survey.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Files, Host, Millis } from '#src/host/ports.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
-import type { Finding, FitQuestion, HostFits, HostGuests } from '#src/preflight/guests/guest-types.ts';
+import type {
+  Finding,
+  FitQuestion,
+  GuestReport,
+  HostFits,
+  HostGuests,
+} from '#src/preflight/guests/guest-types.ts';
 import { guestsHere } from '#src/preflight/guests/guests-here.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { definedBy, judge, type NodeFits } from '#src/preflight/guests/judge.ts';
@@ -32,7 +42,7 @@ import { type AddingDeps, addGuestToCluster } from './add.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
-    Pick<NodeContext, 'config' | 'membership'> {
+    Pick<NodeContext, 'config' | 'membership' | 'log'> {
   readonly self: NodeId;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
@@ -108,11 +118,31 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     );
   }
 
-  /** `settings` applies to a guest that is not in cluster.xml yet. */
-  async function inspect(
-    names: readonly string[],
-    settings: Pick<GuestAddCommand, 'drbd' | 'attributes'> = { drbd: [] },
-  ): Promise<GuestsResult> {
+  /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
+  function withMemory(report: GuestReport, definition: string, { domain }: GuestAddCommand): GuestReport {
+    const { agreement } = deps.membership();
+    const view = agreement.activeView;
+    const size = parseDomain(definition);
+    if (view === undefined || size === undefined) return report;
+    const config = deps.config();
+    const ports = { clock, log: deps.log };
+    const survey = createSurvey({
+      config,
+      view,
+      ledger: committedLedger(agreement),
+      agents: deps.agents,
+      ports,
+    });
+    const running = report.on.find(({ state }) => state !== 'off')?.node;
+    const runsOn = config.nodes.find(({ name }) => name === running)?.id;
+    return {
+      ...report,
+      findings: [...report.findings, ...memoryWarnings(survey, { ...size, domain, runsOn })],
+    };
+  }
+
+  /** `added` describes a guest that is not in cluster.xml yet. */
+  async function inspect(names: readonly string[], added?: GuestAddCommand): Promise<GuestsResult> {
     const hosts = await askAll<HostGuests>('guests-here', {}, LIST_TIMEOUT, {
       problem: '',
       guests: [],
@@ -127,8 +157,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const { definition, runningCpu } = definedBy(name, hosts) ?? {};
       if (definition === undefined) return [];
       const kept = services.get(name);
-      const attributes = kept?.resource.attributes ?? settings.attributes ?? {};
-      const drbd = kept?.drbd ?? settings.drbd;
+      const attributes = kept?.resource.attributes ?? added?.attributes ?? {};
+      const drbd = kept?.drbd ?? added?.drbd ?? [];
       const volumes = kept?.volumes ?? [];
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
@@ -145,7 +175,12 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         ...(absence && { absence }),
         findings: host,
       })),
-      guests: wanted.map((name) => judge(name, services.get(name)?.service ?? null, hosts, fits)),
+      guests: wanted.map((name) => {
+        const report = judge(name, services.get(name)?.service ?? null, hosts, fits);
+        return added === undefined
+          ? report
+          : withMemory(report, definedBy(name, hosts)?.definition ?? '', added);
+      }),
     };
   }
 

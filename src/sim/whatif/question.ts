@@ -24,6 +24,8 @@ export interface Question {
   readonly startTimes?: readonly string[];
   /** The time from power-on until picketd runs, such as `5min`. */
   readonly bootTime?: string | undefined;
+  /** The memory that each node has for guests, in MiB. It replaces the figures in `today`. */
+  readonly memory?: string | undefined;
 }
 
 /** Invalid input, with a message for the user. `about` is `file` for cluster.xml and `words` for the arguments. */
@@ -62,13 +64,16 @@ export function loadSimulatedConfig({ text, file }: Pick<Question, 'text' | 'fil
 }
 
 function prepare(question: Question): Omit<SimulationOptions, 'events'> {
-  const { today, startTimes = [], bootTime } = question;
+  const { today, startTimes = [], bootTime, memory } = question;
+  if (memory !== undefined && !/^\d{1,9}$/.test(memory))
+    throw new WrongQuestion('words', `invalid memory "${memory}": expected a number of MiB, such as 65536`);
   const config = loadSimulatedConfig(question);
   return {
     config,
     today,
     startTimes: new Map(startTimes.map((text) => startTimeOf(text, config))),
     ...(bootTime !== undefined && { bootTime: timeOf(bootTime, 'boot time') }),
+    ...(memory !== undefined && { capacityMiB: Number(memory) }),
   };
 }
 

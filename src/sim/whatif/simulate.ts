@@ -21,6 +21,8 @@ export interface SimulationOptions {
   readonly events: readonly PlannedEvent[];
   readonly startTimes?: StartTimes;
   readonly bootTime?: Millis | undefined;
+  /** The memory that each node has for guests. */
+  readonly capacityMiB?: number;
 }
 
 const POLL_MS: Millis = 1_000;
@@ -39,12 +41,13 @@ export async function simulate({
   events,
   startTimes,
   bootTime,
+  capacityMiB,
 }: SimulationOptions): Promise<Simulated> {
   const times = usualTimes(config.services, startTimes ?? new Map());
   const cluster = createSimulatedCluster(config, { ...times, boot: bootTime });
   const { world, uptime } = cluster;
   try {
-    const notes = await bringUp(cluster, today);
+    const notes = await bringUp(cluster, today, capacityMiB);
     cluster.begin();
     const began = world.now;
     const beginning: Beginning = {
@@ -84,10 +87,11 @@ export async function simulate({
 export async function startedCluster({
   config,
   startTimes,
+  capacityMiB,
 }: Omit<SimulationOptions, 'events'>): Promise<Today> {
   const cluster = createSimulatedCluster(config, usualTimes(config.services, startTimes ?? new Map()));
   try {
-    await bringUp(cluster, undefined);
+    await bringUp(cluster, undefined, capacityMiB);
     return speaker(cluster)?.status() ?? { nodes: [], services: [] };
   } finally {
     cluster.world.end();

@@ -29,13 +29,15 @@ const RUNS: ReadonlySet<string> = new Set(['started', 'migrating', 'starting', '
 export async function bringUp(
   cluster: SimulatedCluster,
   today: Today | undefined,
+  capacityMiB?: number,
 ): Promise<readonly string[]> {
   const { world, config, place } = cluster;
   const idOf = (name: string | null): number | undefined =>
     config.nodes.find((node) => node.name === name)?.id;
-  for (const { name, memory } of today?.nodes ?? []) {
-    const node = idOf(name);
-    if (node !== undefined && memory !== undefined) world.memory.set(node, memory);
+  for (const { id, name } of config.nodes) {
+    const reported = today?.nodes.find((node) => node.name === name)?.memory;
+    const figures = capacityMiB === undefined ? reported : { ...reported, capacityMiB };
+    if (figures !== undefined) world.memory.set(id, figures);
   }
   world.powerOnAll();
   const known = new Map(today?.services.map((service) => [service.id, service]));

@@ -72,3 +72,21 @@ test('a guest does not start while the node that ran it has newer state than the
   expect(result).toMatchObject({ ok: false, reason: 'cannot get its newest state from n2' });
   expect(done).not.toContain('started');
 });
+
+test.each([
+  ['', '2048'],
+  ['<memoryBacking><hugepages/></memoryBacking>', ''],
+])('the first migration to a host is checked against the stored definition %s', async (backing, memory) => {
+  const stored = `<domain><name>web</name><memory unit='GiB'>2</memory>${backing}</domain>`;
+  const lifecycle = createGuestLifecycle({
+    notes: { admit: async () => {} },
+    storedDefinition: async () => stored,
+    ports: {},
+  } as never);
+  const seen: unknown[] = [];
+  await lifecycle.prepare(START, async ({ resource }) => {
+    seen.push(resource.attributes);
+    return { ok: true };
+  });
+  expect(seen).toEqual([{ memory }]);
+});

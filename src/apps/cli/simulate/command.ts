@@ -26,6 +26,7 @@ export interface SimulateOptions {
   readonly fresh?: boolean;
   readonly startTime?: readonly string[];
   readonly bootTime?: string;
+  readonly memory?: string;
   readonly events?: boolean;
   readonly json?: boolean;
   readonly socket?: string;
@@ -60,10 +61,10 @@ async function answer(given: readonly string[], options: SimulateOptions): Promi
       'specify an event, for example: picket simulate "power off NODE". Use --events to list all events, or --all to simulate every failure',
       2,
     );
-  const { startTime = [], bootTime } = options;
+  const { startTime = [], bootTime, memory } = options;
   const today =
     options.fresh === true ? undefined : await currentStatus(config.name, client, options.json === true);
-  const question = { text, file, today, startTimes: startTime, bootTime };
+  const question = { text, file, today, startTimes: startTime, bootTime, memory };
   if (options.all === true) return simulateAll(question, config.name, options.json === true, style);
   const result = await whatIf(question, events);
   print(options.json === true ? JSON.stringify(result, null, 2) : simulatedText(result, style));

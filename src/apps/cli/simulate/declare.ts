@@ -13,6 +13,10 @@ export function declareSimulate(program: Command, done: (code: number) => void):
       'time that a service takes to start (default: typical for its resources)',
     )
     .option('--boot-time <time>', 'time from power-on until picketd is running (default: 3 min)')
+    .option(
+      '--memory <MiB>',
+      'memory that each node has for guests (default: as the running cluster reports)',
+    )
     .option('--events', 'list the available events, and the names that they accept')
     .option('--json', 'print JSON')
     .addHelpText(
