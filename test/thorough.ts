@@ -30,6 +30,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'pressure',
   'readiness-facts',
   'readiness-memory',
+  'readiness-hardware',
   'simulate',
 ];
 

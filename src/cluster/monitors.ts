@@ -33,6 +33,7 @@ import {
   type FitnessWatch,
   type FitnessWatchDeps,
 } from '#src/cluster/health/fitness-watch.ts';
+import { createHardwareWatch } from '#src/cluster/health/hardware-watch.ts';
 import { createLinkWatch } from '#src/cluster/health/link-watch.ts';
 import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-warnings.ts';
 import { stallWarnings } from '#src/cluster/health/peer-warnings.ts';
@@ -200,13 +201,30 @@ export function createWatches(deps: WatchesDeps): Watches {
     check: deps.checkRequirements ?? (async () => ({ unmet: [], timedOut: false })),
     redact: deps.redact,
   });
+  const hardware = createHardwareWatch({
+    self,
+    config,
+    ports,
+    emit,
+    wouldFence(node) {
+      const view = membership().agreement.activeView;
+      if (view === undefined) return undefined;
+      const others = view.members.map(({ id }) => id).filter((id) => id !== node);
+      const fencer = view.epoch.proposer === node ? Math.min(...others) : view.epoch.proposer;
+      return others.length < view.members.length && fencer === self;
+    },
+    mayRead: ({ id, name }, label) =>
+      membership().peer(id)?.state === 'up' &&
+      nodeRecord(ledger(), id).standing === 'member' &&
+      !devices.knownFaults().some(({ node, device }) => node === name && device === label),
+  });
   const own = createOwnWarnings({
     self,
     ledger,
     epoch,
     sendReport,
     clock,
-    find: () => [...deps.ownWarnings(), ...fitness.warnings()],
+    find: () => [...deps.ownWarnings(), ...fitness.warnings(), ...hardware.warnings()],
     findMore: () => {
       const { agreement } = membership();
       return unstoredWarnings({
@@ -359,6 +377,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       devices.start();
       links.start();
       clocks.start();
+      hardware.start();
       own.start();
       fitness.start();
       health.start();
@@ -373,6 +392,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       health.start();
       unfence.follow();
       fitness.start();
+      hardware.start();
       notifier.reloaded();
       deps.strays.follow();
     },
@@ -383,6 +403,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       deviceFacts.follow();
       deps.copies.follow();
       readiness.follow();
+      hardware.follow();
       own.follow();
       fitness.follow();
       loops.follow();
@@ -398,6 +419,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       const incarnation = membership().peer(change.id)?.incarnation;
       if (change.renewed && incarnation !== undefined)
         restarts.started(change.id, incarnation, change.planned);
+      hardware.follow();
       if (change.to === 'late') prepareFor(change.id);
       if (change.to === 'up') devices.checkOpen(nodeName(change.id));
       loops.follow();
@@ -416,6 +438,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       ...untold(restarts.warnings(), peerWarnings()),
       ...notifier.warnings(),
       ...fitness.warnings(),
+      ...hardware.warnings(),
     ],
     sinceOf: own.sinceOf,
     guestChecked: fitness.guestChecked,
@@ -451,6 +474,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       notifier.stop();
       links.stop();
       clocks.stop();
+      hardware.stop();
       own.stop();
       fitness.stop();
       health.stop();

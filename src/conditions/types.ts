@@ -16,6 +16,7 @@ export const AREAS = [
   'cluster.xml',
   'guests',
   'clocks',
+  'hardware',
 ] as const;
 export type Area = (typeof AREAS)[number];
 

@@ -13,6 +13,13 @@ type Link = Named<'link' | 'description'>;
 type Route = Link & Named<'node' | 'from' | 'to'>;
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
+/** See RaidFault. */
+type RaidArray = Named<'node' | 'name' | 'cause'> & {
+  readonly state: 'failed' | 'replace' | 'rebuilding';
+  readonly hasFailedMember: boolean;
+  readonly percent: number | undefined;
+  readonly container: string | undefined;
+};
 
 export const WARNINGS = {
   'daemon.restarting': {
@@ -533,6 +540,55 @@ export const WARNINGS = {
       };
     },
   },
+  'hardware.raid': {
+    severity: 'warning',
+    area: 'hardware',
+    meaning: 'An md RAID array is degraded, is being rebuilt, or has a failed disk.',
+    title: ({ node }) => `${node} has a RAID fault`,
+    render(facts: RaidArray) {
+      const { node, name, cause, percent } = facts;
+      const progress = percent === 0 ? '; the rebuild has started' : `; the rebuild is ${percent}% complete`;
+      return {
+        cause: `${cause}${percent === undefined ? '' : progress}`,
+        remedies: repairArray(facts),
+        action: run(node, 'mdadm', '--detail', `/dev/${name}`),
+      };
+    },
+  },
+  'hardware.bond': {
+    severity: 'warning',
+    area: 'hardware',
+    meaning: 'A member of a network bond is down.',
+    title: ({ node }) => `${node} has a degraded network bond`,
+    render: ({ node, name }: Named<'node' | 'name' | 'cause'>) => ({
+      remedies: [
+        advise`check the cable and switch port of ${name}. If the interface is disabled, run on ${node}: ${run(node, 'ip', 'link', 'set', name, 'up')}`,
+        ignoreHardware(node, [name]),
+      ],
+      action: run(node, 'ip', 'link', 'show', name),
+    }),
+  },
+  'hardware.power': {
+    severity: 'warning',
+    area: 'hardware',
+    meaning: 'The BMC reports a failed power supply, lost input power, or lost redundancy.',
+    title: ({ node }) => `${node} has a power supply fault`,
+    render: sensorFault('check the power cords and their circuits, and replace any failed power supply'),
+  },
+  'hardware.fan': {
+    severity: 'warning',
+    area: 'hardware',
+    meaning: 'The BMC reports a failed fan or lost fan redundancy.',
+    title: ({ node }) => `${node} has a fan fault`,
+    render: sensorFault('reseat or replace the fan'),
+  },
+  'hardware.temperature': {
+    severity: 'warning',
+    area: 'hardware',
+    meaning: 'The BMC reports a critical temperature.',
+    title: ({ node }) => `${node} is overheating`,
+    render: sensorFault("check the room's cooling, and the server's airflow and fans"),
+  },
   'legacy.warning': {
     area: 'daemon',
     meaning: 'A warning that another version of Picket reported as text.',
@@ -542,6 +598,37 @@ export const WARNINGS = {
 
 function causeOnly({ cause }: Named<'cause'>): Wording {
   return { summary: cause };
+}
+
+function repairArray({ node, name, state, hasFailedMember, container }: RaidArray): readonly Advice[] {
+  if (state === 'rebuilding')
+    return [
+      advise`wait for the rebuild. To see its progress, run on ${node}: ${run(node, 'cat', '/proc/mdstat')}`,
+    ];
+  if (state === 'failed')
+    return [
+      advise`move the services off ${node} with: ${picket('standby', node)}. Then replace the failed disks, recreate ${name}, and restore its data`,
+    ];
+  const add = `replace the disk, partition it like the others, and run on ${node}: mdadm /dev/${container ?? name} --add /dev/NEW`;
+  // mdadm refuses to remove a disk from an array in a container.
+  const remove = run(node, 'mdadm', `/dev/${name}`, '--remove', 'failed');
+  return [
+    hasFailedMember && container === undefined
+      ? advise`run on ${node}: ${remove}. Then ${add}`
+      : advise`${add}`,
+    ignoreHardware(node, [name]),
+  ];
+}
+
+function sensorFault(repair: string) {
+  return ({ node, names }: Named<'node' | 'cause'> & { names: readonly string[] }): Wording => ({
+    remedies: [advise`${repair}`, ignoreHardware(node, names)],
+    action: run(node, 'ipmitool', 'sdr', 'elist'),
+  });
+}
+
+function ignoreHardware(node: string, names: readonly string[]): Advice {
+  return advise`if this is intended, add "${names.join(', ')}" to the ignore_hardware attribute of <clusternode name="${node}"> with: ${picket('config', 'edit')}`;
 }
 
 function cannotJoin({

@@ -112,6 +112,8 @@ export interface NodeConfig {
    * its storage or network access before it accepts services.
    */
   readonly unfence?: readonly FenceDevice[];
+  /** The RAID arrays, bond members and sensors whose faults are not reported. Absent if there are none. */
+  readonly ignoreHardware?: readonly string[];
 }
 
 export interface NodeAddress {

@@ -32,7 +32,8 @@ export function readNodes(
     return { nodes: [], links: heartbeat.links };
   }
   readAttributes(element, '<clusternodes>', problems, CLUSTERNODES).finish();
-  const drafts: (NodeDraft & Pick<NodeConfig, 'id' | 'votes' | 'fence' | 'unfence'>)[] = [];
+  const drafts: (NodeDraft & Pick<NodeConfig, 'id' | 'votes' | 'fence' | 'unfence' | 'ignoreHardware'>)[] =
+    [];
   const { clusternode } = readChildren(element, CLUSTERNODES, problems);
   const freeIds = idsNotIn(clusternode);
   for (const child of clusternode) {
@@ -45,6 +46,10 @@ export function readNodes(
     attributes.name();
     const id = readId(attributes, freeIds);
     const votes = attributes.integer('votes', 1);
+    const ignoreHardware = attributes
+      .text('ignore_hardware')
+      ?.split(',')
+      .map((name) => name.trim());
     const children = readChildren(child, CLUSTERNODE, problems);
     const draft = readAddresses(child, attributes, children, network, problems);
     attributes.finish();
@@ -52,7 +57,14 @@ export function readNodes(
     const unfence = readUnfence(draft.name, children.unfence, fence);
     reportMissingUnfence(child, { fence: methods, unfence }, problems);
     // Keep a node that has errors, so that references to it cause no further errors.
-    drafts.push({ ...draft, id: id ?? 0, votes, fence: methods, ...(unfence.length > 0 && { unfence }) });
+    drafts.push({
+      ...draft,
+      id: id ?? 0,
+      votes,
+      fence: methods,
+      ...(unfence.length > 0 && { unfence }),
+      ...(ignoreHardware && { ignoreHardware }),
+    });
   }
   if (clusternode.length === 0) problems.structural(element, '<clusternodes> contains no nodes');
   if (clusternode.length > TESTED_NODES) {
@@ -66,8 +78,8 @@ export function readNodes(
   reportUnknownNodes(listed, names, problems);
   const { links, addresses } = resolveAddresses(drafts, heartbeat, problems);
   checkUniqueAddresses(drafts, addresses, problems);
-  const nodes = drafts.map(({ id, name, votes, fence: methods, unfence }, index) => {
-    const given = unfence === undefined ? {} : { unfence };
+  const nodes = drafts.map(({ id, name, votes, fence: methods, unfence, ignoreHardware }, index) => {
+    const given = { ...(unfence && { unfence }), ...(ignoreHardware && { ignoreHardware }) };
     return { id, name, votes, addresses: addresses[index] ?? [], fence: methods, ...given };
   });
   return { nodes: nodes.toSorted((a, b) => a.id - b.id), links };

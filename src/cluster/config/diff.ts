@@ -73,6 +73,8 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     const next = after.nodes.find(({ id }) => id === node.id);
     if (next !== undefined && !sameJson(node.fence, next.fence)) lines.push(`fence methods of ${node.name}`);
     if (next !== undefined && !sameJson(node.unfence, next.unfence)) lines.push(`unfencing of ${node.name}`);
+    if (next !== undefined && !sameJson(node.ignoreHardware, next.ignoreHardware))
+      lines.push(`ignore_hardware of ${node.name}`);
   }
   if (!sameJson(before.fencing, after.fencing)) lines.push('<fence_daemon>');
   lines.push(...namedChanges('failoverdomain', before.domains, after.domains));

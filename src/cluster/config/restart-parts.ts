@@ -35,9 +35,9 @@ export function withRunning(next: ClusterConfig, running: ClusterConfig): Cluste
     heartbeat: running.heartbeat,
     quorum: { ...running.quorum, noQuorumGrace, noQuorumPolicy },
     nodes: running.nodes.map((node) => {
-      const { fence, unfence } = next.nodes.find(({ id }) => id === node.id) ?? node;
-      const { unfence: _before, ...others } = node;
-      return { ...others, fence, ...(unfence && { unfence }) };
+      const { fence, unfence, ignoreHardware } = next.nodes.find(({ id }) => id === node.id) ?? node;
+      const { unfence: _before, ignoreHardware: _ignored, ...others } = node;
+      return { ...others, fence, ...(unfence && { unfence }), ...(ignoreHardware && { ignoreHardware }) };
     }),
   };
 }

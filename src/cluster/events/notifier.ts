@@ -71,6 +71,13 @@ export interface Notification {
 const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'drbd.frozen': ['drbd.suspended'],
   'fence.power-on-failed': ['power.failed'],
+  'hardware.fault': [
+    'hardware.raid',
+    'hardware.bond',
+    'hardware.power',
+    'hardware.fan',
+    'hardware.temperature',
+  ],
   'link.fault': ['link.no-carrier', 'link.one-way', 'link.mtu', 'link.unbound', 'link.down'],
   'node.lost': ['fence.no-method', 'fence.running', 'fence.delayed', 'fence.delegated', 'fence.failed'],
   'node.reboot-failed': ['reboot.failed'],

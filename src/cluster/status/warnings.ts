@@ -36,16 +36,18 @@ function relayed(
   const found = isCode(code) ? { ...classify(code), ...stored } : legacyStored(stored, peer, names);
   // The commands are for the peer, unless they name another node.
   const onPeer = (steps: readonly Step[]): readonly Step[] => steps.map((step) => ({ on: peer, ...step }));
-  // The title is rendered from `node`, so the cause and the remedies are used only if the warning is about the peer.
+  // A node's sensors are read by another node, whose name would only mislead.
+  const subject = found.area === 'hardware' ? (found.node ?? peer) : peer;
+  // The title is rendered from `node`, so the cause and the remedies are used only if the warning is about the subject.
   const parts = isCode(code) &&
-    (found.node ?? peer) === peer && {
+    (found.node ?? peer) === subject && {
       ...(cause !== undefined && { cause }),
       ...(ends && { ends: ends.map((end) => ({ ...end, steps: onPeer(end.steps) })) }),
     };
   const prefixed = { node: peer, text: `${peer}: ${found.text}`, summary: found.summary ?? found.text };
   return {
     ...found,
-    ...(found.node !== peer && prefixed),
+    ...(found.node !== subject && prefixed),
     ...parts,
     steps: onPeer(found.steps),
     reportedBy: peer,

@@ -176,6 +176,14 @@ const CATALOG = {
     back: nodeEvent('info', 'a health check of this node passes again'),
     failed: nodeEvent('info', 'a health check of this node failed, so its services may move'),
   },
+  hardware: {
+    fault: nodeEvent(
+      'warning',
+      'a RAID array, bond, power supply, fan or temperature sensor has a fault',
+      'node',
+    ),
+    ok: nodeEvent('info', 'a hardware fault has cleared', 'node'),
+  },
   link: {
     down: nodeEvent('info', 'heartbeats from a node do not pass on a link', 'node', 'link'),
     fault: nodeEvent(

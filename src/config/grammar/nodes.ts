@@ -112,6 +112,10 @@ export const CLUSTERNODE = element(
     nodeid: must(integer(1, 255), 'A unique node ID. Never reuse it for another host.'),
     votes: may(integer(0, 255), "The node's quorum votes.", '1'),
     address: may(TEXT, "The node's IP address, if there is only one link."),
+    ignore_hardware: may(
+      TEXT,
+      'The RAID arrays, bond members and BMC sensors whose [faults](monitoring.md#hardware-warnings) are not reported, separated by commas.',
+    ),
     ...ignoring({ weight: 'it applied only to the lock manager' }),
   },
   {

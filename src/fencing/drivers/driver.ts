@@ -42,6 +42,8 @@ export interface FenceDriver {
     device: FenceDevice,
     cancel: AbortSignal,
   ) => Promise<BmcTimer | string>;
+  /** Returns undefined if this device's sensors cannot be read. Does not contact the device. */
+  readonly sensors?: (ports: AgentPorts, device: FenceDevice) => SensorReader | undefined;
 }
 
 /** A driver that implements a protocol itself. Its optional features also work for devices with a compatible agent. */
@@ -61,6 +63,25 @@ export interface KeptSessions {
   /** Opens the sessions that a fence needs. Sends no power command and never rejects. */
   open(): Promise<void>;
   release(): void;
+}
+
+/** Reads the power supply, fan and temperature sensors of a host. It must yield to every other call to the device. */
+export interface SensorReader {
+  /**
+   * Returns the current faults, or undefined if they are unknown. Never rejects. The caller repeats an inconclusive
+   * reading after a few seconds, so the reader must limit its own login attempts.
+   */
+  read(): Promise<readonly SensorFault[] | undefined>;
+  /** Aborts a reading and releases any session immediately. A later `read` starts again. */
+  close(): void;
+}
+
+export interface SensorFault {
+  readonly kind: 'power' | 'fan' | 'temperature';
+  /** The sensor's name on the device. */
+  readonly name: string;
+  /** Follows "reports", as in `lost input power`. It contains no measured value, so that it rarely changes. */
+  readonly problem: string;
 }
 
 /** A timer that the host's operating system has started. */

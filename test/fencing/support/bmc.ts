@@ -36,7 +36,8 @@ mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr
 mc_enable 0x20
 `;
 
-export async function startBmc(): Promise<Bmc> {
+/** `commands` are further ipmi_sim commands, such as those that add sensors. */
+export async function startBmc(commands = ''): Promise<Bmc> {
   for (const program of ['/usr/bin/ipmi_sim', '/usr/bin/ipmitool', '/usr/sbin/fence_ipmilan']) {
     await access(program).catch(() => {
       throw new Error(`${program} is missing: apt-get install openipmi ipmitool fence-agents`);
@@ -46,7 +47,7 @@ export async function startBmc(): Promise<Bmc> {
   const port = await freePort();
   await mkdir(join(dir, 'state'));
   await writeFile(join(dir, 'power'), '1\n');
-  await writeFile(join(dir, 'bmc.emu'), EMULATOR);
+  await writeFile(join(dir, 'bmc.emu'), EMULATOR + commands);
   await writeFile(join(dir, 'lan.conf'), lanConfiguration(dir, port));
   await writeFile(join(dir, 'chassis.sh'), chassis(dir));
   await chmod(join(dir, 'chassis.sh'), 0o755);

@@ -87,10 +87,25 @@ function summed(bytes: Reply): Reply {
   return [...bytes, (256 - (bytes.reduce((a, b) => a + b, 0) % 256)) % 256];
 }
 
+const INVALID_COMMAND: Reply = [0xc1];
+
+function repositoryInfo({ access: { sensors } }: Parts): Reply {
+  return sensors === undefined ? INVALID_COMMAND : [0, 0x51, sensors.records.length, ...Buffer.alloc(12)];
+}
+
+/** The ID of a record is its index. */
+function readRecord({ access: { sensors } }: Parts, [, , id = 0, , offset = 0, length = 0]: Buffer): Reply {
+  const record = sensors?.records[id];
+  if (record === undefined) return [0xcb];
+  const next = sensors?.records[id + 1] === undefined ? [0xff, 0xff] : [id + 1, 0];
+  return [0, ...next, ...record.subarray(offset, offset + length)];
+}
+
 /** By network function and command. */
 const COMMANDS: Readonly<Record<string, Command>> = {
   '0 0x01': [USER, async ({ chassis }) => [0, Number(await chassis.isOn()), 0, 0]],
   '0 0x02': [OPERATOR, (parts, [what = 0xff]) => control(parts, what)],
+  '4 0x2d': [USER, ({ access }, [number = 0]) => [0, 0, 0xc0, access.sensors?.states.get(number) ?? 0]],
   '6 0x01': [USER, () => [0, 0x20, 1, 1, 0, 0x02, 0x88, 0, 0, 0, 0, 0]],
   '6 0x22': [OPERATOR, ({ watchdog }) => [watchdog.reset() ? 0 : 0x80]],
   '6 0x24': [OPERATOR, setWatchdog],
@@ -107,6 +122,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   ],
   '10 0x10': [USER, ({ access }) => [0, inventory(access.guid).length, 0, 0]],
   '10 0x11': [USER, readInventory],
+  '10 0x20': [USER, repositoryInfo],
+  '10 0x23': [USER, readRecord],
 };
 
 /** The key in COMMANDS for a request. */
@@ -129,7 +146,7 @@ export function answerHost(parts: Parts, netFn: number, command: number, data: B
 
 async function carryOut(parts: Parts, name: string, data: Buffer, asker: Asker): Promise<Reply> {
   const [level, command] = COMMANDS[name] ?? [];
-  if (level === undefined || command === undefined) return [0xc1];
+  if (level === undefined || command === undefined) return INVALID_COMMAND;
   return asker.level < level ? [0xd4] : command(parts, data, asker);
 }
 

@@ -12,6 +12,10 @@ export interface User {
 }
 
 export interface Access {
+  /** The sensor data records, and the state bits by sensor number. */
+  readonly sensors?:
+    | { readonly records: readonly Buffer[]; readonly states: ReadonlyMap<number, number> }
+    | undefined;
   readonly users: readonly User[];
   readonly suites: readonly (3 | 17)[];
   readonly kg: Buffer | undefined;

@@ -5,7 +5,7 @@ import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from '#src/
 import { lastOutput, seconds } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Keeper, keeperOf } from './keeper.ts';
-import { type Learned, recall } from './memory.ts';
+import { activityOf, type Learned, recall } from './memory.ts';
 import type { Session } from './session.ts';
 import { type IpmiSettings, readSettings } from './settings.ts';
 
@@ -43,6 +43,9 @@ export async function withCall<T>(
   const late = new AbortController();
   const disarm = clock.after(device.timeout, () => late.abort());
   let password: ReturnType<Call['password']> | undefined;
+  const activity = activityOf(datagrams, settings);
+  activity.interrupt?.();
+  activity.calls += 1;
   try {
     return await work({
       ports,
@@ -56,6 +59,7 @@ export async function withCall<T>(
       stop: cancel === undefined ? late.signal : AbortSignal.any([cancel, late.signal]),
     });
   } finally {
+    activity.calls -= 1;
     disarm();
   }
 }

@@ -8,6 +8,7 @@ import { inspectBmc, localGuid } from './inspect.ts';
 import { GET_WATCHDOG_TIMER, readWatchdogTimer, type WatchdogTimer } from './lan/commands.ts';
 import { denial, stalled } from './messages.ts';
 import { anySession, keepSessions, stopped } from './obtain.ts';
+import { sensorReader } from './sensor-reader.ts';
 import { needsIpmitool } from './settings.ts';
 
 /** Agents for which setup selects IPMI 2.0 explicitly. The built-in driver negotiates the version. */
@@ -38,6 +39,7 @@ export const ipmiDriver: BuiltInDriver = {
     if (!reading.running) return 'the timer is not running';
     return reading.use === BY_THE_SYSTEM ? reading : 'the timer was set by the firmware or the boot loader';
   },
+  sensors: sensorReader,
   inspect: inspectBmc,
   setupAttributes: (agent) => (NEEDS_LANPLUS.test(agent) ? { lanplus: '1' } : {}),
   localBmc: {

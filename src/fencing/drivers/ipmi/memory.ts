@@ -51,6 +51,20 @@ export function recall(datagrams: Datagrams, { host, port, protocol, user }: Ipm
   return learned(datagrams, JSON.stringify([host, port, protocol, user]));
 }
 
+/** This daemon's current use of a BMC, under any account. */
+interface Activity {
+  /** The number of calls in progress. */
+  calls: number;
+  /** Stops the reading of sensors and closes its session. */
+  interrupt: (() => void) | undefined;
+}
+
+const activities = perDaemon((): Activity => ({ calls: 0, interrupt: undefined }));
+
+export function activityOf(datagrams: Datagrams, { host, port }: IpmiSettings): Activity {
+  return activities(datagrams, JSON.stringify([host, port]));
+}
+
 /** Returns only the configured cipher suite if there is one. Otherwise, the suite that last worked comes first. */
 export function suitesFor({ suite, protocol }: IpmiSettings, known: Learned): readonly string[] {
   if (suite !== undefined) return [suite];

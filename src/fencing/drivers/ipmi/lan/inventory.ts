@@ -99,6 +99,14 @@ export async function askAbout(ask: Ask): Promise<About> {
   return { guid, serials: await readSerials(ask), granted: privilege(level), limit: privilege(access) };
 }
 
+/** Returns undefined without a response. `total` is infinite if the BMC does not report a limit. */
+export async function readSessionSlots(ask: Ask): Promise<{ total: number; active: number } | undefined> {
+  const response = await ask({ netFn: APP, command: GET_SESSION_INFO, data: [THIS_SESSION] });
+  if (response === undefined) return undefined;
+  const [, total = 0, active = 0] = response.code === 0 ? response.data : [];
+  return { total: total & 0x3f || Infinity, active: active & 0x3f };
+}
+
 function privilege(byte: number | undefined): string | undefined {
   if (byte === undefined || (byte & 0x0f) === 0) return undefined;
   return LEVELS[byte & 0x0f] ?? 'NO ACCESS';

@@ -2,6 +2,8 @@
 
 export interface Request {
   readonly netFn: number;
+  /** The logical unit in the BMC; 0 by default. */
+  readonly lun?: number;
   readonly command: number;
   readonly data: readonly number[];
 }
@@ -20,8 +22,8 @@ const SHORTEST_RESPONSE = 8;
 /** Request numbers have six bits. */
 export const REQUEST_NUMBERS = 64;
 
-export function encodeRequest({ netFn, command, data }: Request, number: number): Buffer {
-  const head = [BMC, netFn << 2];
+export function encodeRequest({ netFn, lun = 0, command, data }: Request, number: number): Buffer {
+  const head = [BMC, (netFn << 2) | lun];
   const body = [CONSOLE, number << 2, command, ...data];
   return Buffer.from([...head, checksum(head), ...body, checksum(body)]);
 }

@@ -1,0 +1,164 @@
+/**
+ * Warns about failing hardware: this host's RAID arrays and bonds, and the sensors of the peers that it would fence. No
+ * decision depends on these warnings.
+ */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { firstOf } from '#src/conditions/format.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { SensorFault } from '#src/fencing/drivers/driver.ts';
+import type { Cancel, Files, Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { createRaidParser, type RaidFault } from './hardware-raid.ts';
+import { createSensorWatch, type SensorWatch, type SensorWatchDeps } from './hardware-sensors.ts';
+
+export interface HardwareWatch extends SensorWatch {
+  warnings(): readonly Condition[];
+}
+
+export interface HardwareWatchDeps extends SensorWatchDeps, Pick<NodeContext, 'emit'> {
+  readonly ports: SensorWatchDeps['ports'] & { readonly files: Pick<Files, 'read' | 'list'> };
+}
+
+interface BondFault {
+  readonly kind: 'bond';
+  /** The member that is down. */
+  readonly name: string;
+  readonly problem: string;
+}
+
+type Fault = RaidFault | BondFault | SensorFault;
+/** `since` is in wall-clock ms. */
+type Tracked = Fault & { readonly since: Millis };
+
+const INTERVAL_MS: Millis = 10_000;
+/** Unlike the bonding files in /sys, these are read without the kernel's lock for network configuration. */
+const BONDS = '/proc/net/bonding';
+/** A failed air conditioner triggers many sensors, and they share one warning. */
+const MAX_LISTED = 6;
+
+export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
+  const { clock, files, log } = deps.ports;
+  const known = new Map<NodeId, readonly Tracked[]>();
+  const raidFaults = createRaidParser();
+  const sensors = createSensorWatch(deps, (node, faults) =>
+    faults === undefined ? known.delete(node) : update(node, faults.map(described)),
+  );
+  let timer: Cancel = () => {};
+  let isRunning = false;
+
+  function update(id: NodeId, faults: readonly Fault[]): void {
+    const node = deps.config().nodes.find((one) => one.id === id);
+    if (node === undefined) return;
+    const before = known.get(id) ?? [];
+    const sinceOf = ({ name }: Fault): Millis =>
+      before.find((one) => one.name === name)?.since ?? clock.wall();
+    known.set(
+      id,
+      faults.map((fault) => ({ ...fault, since: sinceOf(fault) })),
+    );
+    for (const { problem } of notIgnored(node, faults))
+      if (!before.some((one) => one.problem === problem))
+        deps.emit({
+          name: 'hardware.fault',
+          node: node.name,
+          message: `hardware fault on ${node.name}: ${problem}`,
+        });
+    for (const { name } of notIgnored(node, before))
+      if (!faults.some((one) => one.name === name))
+        deps.emit({
+          name: 'hardware.ok',
+          node: node.name,
+          message: `the fault of ${name} on ${node.name} has cleared`,
+        });
+  }
+
+  const read = async (path: string): Promise<string> => new TextDecoder().decode(await files.read(path));
+
+  /**
+   * A failing disk can block a read of /proc/mdstat. The reads are asynchronous and sequential, so they occupy at most
+   * one thread of the I/O pool.
+   */
+  async function check(): Promise<void> {
+    try {
+      const faults: Fault[] = [...raidFaults(await read('/proc/mdstat'))];
+      // The directory exists only while the bonding module is loaded.
+      for (const bond of await files.list(BONDS).catch(() => []))
+        faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));
+      if (isRunning) update(deps.self, faults);
+    } catch (error) {
+      log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
+    }
+    if (isRunning) timer = clock.after(INTERVAL_MS, () => void check());
+  }
+
+  return {
+    start() {
+      sensors.start();
+      if (isRunning) return;
+      isRunning = true;
+      // The links of a host that has just booted need a few seconds to come up.
+      timer = clock.after(INTERVAL_MS, () => void check());
+    },
+    follow: sensors.follow,
+    warnings: () =>
+      deps
+        .config()
+        .nodes.flatMap((node) => conditions(node.name, notIgnored(node, known.get(node.id) ?? []))),
+    stop() {
+      isRunning = false;
+      timer();
+      sensors.stop();
+    },
+  };
+}
+
+/** Parses the output of `bond_info_show_slave` in the kernel's drivers/net/bonding/bond_procfs.c. */
+function bondFaults(bond: string, text: string): readonly BondFault[] {
+  const members = [...text.matchAll(/^Slave Interface: (\S+)\nMII Status: (.+)/gm)];
+  // The other states are "up", and "going down" and "going back" during the bond's downdelay and updelay.
+  const down = members.filter(([, , status]) => status === 'down');
+  const left = `${members.length - down.length} of ${members.length} links working`;
+  return down.map(([, name = '']) => ({
+    kind: 'bond',
+    name,
+    problem: `${name} in ${bond} is down (${left})`,
+  }));
+}
+
+/** Removes commas from the name, because they separate the entries of `ignore_hardware`. */
+function described(fault: SensorFault): SensorFault {
+  const name = fault.name.replace(/[\s,]+/g, ' ').trim();
+  return { ...fault, name, problem: `sensor "${name}" reports ${fault.problem}` };
+}
+
+function notIgnored<F extends Fault>(
+  { ignoreHardware = [] }: NodeConfig,
+  faults: readonly F[],
+): readonly F[] {
+  return faults.filter(({ name }) => !ignoreHardware.includes(name));
+}
+
+function conditions(node: string, faults: readonly Tracked[]): readonly Condition[] {
+  const own = faults.flatMap((fault) => {
+    const facts = { node, cause: fault.problem };
+    if (fault.kind === 'raid') return [condition('hardware.raid', { ...fault, ...facts })];
+    return fault.kind === 'bond' ? [condition('hardware.bond', { ...fault, ...facts })] : [];
+  });
+  const fromSensors = (['power', 'fan', 'temperature'] as const).flatMap((kind) => {
+    const same = faults.filter((fault) => fault.kind === kind);
+    if (same.length === 0) return [];
+    return condition(`hardware.${kind}`, {
+      node,
+      cause: firstOf(
+        same.map(({ problem }) => problem),
+        MAX_LISTED,
+      ),
+      names: [...new Set(same.map(({ name }) => name))].slice(0, MAX_LISTED),
+      since: Math.min(...same.map(({ since }) => since)),
+    });
+  });
+  return [...own, ...fromSensors];
+}
