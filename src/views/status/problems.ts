@@ -102,9 +102,11 @@ function conditionProblem({ first, others }: ProblemGroup<Condition>, status: St
     status.conditions !== undefined &&
     (reportedBy === undefined || (first.cause ?? first.ends) !== undefined);
   const { title, cause, impact }: Outline = hasFacts ? outline(first) : { title: first.text };
+  // A hardware warning names the affected node, which may differ from the node that read its sensors.
+  const namesNode = reportedBy === undefined || first.area === 'hardware' || mentions(title, reportedBy);
   return {
     severity: severityOf(first, status),
-    title: reportedBy === undefined || mentions(title, reportedBy) ? title : `${reportedBy}: ${title}`,
+    title: namesNode ? title : `${reportedBy}: ${title}`,
     details: [
       ['Also:', firstOf(others, MAX_NAMES)],
       ['Cause:', cause],
