@@ -100,7 +100,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   config: ['ledger', 'services'],
   fencing: ['ledger', 'fence-devices'],
   quorum: ['ledger', 'fencing'],
-  guests: ['ledger', 'services', 'fence-devices', 'config'],
+  guests: ['ledger', 'services', 'fence-devices', 'config', 'readiness'],
   status: ['ledger', 'services', 'fencing'],
   readiness: ['ledger', 'health', 'services', 'status'],
   events: ['ledger', 'services', 'config', 'fencing'],
