@@ -7,6 +7,7 @@ export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 /** Tests that only `npm run test:lab` runs. */
 export const LAB_ONLY_TESTS: readonly string[] = [
   'node-add',
+  'readiness-network',
   'replace-host',
   'guest-definitions',
   'guest-agent',

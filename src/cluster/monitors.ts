@@ -28,6 +28,7 @@ import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import { createClockWatch } from '#src/cluster/health/clock-watch.ts';
+import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import {
   createFitnessWatch,
   type FitnessWatch,
@@ -37,6 +38,7 @@ import { createHardwareWatch } from '#src/cluster/health/hardware-watch.ts';
 import { createLinkWatch } from '#src/cluster/health/link-watch.ts';
 import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-warnings.ts';
 import { stallWarnings } from '#src/cluster/health/peer-warnings.ts';
+import { createPortWatch } from '#src/cluster/health/port-watch.ts';
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
 import { createHealthWatch, type HealthWatchDeps } from '#src/cluster/health/watch.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
@@ -46,11 +48,12 @@ import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
 import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { NodeAddress } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-state.ts';
 import { sameJson } from '#src/host/json.ts';
-import type { Files, Kernel } from '#src/host/ports.ts';
+import type { Files, Kernel, Probes } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
@@ -67,6 +70,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly runDirectory: string;
   readonly ports: {
     readonly files: Files;
+    readonly probes?: Probes;
     readonly kernel?: Pick<Kernel, 'carrier'>;
   } & HealthWatchDeps['ports'] &
     FenceTestsDeps['ports'] &
@@ -102,7 +106,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly hosts: Pick<HostWatch, 'ask' | 'answering' | 'silent'>;
   readonly liveness: LivenessChecks['of'];
   /** The known power state of nodes that send no heartbeats. */
-  readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'>;
+  readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf' | 'firewall'>;
   readonly lifeSign: Pick<LifeSign, 'since' | 'idleFor'>;
   /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
@@ -170,6 +174,24 @@ export function createWatches(deps: WatchesDeps): Watches {
     const own = config().nodes.find(({ id }) => id === self)?.addresses[link];
     return own && ports.kernel?.carrier(own.ip);
   };
+  const address = (node: NodeId, link: number): NodeAddress | undefined =>
+    config().nodes.find(({ id }) => id === node)?.addresses[link];
+  const tcp =
+    ports.probes &&
+    createPortWatch({
+      self,
+      peers: () => membership().peers(),
+      address,
+      connect: ports.probes.connect,
+      rejectedAt: (to) => membership().rejectedAt(to),
+      detectFirewall: () => detectFirewall(ports.commands),
+      announce(fields) {
+        membership().network = fields;
+      },
+      nodeName,
+      emit,
+      clock,
+    });
   const links = createLinkWatch({
     self,
     links: () => config().heartbeat.links,
@@ -181,7 +203,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     unbound: () => membership().unbound,
     carrier,
     nodeName,
-    address: (node, link) => config().nodes.find(({ id }) => id === node)?.addresses[link]?.ip ?? '',
+    address,
     every: () => config().heartbeat.keepalive,
     emit,
     clock,
@@ -376,6 +398,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     start() {
       devices.start();
       links.start();
+      tcp?.start();
       clocks.start();
       hardware.start();
       own.start();
@@ -426,6 +449,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     },
     warnings: () => [
       ...links.warnings(),
+      ...(tcp?.warnings() ?? []),
       ...clocks.warnings(),
       ...stallWarnings({
         self,
@@ -459,7 +483,8 @@ export function createWatches(deps: WatchesDeps): Watches {
         ([id, address]) => [id, `it replies to ping at ${address}`] as const,
       );
       const powered = new Map([...powerUp.powered(), ...answers]);
-      return { booting: powerUp.booting(), powered, silent: hosts.silent(), deaf: deafLinks() };
+      const firewall = tcp?.firewall();
+      return { booting: powerUp.booting(), powered, silent: hosts.silent(), deaf: deafLinks(), firewall };
     },
     lifeSign,
     stop() {
@@ -473,6 +498,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       readiness.stop();
       notifier.stop();
       links.stop();
+      tcp?.stop();
       clocks.stop();
       hardware.stop();
       own.stop();

@@ -4,14 +4,28 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ClockDifference, DoctorNode, KeyFacts, MemberLook, StrayCopy } from '#src/api/types/doctor.ts';
+import type {
+  ClockDifference,
+  DoctorNode,
+  DoctorResult,
+  KeyFacts,
+  MemberLook,
+  StrayCopy,
+} from '#src/api/types/doctor.ts';
 import type { Absence, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { DOCTOR_QUESTION } from '#src/cluster/base/member-questions.ts';
+import { DOCTOR_QUESTION, PORTS_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { detectFirewall } from '#src/cluster/health/firewall.ts';
+import {
+  createPortResponder,
+  type PortReply,
+  type PortRequest,
+  testPorts,
+} from '#src/cluster/health/port-tests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -19,9 +33,13 @@ import type { Millis } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import type { NeededPort } from '#src/preflight/host-facts.ts';
 
 export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
-  readonly node: Pick<NodeDeps, 'self' | 'checkHost' | 'drbd' | 'inspectHost' | 'rereadKeys' | 'ports'>;
+  readonly node: Pick<
+    NodeDeps,
+    'self' | 'checkHost' | 'drbd' | 'inspectHost' | 'neededPorts' | 'rereadKeys' | 'ports'
+  >;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact'>;
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
@@ -32,6 +50,7 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
 export interface NodeDoctor extends HandlersOf<'doctor'> {
   /** Answers another member. Never rejects. */
   answer(): Promise<MemberLook>;
+  answerPorts(request: PortRequest): Promise<PortReply>;
 }
 
 /** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
@@ -41,11 +60,13 @@ const REPLY_TIMEOUT: Millis = 20_000;
  * that are not reached in this time.
  */
 const STRAY_SCAN_MS: Millis = 5_000;
+/** Timeout for one step of a port test. */
+const PORT_STEP_MS: Millis = 7_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
-  const { clock } = node.ports;
+  const { clock, commands, probes } = node.ports;
   const began = clock.now();
 
   async function answer(): Promise<MemberLook> {
@@ -115,14 +136,48 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     return { node: name, problem: '', look: diagnostics, clock: difference(sent, diagnostics, back) };
   }
 
+  const answerPorts = probes ? createPortResponder(probes, clock, portsHere) : async () => ({});
+
+  async function portsHere(): Promise<PortReply> {
+    const [others = [], firewall] = await Promise.all([
+      node.neededPorts?.(deps.config()),
+      detectFirewall(commands),
+    ]);
+    const peers = deps.membership().peers();
+    const sessions = node.self.addresses.map(({ ip: host, port }, link): NeededPort => {
+      // A link without heartbeats has its own finding.
+      const sources = deps
+        .config()
+        .nodes.filter(({ id }) => peers.find((peer) => peer.id === id)?.links[link]?.up === true)
+        .map(({ name, addresses }) => ({ node: name, host: addresses[link]?.ip }));
+      return { purpose: 'sessions', host, port, test: 'connect', sources };
+    });
+    return { needed: [...sessions, ...others], firewall };
+  }
+
+  async function portsOfMembers(): Promise<Pick<DoctorResult, 'ports'>> {
+    const members = deps.membership().agreement.activeView?.members ?? [];
+    if (probes === undefined || members.length < 2) return {};
+    const byName = new Map(members.map((member) => [deps.nodeName(member.id), member]));
+    async function askMember(name: string, request: PortRequest): Promise<PortReply | undefined> {
+      const member = byName.get(name);
+      if (member === undefined || member.id === node.self.id) return answerPorts(request);
+      const reply = await deps.rpc().ask(member, PORTS_QUESTION, request, PORT_STEP_MS);
+      return reply instanceof Error ? undefined : (reply as PortReply);
+    }
+    const isMigrating = deps.status().services.some(({ state }) => state === 'migrating');
+    return { ports: await testPorts([...byName.keys()], askMember, isMigrating) };
+  }
+
   return {
     answer,
+    answerPorts,
     async look() {
-      const { nodes } = deps.config();
-      return {
-        nodes: await Promise.all(nodes.map(({ id, name }) => ask(id, name))),
-        guests: guestsOf(deps.config()).size,
-      };
+      const [nodes, ports] = await Promise.all([
+        Promise.all(deps.config().nodes.map(({ id, name }) => ask(id, name))),
+        portsOfMembers(),
+      ]);
+      return { nodes, guests: guestsOf(deps.config()).size, ...ports };
     },
   };
 }

@@ -6,6 +6,7 @@ import {
   DOCTOR_QUESTION,
   LOCKSPACES_QUESTION,
   type MemberQuestion,
+  PORTS_QUESTION,
   REPORT_QUESTION,
   USE_DATA_QUESTION,
 } from '#src/cluster/base/member-questions.ts';
@@ -40,6 +41,7 @@ import { whyBarred } from './admission-checks.ts';
 import { createChanges } from './changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from './cluster-rpc.ts';
 import { createDeparture } from './departure.ts';
+import type { PortRequest } from './health/port-tests.ts';
 import { createWatches } from './monitors.ts';
 import { createNodeDoctor } from './node-doctor.ts';
 import { createNodeDrbd } from './node-drbd.ts';
@@ -272,6 +274,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
     if (question === DOCTOR_QUESTION) return doctor.answer();
+    if (question === PORTS_QUESTION) return doctor.answerPorts(argument as PortRequest);
     return guests.answer(question, argument);
   }
 

@@ -43,9 +43,9 @@ export const WAITS = {
     severity: 'info',
     area: 'daemon',
     meaning: 'The node is joining an existing view.',
-    render({ nodes, isSlow }: Nodes & { isSlow: boolean }) {
+    render({ nodes, isSlow, port }: Nodes & { isSlow: boolean; port: number }) {
       const [holder = ''] = nodes;
-      const slow = advise`. A fence of this node that is in progress must finish first. For details, run on ${holder}: ${run(holder, 'picket', 'status')}`;
+      const slow = advise`. The firewalls must allow ${port}/udp and ${port}/tcp. A fence of this node that is in progress must finish first. For details, run on ${holder}: ${run(holder, 'picket', 'status')}`;
       return {
         summary: `joining the cluster with ${nodes.join(', ')}`,
         ends: [

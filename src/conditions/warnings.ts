@@ -2,6 +2,7 @@
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
+import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by } from './format.ts';
 import { picket } from './picket.ts';
 import { correctFile, correctPassword, type FenceDevices, freeSpaceAdvice } from './remedies.ts';
@@ -10,7 +11,7 @@ import type { Definition, Named, Wording } from './types.ts';
 
 /** `description` is the sentence of the event `link.fault`. */
 type Link = Named<'link' | 'description'>;
-type Route = Link & Named<'node' | 'from' | 'to'>;
+type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
 /** See RaidFault. */
@@ -352,6 +353,23 @@ export const WARNINGS = {
     meaning: 'No heartbeats pass on a link.',
     render: blockedLink,
   },
+  'link.tcp-blocked': {
+    area: 'links',
+    meaning: "Heartbeats pass, but new connections to a node's TCP port fail.",
+    render: (facts: BlockedPort & { firewall: string | undefined }) => ({
+      cause: cannotConnect(facts),
+      summary: `${cannotConnect(facts)}, which nodes need in order to join or rejoin the cluster`,
+      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'tcp' })],
+    }),
+  },
+  'link.udp-rejected': {
+    area: 'links',
+    meaning: 'A firewall rejects some of the heartbeats, and passes others as replies.',
+    render: (facts: BlockedPort & { firewall: string | undefined }) => ({
+      summary: `a firewall rejects some heartbeats from ${facts.from} to ${facts.to} on ${facts.port}/udp, which can get a node fenced`,
+      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'udp' })],
+    }),
+  },
   'witness.unreachable': {
     area: 'quorum',
     meaning: 'The witness does not respond.',
@@ -645,7 +663,7 @@ function restore(node: string): Advice {
 }
 
 function blockedLink(facts: Route): Wording {
-  return pingLink(facts, 'the switch and the firewalls on both nodes', []);
+  return pingLink(facts, `the switch, and that the firewalls on both nodes allow ${facts.port}/udp`, []);
 }
 
 function pingLink({ description, node, from, to }: Route, part: string, options: readonly string[]): Wording {

@@ -11,7 +11,7 @@ interface DatagramPaths {
 }
 
 interface PathHandlers {
-  readonly failed: (error: HostError) => void;
+  readonly failed: (error: HostError, to: Address) => void;
   readonly refused: (by: Address) => void;
 }
 
@@ -24,7 +24,7 @@ export function createDatagrams(): Datagrams {
 function open(
   local: Address,
   receive: (packet: Uint8Array, from: Address) => void,
-  failed: (error: HostError) => void,
+  failed: (error: HostError, to?: Address) => void,
   refused?: (by: Address) => void,
 ): Promise<DatagramSocket> {
   const doing = `bind UDP ${local.host} port ${local.port}`;
@@ -127,7 +127,7 @@ function createDatagramPaths(localHost: string, { failed, refused }: PathHandler
     if (path.ready && errorCode(error) === 'ECONNREFUSED') refused(to);
     else {
       drop(key, path);
-      failed(hostError(error, `send to UDP ${to.host} port ${to.port}`));
+      failed(hostError(error, `send to UDP ${to.host} port ${to.port}`), to);
     }
   }
 

@@ -63,13 +63,13 @@ export interface Address {
 
 export interface Datagrams {
   /**
-   * Binds a UDP socket. Rejects with HostError if the address cannot be bound. Later socket errors go to `failed`.
-   * `refused` is called when the remote kernel reports that the port is closed.
+   * Binds a UDP socket. Rejects with HostError if the address cannot be bound. Later socket errors go to `failed`,
+   * with the destination if it is known. `refused` is called when the remote kernel reports that the port is closed.
    */
   open(
     local: Address,
     receive: (packet: Uint8Array, from: Address) => void,
-    failed: (error: HostError) => void,
+    failed: (error: HostError, to?: Address) => void,
     refused?: (by: Address) => void,
   ): Promise<DatagramSocket>;
 }
@@ -96,6 +96,23 @@ export interface Sessions {
    * Resolves after the handshake; rejects with HostError (refused, unreachable, EKEY: wrong key) or after `timeout` ms.
    */
   dial(localHost: string, remote: Address, psk: Psk, timeout: Millis): Promise<Connection>;
+}
+
+/** Tests whether TCP connections pass the firewalls. */
+export interface Probes {
+  /** Opens a connection to an IP address and closes it immediately. Never rejects. */
+  connect(localHost: string | undefined, remote: Address, timeout: Millis): Promise<ProbeResult>;
+  /** Accepts and closes connections until the returned function is called. Rejects with HostError. */
+  listen(local: Address): Promise<Cancel>;
+}
+
+/** `refused`: a reset or "port unreachable", as from a closed port. `rejected`: any other ICMP error. */
+export const BLOCKED = ['refused', 'rejected', 'timed-out'] as const;
+export type Blocked = (typeof BLOCKED)[number];
+export type ProbeResult = Blocked | 'open' | 'untested';
+
+export function isBlocked(result: string): result is Blocked {
+  return BLOCKED.some((one) => one === result);
 }
 
 export interface Psk {
@@ -333,6 +350,8 @@ export interface Host {
   readonly random: Random;
   readonly datagrams: Datagrams;
   readonly sessions: Sessions;
+  /** Absent in the simulator, which has no firewalls. */
+  readonly probes?: Probes;
   readonly commands: Commands;
   readonly files: Files;
   readonly log: Log;

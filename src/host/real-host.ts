@@ -11,6 +11,7 @@ import { memoryFiles } from '#src/host/memory-files.ts';
 import { createNotify } from '#src/host/notify.ts';
 import type { Host } from '#src/host/ports.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
+import { createProbes } from '#src/host/probes.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import type { Spawn } from '#src/host/spawn.ts';
@@ -38,6 +39,7 @@ export function createHost(options: HostOptions): Host {
     random: createRandom(),
     datagrams: createDatagrams(),
     sessions: createSessions(),
+    probes: createProbes(),
     commands,
     files: options.runDirectory === undefined ? files : memoryFiles(files, options.runDirectory),
     log,

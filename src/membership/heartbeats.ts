@@ -60,6 +60,8 @@ export interface HeartbeatExchange {
   explain(peers: readonly PeerView[]): readonly PeerView[];
   /** The fingerprint of the key that authenticated the peer's last heartbeat. */
   keyOf(peer: NodeId): number | undefined;
+  /** When a heartbeat to that address was last rejected with an ICMP error. */
+  rejectedAt(to: Address): Millis | undefined;
   readonly paths: Pick<PathMtu, 'short' | 'isWide'>;
   stop(): void;
   /** Datagram counters and the longest local stall since startup. */
@@ -83,12 +85,16 @@ function overheadOf({ host }: Address): number {
   return (host.includes(':') ? 40 : 20) + 8 + SEAL_BYTES + 5;
 }
 
+/** How Linux reports "administratively prohibited" for IPv4 and IPv6. */
+const REJECTIONS = new Set(['EHOSTUNREACH', 'EACCES']);
+
 export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatExchange {
   const { clock, keepalive, links, log } = deps;
   const sockets = new Map<number, DatagramSocket>();
   const greeted = new Map<string, Millis>();
   const warned = new Map<string, Millis>();
   const sealed = new Map<NodeId, number>();
+  const rejections = new Map<string, Millis>();
   const counts = { sent: 0, received: 0, refused: 0, failed: 0, longestPause: 0 };
   const refusals = createRefusals(links, log, deps.nodeName);
   let sequence = 0;
@@ -216,7 +222,11 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
       for (const [peer, { host, port }] of link.peers)
         if (host === by.host && port === by.port) deps.refused(peer, index);
     };
-    const failedHere = (error: HostError): void => failed(link, error);
+    const failedHere = (error: HostError, to?: Address): void => {
+      failed(link, error);
+      if (to !== undefined && REJECTIONS.has(error.code))
+        rejections.set(`${to.host} ${to.port}`, clock.now());
+    };
     const socket = await deps.datagrams.open(link.local, receiveHere, failedHere, refusedBy);
     sockets.set(index, socket);
     return socket;
@@ -242,6 +252,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     sendNow: sendAll,
     explain: (peers) => paths.explain(refusals.explain(peers, clock.now())),
     keyOf: (peer) => sealed.get(peer),
+    rejectedAt: ({ host, port }) => rejections.get(`${host} ${port}`),
     paths,
     stop() {
       cancel();

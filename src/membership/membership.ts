@@ -33,6 +33,8 @@ import { createViewless } from './viewless.ts';
 export class Membership {
   readonly agreement: Agreement;
   readonly echoing: Echoing;
+  /** The network faults that the heartbeats report. They are only displayed, and affect no decision. */
+  network: Pick<Heartbeat, 'blocked' | 'firewall'> = {};
   readonly #deps: MembershipDeps;
   readonly #detector: Detector;
   readonly #verdicts: Verdicts;
@@ -94,6 +96,7 @@ export class Membership {
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,
           echoing: this.echoing,
+          network: this.network,
         }),
       }),
       nodeName: config.nodeName,
@@ -299,6 +302,7 @@ export class Membership {
     return this.#sessions.openTo(id) !== undefined;
   }
 
+  readonly rejectedAt: HeartbeatExchange['rejectedAt'] = (to) => this.#heartbeats.rejectedAt(to);
   /** Why there is no session with a peer. */
   readonly sessionProblem = (id: NodeId): string => this.#sessions.problem(id);
   /** See Admission. */

@@ -25,6 +25,7 @@ export interface OwnHeartbeatDeps {
     readonly keys: readonly number[];
     readonly agreement: Agreement;
     readonly echoing: Echoing;
+    readonly network: Pick<Heartbeat, 'blocked' | 'firewall'>;
   };
 }
 
@@ -32,7 +33,18 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
   const carriers = createCarriers(kernel, links, clock);
   const mtus = createMtus(kernel, links, clock);
   return (link: number, sequence: number, health: Health): Heartbeat => {
-    const { state, ready, toLeave, feedsBmc, lacksWitness, configVersion, keys, agreement, echoing } = now();
+    const {
+      state,
+      ready,
+      toLeave,
+      feedsBmc,
+      lacksWitness,
+      configVersion,
+      keys,
+      agreement,
+      echoing,
+      network,
+    } = now();
     return {
       sender: self.id,
       incarnation: self.incarnation,
@@ -55,6 +67,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       version: VERSION,
       abilities: OWN_ABILITIES,
       wall: clock.wall(),
+      ...network,
     };
   };
 }

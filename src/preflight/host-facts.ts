@@ -52,3 +52,31 @@ export interface DiskFacts {
   readonly free: number;
   readonly size: number;
 }
+
+/** The first and the last port of libvirt's default range for the memory stream. */
+export const MIGRATION_PORTS = [49152, 49215] as const;
+
+export const PORT_PURPOSES = ['sessions', 'drbd', 'dlm', 'migration', 'migration-data'] as const;
+
+/** A TCP port of this host that other nodes must be able to reach. */
+export interface NeededPort {
+  readonly purpose: (typeof PORT_PURPOSES)[number];
+  /** The DRBD resource. */
+  readonly resource?: string;
+  readonly host: string;
+  readonly port: number;
+  /**
+   * `connect`: the service tolerates a probe. `unused`: a probe is harmless, and a refusal must be verified with a
+   * temporary listener. `reserve`: only a temporary listener may be probed. `waiting`: the service is waiting for its
+   * peers and must not be probed. `skip`: no test is both safe and conclusive.
+   */
+  readonly test: 'connect' | 'unused' | 'reserve' | 'waiting' | 'skip';
+  /** The nodes that connect, each with its source address if the service binds one. */
+  readonly sources: readonly {
+    readonly node: string;
+    readonly host?: string | undefined;
+    readonly isConnected?: boolean;
+  }[];
+  /** Ports with the same value belong to the alternative routes of one migration, in order of preference. */
+  readonly routes?: string;
+}

@@ -1,4 +1,5 @@
 /** Encodes and decodes heartbeats. Decoding checks every range, so its result is always well-formed. */
+import { BLOCKED } from '#src/host/ports.ts';
 import { readAbilities, writeAbilities } from './abilities.ts';
 import {
   readEpoch,
@@ -10,7 +11,7 @@ import {
   writeIncarnation,
 } from './epochs.ts';
 import { picket } from './messages.js';
-import type { Carrier, Echo, Heartbeat, HeartbeatState } from './types.ts';
+import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState } from './types.ts';
 
 const STATES: readonly HeartbeatState[] = ['joining', 'member', 'leaving', 'left', 'restarting'];
 const CARRIERS: readonly Carrier[] = ['unknown', 'up', 'down'];
@@ -52,6 +53,10 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.abilities !== undefined && { abilities: writeAbilities(heartbeat.abilities) }),
     ...(heartbeat.wall !== undefined && { wallMs: Math.max(0, Math.round(heartbeat.wall)) }),
+    ...(heartbeat.blocked !== undefined && {
+      blocked: heartbeat.blocked.map((one) => ({ ...one, result: BLOCKED.indexOf(one.result) })),
+    }),
+    ...(heartbeat.firewall !== undefined && { firewall: heartbeat.firewall }),
   }).finish();
 }
 
@@ -88,7 +93,13 @@ function read(wire: picket.Heartbeat): Heartbeat {
     ...(wire.version !== '' && { version: wire.version }),
     ...(wire.abilities.length > 0 && { abilities: readAbilities(wire.abilities) }),
     ...(readNumber(wire.wallMs) > 0 && { wall: readNumber(wire.wallMs) }),
+    ...(wire.blocked.length > 0 && { blocked: wire.blocked.map(readBlocked) }),
+    ...(wire.firewall !== '' && { firewall: wire.firewall }),
   };
+}
+
+function readBlocked({ node, link, result, udp }: picket.BlockedLink.$Properties): BlockedLink {
+  return { node: node ?? 0, link: link ?? 0, result: BLOCKED[result ?? 0] ?? 'rejected', udp: udp === true };
 }
 
 function readEcho(wire: picket.Echo.$Properties): Echo {

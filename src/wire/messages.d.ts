@@ -306,6 +306,12 @@ export namespace picket {
         /** Heartbeat lacksWitness. */
         lacksWitness: boolean;
 
+        /** Heartbeat blocked. */
+        blocked: picket.BlockedLink.$Properties[];
+
+        /** Heartbeat firewall. */
+        firewall: string;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -399,12 +405,93 @@ export namespace picket {
             /** Heartbeat lacksWitness */
             lacksWitness?: (boolean|null);
 
+            /** Heartbeat blocked */
+            blocked?: (picket.BlockedLink.$Properties[]|null);
+
+            /** Heartbeat firewall */
+            firewall?: (string|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Heartbeat. */
         type $Shape = picket.Heartbeat.$Properties;
+    }
+
+    /**
+     * Properties of a BlockedLink.
+     * @deprecated Use picket.BlockedLink.$Properties instead.
+     */
+    interface IBlockedLink extends picket.BlockedLink.$Properties {
+    }
+
+    /** Represents a BlockedLink. */
+    class BlockedLink {
+
+        /**
+         * Constructs a new BlockedLink.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: picket.BlockedLink.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** BlockedLink node. */
+        node: number;
+
+        /** BlockedLink link. */
+        link: number;
+
+        /** BlockedLink result. */
+        result: number;
+
+        /** BlockedLink udp. */
+        udp: boolean;
+
+        /**
+         * Encodes the specified BlockedLink message. Does not implicitly {@link picket.BlockedLink.verify|verify} messages.
+         * @param message BlockedLink message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: picket.BlockedLink.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a BlockedLink message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {picket.BlockedLink & picket.BlockedLink.$Shape} BlockedLink
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): picket.BlockedLink & picket.BlockedLink.$Shape;
+    }
+
+    namespace BlockedLink {
+
+        /** Properties of a BlockedLink. */
+        interface $Properties {
+
+            /** BlockedLink node */
+            node?: (number|null);
+
+            /** BlockedLink link */
+            link?: (number|null);
+
+            /** BlockedLink result */
+            result?: (number|null);
+
+            /** BlockedLink udp */
+            udp?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a BlockedLink. */
+        type $Shape = picket.BlockedLink.$Properties;
     }
 
     /**

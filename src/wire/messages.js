@@ -547,6 +547,8 @@ export const picket = $root.picket = (() => {
          * @property {number|null} [wallMs] Heartbeat wallMs
          * @property {boolean|null} [feedsBmc] Heartbeat feedsBmc
          * @property {boolean|null} [lacksWitness] Heartbeat lacksWitness
+         * @property {Array.<picket.BlockedLink.$Properties>|null} [blocked] Heartbeat blocked
+         * @property {string|null} [firewall] Heartbeat firewall
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -577,6 +579,7 @@ export const picket = $root.picket = (() => {
             this.keys = [];
             this.mtus = [];
             this.abilities = [];
+            this.blocked = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -768,6 +771,22 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.lacksWitness = false;
 
         /**
+         * Heartbeat blocked.
+         * @member {Array.<picket.BlockedLink.$Properties>} blocked
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.blocked = $util.emptyArray;
+
+        /**
+         * Heartbeat firewall.
+         * @member {string} firewall
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.firewall = "";
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -830,6 +849,11 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 22, wireType 0 =*/176).bool(message.feedsBmc);
             if (message.lacksWitness != null && $Object.hasOwnProperty.call(message, "lacksWitness") && message.lacksWitness !== false)
                 writer.uint32(/* id 23, wireType 0 =*/184).bool(message.lacksWitness);
+            if (message.blocked != null && message.blocked.length)
+                for (let i = 0; i < message.blocked.length; ++i)
+                    $root.picket.BlockedLink.encode(message.blocked[i], writer.uint32(/* id 24, wireType 2 =*/194).fork(), _depth + 1).ldelim();
+            if (message.firewall != null && $Object.hasOwnProperty.call(message, "firewall") && message.firewall !== "")
+                writer.uint32(/* id 25, wireType 2 =*/202).string(message.firewall);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1094,6 +1118,23 @@ export const picket = $root.picket = (() => {
                             delete message.lacksWitness;
                         continue;
                     }
+                case 24: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.blocked && message.blocked.length))
+                            message.blocked = [];
+                        message.blocked.push($root.picket.BlockedLink.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 25: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.firewall = value;
+                        else
+                            delete message.firewall;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1112,6 +1153,202 @@ export const picket = $root.picket = (() => {
         };
 
         return Heartbeat;
+    })();
+
+    picket.BlockedLink = (function() {
+
+        /**
+         * Properties of a BlockedLink.
+         * @typedef {Object} picket.BlockedLink.$Properties
+         * @property {number|null} [node] BlockedLink node
+         * @property {number|null} [link] BlockedLink link
+         * @property {number|null} [result] BlockedLink result
+         * @property {boolean|null} [udp] BlockedLink udp
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a BlockedLink.
+         * @memberof picket
+         * @interface IBlockedLink
+         * @augments picket.BlockedLink.$Properties
+         * @deprecated Use picket.BlockedLink.$Properties instead.
+         */
+
+        /**
+         * Shape of a BlockedLink.
+         * @typedef {picket.BlockedLink.$Properties} picket.BlockedLink.$Shape
+         */
+
+        /**
+         * Constructs a new BlockedLink.
+         * @memberof picket
+         * @classdesc Represents a BlockedLink.
+         * @constructor
+         * @param {picket.BlockedLink.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const BlockedLink = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * BlockedLink node.
+         * @member {number} node
+         * @memberof picket.BlockedLink
+         * @instance
+         */
+        BlockedLink.prototype.node = 0;
+
+        /**
+         * BlockedLink link.
+         * @member {number} link
+         * @memberof picket.BlockedLink
+         * @instance
+         */
+        BlockedLink.prototype.link = 0;
+
+        /**
+         * BlockedLink result.
+         * @member {number} result
+         * @memberof picket.BlockedLink
+         * @instance
+         */
+        BlockedLink.prototype.result = 0;
+
+        /**
+         * BlockedLink udp.
+         * @member {boolean} udp
+         * @memberof picket.BlockedLink
+         * @instance
+         */
+        BlockedLink.prototype.udp = false;
+
+        /**
+         * Encodes the specified BlockedLink message. Does not implicitly {@link picket.BlockedLink.verify|verify} messages.
+         * @function encode
+         * @memberof picket.BlockedLink
+         * @static
+         * @param {picket.BlockedLink.$Properties} message BlockedLink message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        BlockedLink.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.node);
+            if (message.link != null && $Object.hasOwnProperty.call(message, "link") && message.link !== 0)
+                writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.link);
+            if (message.result != null && $Object.hasOwnProperty.call(message, "result") && message.result !== 0)
+                writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.result);
+            if (message.udp != null && $Object.hasOwnProperty.call(message, "udp") && message.udp !== false)
+                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.udp);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a BlockedLink message from the specified reader or buffer.
+         * @function decode
+         * @memberof picket.BlockedLink
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {picket.BlockedLink & picket.BlockedLink.$Shape} BlockedLink
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        BlockedLink.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.picket.BlockedLink();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.node = value;
+                        else
+                            delete message.node;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.link = value;
+                        else
+                            delete message.link;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.result = value;
+                        else
+                            delete message.result;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.udp = value;
+                        else
+                            delete message.udp;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return BlockedLink;
     })();
 
     picket.Echo = (function() {

@@ -1,5 +1,7 @@
 /** Data types exchanged between nodes: incarnations, epochs, views, ledger records and heartbeats. */
 
+import type { Blocked } from '#src/host/ports.ts';
+
 export type NodeId = number;
 
 /** One run of the daemon on a node. */
@@ -122,6 +124,18 @@ export interface Heartbeat {
   readonly abilities?: readonly Ability[];
   /** The sender's wall clock, in ms since 1970. Absent in older versions. */
   readonly wall?: number;
+  /** The peers whose TCP port the sender cannot reach although heartbeats pass. Absent in older versions. */
+  readonly blocked?: readonly BlockedLink[];
+  /** The sender's firewall while there is a network fault; see Opening in conditions/firewall.ts. */
+  readonly firewall?: string;
+}
+
+export interface BlockedLink {
+  readonly node: NodeId;
+  readonly link: number;
+  readonly result: Blocked;
+  /** The entry is about the UDP port, on which only some heartbeats pass. */
+  readonly udp: boolean;
 }
 
 /** Acknowledges the last heartbeat received on this link from one incarnation of a node. */

@@ -2,8 +2,8 @@
  * What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions.
  */
 import { AREAS } from '#src/conditions/types.ts';
-import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { BLOCKED, type DrbdProblem, type DrbdResource } from '#src/host/ports.ts';
+import { type HostFacts, PORT_PURPOSES } from '#src/preflight/host-facts.ts';
 import { configProblem } from './commands.ts';
 import {
   duration,
@@ -105,8 +105,27 @@ export const DoctorNode = object({
   clock: nullable(ClockDifference),
 });
 
+export type PortTest = Infer<typeof PortTest>;
+export const PortTest = object({
+  from: text('The node that connects'),
+  to: text(),
+  purpose: oneOf(PORT_PURPOSES),
+  resource: optional(text('The DRBD resource')),
+  address: text(),
+  port: integer(),
+  result: oneOf([...BLOCKED, 'open', 'unconnected', 'untested']),
+  firewall: optional(text('The firewall that was detected on `to`')),
+});
+
+export type PortReport = Infer<typeof PortReport>;
+export const PortReport = object({
+  tests: list(PortTest, 'The TCP ports that the configuration needs between the members'),
+  tooOld: list(text(), 'Members whose version does not support the tests'),
+});
+
 export type DoctorResult = Infer<typeof DoctorResult>;
 export const DoctorResult = object({
   nodes: list(DoctorNode, 'Every node in cluster.xml'),
   guests: integer('Number of guests in cluster.xml'),
+  ports: optional(PortReport),
 });

@@ -21,6 +21,7 @@ import { createDurableDirectory, type DurableDirectory } from '#src/membership/d
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
+import { neededPorts } from '#src/preflight/needed-ports.ts';
 import { checkRequirements, requirementsOf } from '#src/preflight/service-fitness.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
@@ -105,6 +106,7 @@ export async function runDaemon(
     path: `${options.state}/events.jsonl`,
     start: incarnation.count,
   });
+  const drbd = createDrbd(commands, process.env['PATH']);
   const node = new Node({
     version: VERSION,
     self,
@@ -120,7 +122,7 @@ export async function runDaemon(
     guestsDirectory: `${options.state}/guests`,
     inSyncPath: `${options.state}/drbd.json`,
     ...(options.dmiDirectory !== undefined && { dmiDirectory: options.dmiDirectory }),
-    drbd: createDrbd(commands, process.env['PATH']),
+    drbd,
     ports: host,
     log,
     ...handlers,
@@ -131,6 +133,7 @@ export async function runDaemon(
       const slowest = timed.slowest();
       return { ...(await inspectHost(host, options.state)), ...(slowest && { slowest }) };
     },
+    neededPorts: (active) => neededPorts({ commands, drbd, agents, config: active, self }),
     gatherReport: createReportGatherer(host, self.name, options),
     ...(process.env['PICKET_GUARD_UNITS'] === '1' && {
       guardUnits: createUnitGuard({ runDirectory: options.run, ports: host, log }),

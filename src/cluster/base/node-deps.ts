@@ -9,7 +9,7 @@ import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Drbd, Host } from '#src/host/ports.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
 import type { RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -40,7 +40,7 @@ export interface NodeDeps
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
     Pick<Host, 'commands' | 'files'> &
-    Partial<Pick<Host, 'webhooks' | 'lockManager' | 'watchdogs'>>;
+    Partial<Pick<Host, 'webhooks' | 'probes' | 'lockManager' | 'watchdogs'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
   /** Returns the keys that a new daemon would use with that active version, or why it could not start. */
@@ -57,6 +57,8 @@ export interface NodeDeps
   readonly checkRequirements?: (config: ClusterConfig) => Promise<RequirementsResult>;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
   readonly inspectHost?: () => Promise<HostFacts>;
+  /** Lists the TCP ports that the resources need on this host; absent if unsupported. Never rejects. */
+  readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
   /** Collects this host's part of `picket report`; absent if unsupported. */
   readonly gatherReport?: GatherReport;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */

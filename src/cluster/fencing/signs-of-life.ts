@@ -4,6 +4,7 @@
  */
 
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { inSequence, openingSteps } from '#src/conditions/firewall.ts';
 import { confirmDown, picket, startDaemon } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { isOnThisHost } from '#src/config/address-conflicts.ts';
@@ -27,6 +28,8 @@ export interface Observation {
   /** Why this node cannot receive on a link, by link number: `no carrier`. */
   readonly deaf?: ReadonlyMap<number, string>;
   readonly configFile?: string | undefined;
+  /** This host's firewall, if it is known. */
+  readonly firewall?: string | undefined;
 }
 
 export interface SignOfLife {
@@ -64,7 +67,7 @@ export function signOfLife(id: NodeId, observed: Observation): SignOfLife | unde
     if (isApart && (peer.unheardFor ?? Infinity) >= deadtime)
       return {
         what: `${name} is alive: ${own} receives its heartbeats, but it receives none from ${own}`,
-        ...bothWays(self, id, config),
+        ...bothWays(self, id, config, peer.heartbeat?.firewall),
       };
     const silent = peer?.silentFor ?? 0;
     const more = `; it can be treated as off after another ${Math.ceil((deadtime - silent) / 1_000)} s without one`;
@@ -150,7 +153,7 @@ export function signOfPower(id: NodeId, observed: Observation): SignOfLife | und
   if (!isOnThisHost(id, config) && (peer?.refusedFor ?? Infinity) < config.heartbeat.deadtime)
     return {
       what: `${name} has power, but picketd is not running there: the host reports that UDP port ${config.heartbeat.port} is closed`,
-      wayOut: advise`picketd is started on ${name}: ${startDaemon(name)}`,
+      wayOut: advise`picketd is started on ${name}: ${startDaemon(name)} (if it is already running, allow ${portOf(id, config)}/udp in the firewall of ${name})`,
     };
   if (sign === undefined) return undefined;
   if (observed.silent?.has(id) === true) {
@@ -161,10 +164,18 @@ export function signOfPower(id: NodeId, observed: Observation): SignOfLife | und
       wayOut: advise`its packets arrive here again: check the cables, the switch and the firewalls; on ${name}, ${check} shows which heartbeats that node receives`,
     };
   }
+  const node = nameOfNode(config.nodes, observed.self);
+  const port = portOf(observed.self, config);
+  const steps = openingSteps({ node, port, protocol: 'udp', firewall: observed.firewall });
+  const open = steps.length === 0 ? '' : advise` (on ${node}: ${inSequence(steps)})`;
   return {
-    what: `${name} has power (${sign}), but no heartbeats arrive from its picketd`,
-    wayOut: advise`firewalls allow its heartbeats and picketd is started on ${name}: ${startDaemon(name)}`,
+    what: `${name} has power (${sign}), but no heartbeats arrive from its picketd on ${port}/udp`,
+    wayOut: advise`the firewalls allow ${port}/udp${open} and picketd is started on ${name}: ${startDaemon(name)}`,
   };
+}
+
+function portOf(id: NodeId, { nodes, heartbeat }: Observation['config']): number {
+  return nodes.find((node) => node.id === id)?.addresses[0]?.port ?? heartbeat.port;
 }
 
 /** The confirm-down command for the node, if this node would currently accept it. */
@@ -192,11 +203,19 @@ function copyAndRestart(file: string, from: string, to: string): Advice {
 }
 
 /** The remedy for a one-way link. The usual cause is a firewall, or a switch that has learned the wrong port. */
-function bothWays(self: NodeId, id: NodeId, config: Observation['config']): Remedy {
+function bothWays(
+  self: NodeId,
+  id: NodeId,
+  config: Observation['config'],
+  firewall: string | undefined,
+): Remedy {
   const [from = '', to = ''] = [self, id].map(
     (one) => config.nodes.find((node) => node.id === one)?.addresses[0]?.ip,
   );
   const ping = { command: ['ping', '-c', '3', '-I', from, to], on: nameOfNode(config.nodes, self) };
   const [a, b] = [nameOfNode(config.nodes, self), nameOfNode(config.nodes, id)];
-  return remedy(`packets also get through from ${a} to ${b}: check the firewalls and the switch`, a, ping);
+  const port = portOf(id, config);
+  const steps = openingSteps({ node: b, port, protocol: 'udp', firewall });
+  if (steps.length > 0) return remedy(`the firewall of ${b} allows ${port}/udp`, b, inSequence(steps));
+  return remedy(`the firewalls and the switch also pass ${port}/udp from ${a} to ${b}`, a, ping);
 }

@@ -5,6 +5,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { NodeAddress } from '#src/config/model.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -19,8 +20,7 @@ export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
   readonly unbound: () => ReadonlyMap<number, string>;
   /** See LinkFaultInput. */
   readonly carrier: (link: number) => boolean | undefined;
-  /** IP address of a node on that link. */
-  readonly address: (id: NodeId, link: number) => string;
+  readonly address: (id: NodeId, link: number) => NodeAddress | undefined;
   readonly every: () => Millis;
 }
 
@@ -67,7 +67,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
 
   function conditionOf({ link, text, trouble }: LinkFault): Condition {
     const { self, peer, ends, unplugged } = trouble;
-    const address = (id: NodeId): string => deps.address(id, deps.links().indexOf(link));
+    const index = deps.links().indexOf(link);
+    const address = (id: NodeId): string => deps.address(id, index)?.ip ?? '';
     const since = warnings.get(link)?.since ?? deps.clock.wall();
     const facts = { link, description: text, since, node: deps.nodeName(self) };
     if (trouble.unbound) return condition('link.unbound', facts);
@@ -84,7 +85,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
       });
     }
     const code = trouble.narrow ? 'link.mtu' : trouble.oneWay ? 'link.one-way' : 'link.down';
-    return condition(code, { ...facts, nodes, from: address(self), to: address(peer) });
+    const port = deps.address(peer, index)?.port ?? 0;
+    return condition(code, { ...facts, nodes, from: address(self), to: address(peer), port });
   }
 
   function warn(fault: LinkFault): void {

@@ -10,7 +10,7 @@ import {
   signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition, hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -36,6 +36,7 @@ export interface StartUpInput extends Omit<Observation, 'config'> {
   readonly unstored?: string | undefined;
   /** When the last view of this daemon ended, wall-clock ms. */
   readonly viewEnded?: Millis | undefined;
+  readonly warnings?: readonly Condition[];
   /** Why there is no view yet; `since` in wall-clock ms. */
   readonly startUp: {
     readonly decision: ProposalDecision;
@@ -64,7 +65,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
       missing.filter((id) => signOfLife(id, input) !== undefined),
       input,
     ),
-    signs: missing.flatMap((id) => observationsOf(id, input)),
+    signs: [...missing.flatMap((id) => observationsOf(id, input)), ...blockedPorts(input)],
     since,
   };
   if (decision.decision.kind === 'wait-initdead') {
@@ -90,6 +91,10 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     '; ',
   );
   return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
+}
+
+function blockedPorts({ warnings = [] }: StartUpInput): readonly string[] {
+  return warnings.flatMap((one) => (hasCode(one, 'link.tcp-blocked') ? (one.cause ?? []) : []));
 }
 
 /** What a node does with the witness's vote. See keptDepartures in merge-view.ts. */
@@ -122,7 +127,12 @@ function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
   const known = Math.max(0, ...counts);
   const limit = loopLimit(config);
   if (limit === 0 || known < limit)
-    return condition('view.joining', { nodes, since, isSlow: now - since >= USUAL_MS });
+    return condition('view.joining', {
+      nodes,
+      since,
+      isSlow: now - since >= USUAL_MS,
+      port: config.heartbeat.port,
+    });
   // Only the other nodes have a record of this node's latest fence, so only they can determine if it exceeded the
   // limit.
   return condition('fence.loop-suspected', {

@@ -43,13 +43,17 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
       (own.includes(wait) && !wait.steps.every((step) => known.has(lineOf(step)))) ||
       (found.since !== null && isEvacuating(wait, node.name)),
   );
+  // A member's warnings are already listed, and so are all blocked ports if the state is unknown.
+  const isListed =
+    whyStateUnknown(input) !== undefined || nodeRecord(input.ledger, node.id).standing === 'member';
+  const blocked = isListed ? [] : blockedPorts(input.status).filter((one) => concerns(one, node.name));
   return {
     about: 'node',
     name: node.name,
     is: found.is,
     since: found.since,
-    because: [...new Set([...found.because, ...others.map(({ text }) => text)])],
-    next: [...found.next, ...others.map(endOf)],
+    because: [...new Set([...found.because, ...[...blocked, ...others].map(statement)])],
+    next: [...blocked.map(endOf), ...found.next, ...others.map(endOf)],
     known: fenceFacts(node.id, input),
   };
 }
@@ -142,7 +146,22 @@ export function whyStateUnknown({ view, status }: WhyInput): Pick<Finding, 'beca
   const reason = status.view?.reason ?? '';
   const why = view === undefined ? 'has no view of the cluster' : `has no quorum (${reason})`;
   const waits = waitsOf(status).slice(0, MOST_WAITS);
-  return { because: [`${status.node} ${why}`, ...waits.map(({ text }) => text)], next: waits.map(endOf) };
+  const blocked = blockedPorts(status);
+  const causes = blocked
+    .flatMap(({ cause }) => cause ?? [])
+    .filter((cause) => !waits.some(({ text }) => text.includes(cause)));
+  return {
+    because: [`${status.node} ${why}`, ...waits.map(({ text }) => text), ...causes],
+    next: [...blocked, ...waits].map(endOf),
+  };
+}
+
+function blockedPorts(status: StatusDocument): readonly Condition[] {
+  return warningsOf(status).filter((one) => hasCode(one, 'link.tcp-blocked'));
+}
+
+function statement({ summary, text }: Condition): string {
+  return summary ?? text;
 }
 
 const MOST_WAITS = 3;

@@ -23,7 +23,12 @@ export async function answerWhy(
   { agents, ports: { clock } }: { readonly agents: AgentRegistry; readonly ports: { readonly clock: Clock } },
   { managed: config, path: configFile }: { readonly managed: ClusterConfig; readonly path: string },
   membership: Pick<Membership, 'agreement' | 'peers'>,
-  watches: { readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf'> },
+  watches: {
+    readonly powerObservations: () => Pick<
+      Observation,
+      'booting' | 'powered' | 'silent' | 'deaf' | 'firewall'
+    >;
+  },
   name: string,
 ): ReturnType<ClusterControl['why']> {
   const { ledger, activeView: view } = membership.agreement;

@@ -22,6 +22,8 @@ export interface DrbdHost {
   /** Host names as printed by `uname -n`. Empty for a floating peer, and several for a stacked resource. */
   readonly names: readonly string[];
   readonly ips: readonly string[];
+  /** The TCP port of the first address. */
+  readonly port?: number;
   readonly volumes: readonly DrbdVolume[];
 }
 
@@ -37,6 +39,7 @@ export type DrbdOptions = ReadonlyMap<string, string>;
 interface HostDraft {
   readonly names: readonly string[];
   readonly ips: string[];
+  port?: number;
   readonly volumes: { readonly minor: number; disk: string }[];
 }
 
@@ -74,6 +77,10 @@ export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undef
         break;
       case 'host':
         host = hostOf(resource, name, open.includes('connection'));
+        break;
+      case 'address':
+        if (host !== undefined && /^\d{1,5}$/.test(attributes['port'] ?? ''))
+          host.port ??= Number(attributes['port']);
         break;
       case 'device':
         if (/^\d{1,7}$/.test(attributes['minor'] ?? ''))

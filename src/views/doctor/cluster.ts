@@ -1,5 +1,6 @@
 /** Checks the cluster using the status documents of its members: missing nodes, fencing, links and waits. */
 
+import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { by, listed } from '#src/conditions/format.ts';
@@ -14,13 +15,22 @@ import { offlineReason } from '../status/nodes.ts';
 import { readinessNote, readinessProblems } from '../status/readiness.ts';
 import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
+import { witnessFindings } from './ports.ts';
 import { healthyServices, serviceFindings } from './services.ts';
 
 /** A wait that ends automatically within this time is not reported. */
 const TRANSIENT_MS: Millis = 60_000;
 
 /** `status` is from the queried node. `all` is from every member that responded, including that node. */
-export function clusterFindings(status: StatusDocument, all: readonly StatusDocument[]): readonly Finding[] {
+export function clusterFindings(
+  status: StatusDocument,
+  all: readonly StatusDocument[],
+  ports?: PortReport,
+): readonly Finding[] {
+  // A test that has just run is more recent than the periodic one.
+  const isRetested = (one: Condition): boolean =>
+    hasCode(one, 'link.tcp-blocked') &&
+    ports?.tests.some(({ from, to }) => to === one.node && from === one.nodes?.[0]) === true;
   return [
     ...status.nodes.flatMap((node) => missing(node, status)),
     ...quorumFindings(status),
@@ -30,7 +40,8 @@ export function clusterFindings(status: StatusDocument, all: readonly StatusDocu
     ...readinessFindings(status),
     ...linkFindings(all),
     ...distinct(all).flatMap(([one, reporter]) => {
-      if (hasOwnFinding(one, reporter, status, all)) return [];
+      if (hasOwnFinding(one, reporter, status, all) || isRetested(one)) return [];
+      if (hasCode(one, 'witness.unreachable') && reporter.witness) return witnessFindings(reporter);
       return one.kind === 'wait' ? waitFindings(one, reporter) : warningFindings(one, reporter);
     }),
   ];
@@ -198,9 +209,11 @@ function isUnarmed({ fencing: state }: NodeStatus): boolean {
 function oneLine(steps: readonly Step[], otherwise: Step): readonly Step[] {
   if (steps.length === 0) return [otherwise];
   const [first, second] = steps.map(({ command }) => command.join(' '));
-  // These pairs are sequences: a copied key requires a restart, and a cleaned-up service must be enabled again.
+  // These pairs are sequences: a copied key requires a restart, a firewalld rule must be made permanent, and a
+  // cleaned-up service must be enabled again.
   const isSequence =
-    first?.startsWith('scp ') || second === first?.replace('picket disable ', 'picket enable ');
+    /^(?:scp|firewall-cmd) /.test(first ?? '') ||
+    second === first?.replace('picket disable ', 'picket enable ');
   if (isSequence) return steps.slice(0, 2);
   const best = steps.find(({ condition }) => condition === undefined) ?? steps[0];
   return best === undefined ? [] : [best];

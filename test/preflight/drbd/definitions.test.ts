@@ -13,8 +13,8 @@ test.each([
   expect(more).toEqual([]);
   expect(web1).toMatchObject({ name: 'web1', file: '/etc/drbd.d/web1.res', version });
   expect(web0?.hosts).toEqual([
-    { names: ['node1'], ips: ['10.0.0.1'], volumes: [{ minor: 0, disk: '/dev/vg0/web0' }] },
-    { names: ['node2'], ips: ['10.0.0.2'], volumes: [{ minor: 0, disk: '/dev/vg0/web0' }] },
+    { names: ['node1'], ips: ['10.0.0.1'], port: 7789, volumes: [{ minor: 0, disk: '/dev/vg0/web0' }] },
+    { names: ['node2'], ips: ['10.0.0.2'], port: 7789, volumes: [{ minor: 0, disk: '/dev/vg0/web0' }] },
   ]);
   expect(web0 && valuesOf(web0, fencing, '')).toEqual(['resource-and-stonith']);
 });

@@ -12,6 +12,7 @@ import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.
 import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
 import { guestFindings, healthyGuests } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
+import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { palette, print, width } from '../terminal.ts';
 import { hostHere } from './host.ts';
@@ -59,14 +60,17 @@ export async function examine(
       ? []
       : collected.nodes.flatMap(({ look: diagnostics }) => diagnostics?.status ?? []);
   const all = documents.some(({ node }) => node === status.node) ? documents : [status, ...documents];
+  const ports = collected instanceof ControlError ? undefined : collected.ports;
   const findings = [
     ...hosts,
-    ...clusterFindings(status, all),
+    ...clusterFindings(status, all, ports),
+    ...(ports === undefined ? [] : portFindings(ports)),
     ...(guests instanceof ControlError ? [guestCheckFailure(guests, status.node)] : guestFindings(guests)),
   ];
   const well = [
     ...(collected instanceof ControlError ? [] : healthyNodeAreas(collected)),
     ...healthyClusterAreas(status),
+    ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
   return { report: { findings: sorted(findings), well }, guests, collected };

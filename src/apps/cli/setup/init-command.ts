@@ -1,5 +1,6 @@
 /** `picket init`: sets up a cluster. It never changes existing files, and a second run adds whatever is missing. */
 
+import { stripVTControlCharacters } from 'node:util';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { pathRows } from '#src/apps/cli/fence-test-command.ts';
 import { CliError, explain } from '#src/apps/cli/run.ts';
@@ -8,12 +9,11 @@ import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { columns } from '#src/views/columns.ts';
 import { agrees } from './ask.ts';
-import { equip, type HostOutcome, start, testFences } from './finish.ts';
+import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { type SetupHost, withShells } from './hosts.ts';
@@ -21,12 +21,12 @@ import type { InitOptions } from './options.ts';
 import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
-/** The time allowed for the cluster to form, which covers initdead and the start of the daemons. */
+/** The time allowed for the cluster to form. The daemons diagnose a network fault within this time. */
 const JOIN_TIMEOUT_MS: Millis = 40_000;
 
 const MOST_GUESTS = 3;
 
-/** Returns exit code 0 if every host has its files and every fence device works, and 1 otherwise. */
+/** Returns exit code 0 if every host has its files, every fence device works and the started nodes meet, and 1 otherwise. */
 export async function initCommand(
   options: InitOptions,
   ports: SetupPorts = createSetupPorts(options.json !== true),
@@ -63,10 +63,15 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const fences = await testFences(plan, picket);
   if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
   const started = await startAll(options, plan, ports);
-  // Only a running cluster records a fence test, so the test is repeated. Otherwise `picket status` would ask for one.
   const isTogether = started.nodes.length === plan.config.nodes.length;
-  if (started.areNew && isTogether && fences.every(({ ok }) => ok)) await testFences(plan, picket);
+  const { hasWaited, apart } = isTogether
+    ? await waitForMembers(started.nodes)
+    : { hasWaited: false, apart: [] };
+  // Only a running cluster records a fence test, so the test is repeated. Otherwise `picket status` would ask for one.
+  const isNew = isTogether && apart.length === 0 && (started.areNew || hasWaited);
+  if (isNew && fences.every(({ ok }) => ok)) await testFences(plan, picket);
   const succeeded =
+    apart.length === 0 &&
     plan.missing.length === 0 &&
     started.problems.length === 0 &&
     outcomes.every(({ files }) => Object.values(files).some((how) => how === 'written' || how === 'same')) &&
@@ -74,9 +79,20 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     fences.every(({ ok }) => ok);
   if (options.json === true)
     print(
-      JSON.stringify({ ok: succeeded, file: CLUSTER_FILE, hosts: outcomes, fences, started: started.nodes }),
+      JSON.stringify({
+        ok: succeeded,
+        file: CLUSTER_FILE,
+        hosts: outcomes,
+        fences,
+        started: started.nodes,
+        ...(apart.length > 0 && { error: stripVTControlCharacters(apart.join('\n')) }),
+      }),
     );
   for (const problem of started.problems) output(oneLine(problem));
+  if (apart.length > 0) {
+    output(apart.join('\n'));
+    return 1;
+  }
   if (started.nodes.length > 0) output(`Picket is running on ${listed(started.nodes)}.`);
   for (const line of nextSteps(plan, started.nodes)) output(line);
   return succeeded ? 0 : 1;
@@ -155,19 +171,25 @@ async function startAll(
         (await agrees(asker, `Start Picket on ${names} now and at every boot`, true))));
   if (!isWanted) return { nodes: running, problems: [], areNew: false };
   const problems = (await Promise.all(idle.map(start))).filter((why) => why !== undefined);
-  if (problems.length === 0) await waitForMembers(hosts.length);
   const areNew = problems.length === 0;
   return { nodes: areNew ? [...running, ...idle.map(({ name }) => name)] : running, problems, areNew };
 }
 
-/** Waits until all nodes are in one view, so that the operator's next command finds a working cluster. */
-async function waitForMembers(count: number): Promise<void> {
-  const clock = createClock();
+/**
+ * Waits until all nodes are in one view, so that the operator's next command finds a working cluster. If they do not
+ * meet, `apart` holds the lines that explain why and how to continue.
+ */
+async function waitForMembers(
+  nodes: readonly string[],
+): Promise<{ readonly hasWaited: boolean; readonly apart: readonly string[] }> {
   const client = createControlClient(DEFAULT_SOCKET);
-  for (const until = clock.now() + JOIN_TIMEOUT_MS; clock.now() < until; await pause(clock, 200)) {
-    const status = await client.status().catch(() => undefined);
-    if (status?.view?.members.length === count) return;
-  }
+  const { hasWaited, causes } = await awaitMembers(nodes, JOIN_TIMEOUT_MS, () =>
+    client.status().catch(() => undefined),
+  );
+  if (causes === undefined) return { hasWaited, apart: [] };
+  const summary = `Picket was started on ${listed(nodes)}, but the nodes did not form a cluster.`;
+  const next = 'The daemons keep running and connect as soon as the cause is fixed. Then run: picket init';
+  return { hasWaited, apart: [summary, ...causes, next] };
 }
 
 /** Suggests the next commands, based on what was found on the hosts. */

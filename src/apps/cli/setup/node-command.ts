@@ -20,11 +20,11 @@ import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
-import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
-import { HostError, type Millis, pause, type Shell } from '#src/host/ports.ts';
+import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, push, type Standing } from './change.ts';
+import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
 import { gatherBmcs } from './gather-bmcs.ts';
 import { reachHost, type SetupHost, withShells } from './hosts.ts';
@@ -83,9 +83,14 @@ export async function nodeAddCommand(
       );
       return 0;
     }
-    await restartDaemons(olds, output);
+    await restartDaemons(olds, output, `run systemctl enable --now picket on ${fresh.name}, and `);
     await runOnNode(fresh.shell, fresh.name, 'systemctl enable --now picket');
-    await membersAre({ name: fresh.name, shell: fresh.shell }, [...olds.map(({ name }) => name), fresh.name]);
+    await membersAre(
+      { name: fresh.name, shell: fresh.shell },
+      [...olds.map(({ name }) => name), fresh.name],
+      `${fresh.name} did not join the cluster`,
+      `${fresh.name} joins as soon as the cause is fixed. To finish adding it, then run: picket config push ${CLUSTER_FILE}`,
+    );
     output(`${fresh.name} joined the cluster`);
     return push(client, edited.text, `node ${fresh.name} was added`, { json: options.json === true });
   });
@@ -209,15 +214,23 @@ function must<T>(found: T | Problem): T {
 
 /**
  * Restarts the daemons one at a time, so that they read the new node list. If a daemon does not rejoin, it throws
- * CliError without restarting the remaining ones.
+ * CliError without restarting the remaining ones. `then` is a further step for its advice.
  */
-async function restartDaemons(hosts: readonly DaemonHost[], output: (line: string) => void): Promise<void> {
-  for (const host of hosts) {
+async function restartDaemons(
+  hosts: readonly DaemonHost[],
+  output: (line: string) => void,
+  then = '',
+): Promise<void> {
+  for (const [index, host] of hosts.entries()) {
+    const rest = listed(hosts.slice(index + 1).map((one) => one.name));
+    const restart = rest === '' ? '' : `run picket restart-daemon on ${rest}, `;
     const { name, shell } = host;
     await runOnNode(shell, name, 'systemctl restart picket');
     await membersAre(
       host,
       hosts.map((one) => one.name),
+      `${name} did not rejoin the cluster, so the remaining daemons were not restarted`,
+      `To finish after the cause is fixed, ${restart}${then}run: picket config push ${CLUSTER_FILE}`,
     );
     output(`${name}: picketd restarted with the new node list, and its services kept running`);
   }
@@ -235,19 +248,18 @@ async function runOnNode(shell: Shell, node: string, line: string): Promise<void
   }
 }
 
-/** Waits until the host's daemon is in a view with all of the given nodes. */
-async function membersAre({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
-  const clock = createClock();
-  for (const until = clock.now() + JOIN_TIMEOUT_MS; clock.now() < until; await pause(clock, 500)) {
+/** Waits until the host's daemon is in a view with all of the given nodes. Otherwise throws CliError with the causes. */
+async function membersAre(
+  { shell }: DaemonHost,
+  names: readonly string[],
+  failure: string,
+  next: string,
+): Promise<void> {
+  const { causes } = await awaitMembers(names, JOIN_TIMEOUT_MS, async () => {
     const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
-    const members = membersIn(stdout);
-    if (names.every((one) => members.includes(one))) return;
-  }
-  throw new CliError(
-    `${name} did not rejoin the cluster, so the remaining daemons were not restarted. For details, run: picket status`,
-  );
-}
-
-function membersIn(status: string): readonly string[] {
-  return parseJson<StatusDocument | null>(status)?.view?.members ?? [];
+    // Without a daemon, the command prints an error object.
+    const status = parseJson<StatusDocument | null>(stdout);
+    return status?.nodes === undefined ? undefined : status;
+  });
+  if (causes !== undefined) throw new CliError([`${failure}.`, ...causes, next].join('\n'));
 }

@@ -1,0 +1,72 @@
+/** Describes a blocked port, and the commands that open it. */
+import type { Blocked } from '#src/host/ports.ts';
+import { type Advice, advise, joined } from './advise.ts';
+import { run, type Step } from './step.ts';
+
+export interface BlockedPort {
+  readonly from: string;
+  readonly to: string;
+  readonly port: number;
+  readonly attempts: readonly { readonly address: string; readonly result: Blocked }[];
+}
+
+/** For example, `n1 cannot connect to n2 on 694/tcp (10.0.0.2: timed out)`. */
+export function cannotConnect({ from, to, port, attempts }: BlockedPort): string {
+  const results = attempts.map(({ address, result }) => `${address}: ${result.replace('-', ' ')}`);
+  return `${from} cannot connect to ${to} on ${port}/tcp (${results.join(', ')})`;
+}
+
+/** A port in a node's firewall. */
+export interface Opening {
+  readonly node: string;
+  /** A port or a range, such as `49152-49215`. */
+  readonly port: number | string;
+  readonly protocol: 'tcp' | 'udp';
+  /** `firewalld`, `ufw`, `iptables`, `ip6tables` or `nft FAMILY TABLE CHAIN`; undefined if none was detected. */
+  readonly firewall: string | undefined;
+}
+
+/** Returns no steps for an unknown firewall. */
+export function openingSteps({ node, port, protocol, firewall = '' }: Opening): readonly Step[] {
+  const [program = '', ...chain] = firewall.split(' ');
+  const ports = String(port);
+  const withColon = ports.replace('-', ':');
+  switch (program) {
+    case 'firewalld': {
+      // Two commands avoid a reload, which would discard other temporary rules.
+      const add = `--add-port=${ports}/${protocol}`;
+      return [run(node, 'firewall-cmd', add), run(node, 'firewall-cmd', '--permanent', add)];
+    }
+    case 'ufw':
+      return [run(node, 'ufw', 'allow', `${withColon}/${protocol}`)];
+    case 'iptables':
+    case 'ip6tables':
+      return [run(node, program, '-I', 'INPUT', '-p', protocol, '--dport', withColon, '-j', 'ACCEPT')];
+    case 'nft':
+      return [run(node, 'nft', 'insert', 'rule', ...chain, protocol, 'dport', ports, 'accept')];
+    default:
+      return [];
+  }
+}
+
+/** The commands as one line. */
+export function inSequence(steps: readonly Step[]): Advice {
+  return joined(
+    steps.map((step) => advise`${step}`),
+    ' && ',
+  );
+}
+
+/** An instruction to allow the port, with the commands if the firewall is known. */
+export function allowPort(opening: Opening): Advice {
+  const { node, port, protocol, firewall } = opening;
+  const steps = openingSteps(opening);
+  if (steps.length === 0)
+    return advise`allow ${port}/${protocol} in the firewalls on and between the nodes (see "Ports" in docs/install.md). To list the rules, run on ${node}: ${listRules(node)}`;
+  const save = firewall === 'firewalld' || firewall === 'ufw' ? '' : ', and save the rule for the next boot';
+  return advise`allow ${port}/${protocol} in the firewall of ${node}${save}. Run on ${node}: ${inSequence(steps)}`;
+}
+
+export function listRules(node: string): Step {
+  return run(node, 'nft', 'list', 'ruleset');
+}

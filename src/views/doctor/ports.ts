@@ -1,0 +1,79 @@
+/** Evaluates the tests of the TCP ports between the members, and names the UDP port of an unreachable witness. */
+
+import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { cannotConnect, listRules, openingSteps } from '#src/conditions/firewall.ts';
+import { listed } from '#src/conditions/format.ts';
+import { isBlocked } from '#src/host/ports.ts';
+import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
+import { asStep, type Finding, type Well } from './finding.ts';
+
+const RANGE = MIGRATION_PORTS.join('-');
+
+export function portFindings({ tests }: PortReport): readonly Finding[] {
+  const failed = tests.filter(({ result }) => result !== 'open' && result !== 'untested');
+  const groups = Map.groupBy(failed, (test) => `${test.from} ${test.to} ${portOf(test)}`);
+  return [...groups.values()].flatMap(([first, ...others]) =>
+    first === undefined
+      ? []
+      : [findingOf(first, [first, ...others.filter(({ port }) => port === first.port)])],
+  );
+}
+
+function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
+  const { from, to, port, purpose, firewall, address } = first;
+  const opening = openingSteps({ node: to, port: portOf(first), protocol: 'tcp', firewall });
+  const about = {
+    area: 'links',
+    nodes: [to],
+    steps: opening.length > 0 ? opening : [listRules(to)],
+  } as const;
+  if (first.result === 'unconnected') {
+    const text = `${userOf(first)} is waiting for a connection on both nodes, so a firewall may block ${port}/tcp from ${from} to ${to} (${address})`;
+    return { ...about, severity: 'warning', text };
+  }
+  const results = new Map(all.map((test) => [test.address, test.result]));
+  const attempts = [...results].flatMap(([ip, result]) =>
+    isBlocked(result) ? [{ address: ip, result }] : [],
+  );
+  const blocked = { from, to, port, attempts };
+  if (purpose === 'sessions') {
+    const { summary = '' } = condition('link.tcp-blocked', { ...blocked, firewall });
+    return { ...about, severity: 'error', text: summary };
+  }
+  // libvirt uses the lowest free port, so a firewall that allows only the start of the range rarely matters.
+  const severity = port === MIGRATION_PORTS[1] ? 'warning' : 'error';
+  const range = purpose === 'migration-data' ? ` (ports ${RANGE})` : '';
+  return { ...about, severity, text: `${cannotConnect(blocked)}, which ${userOf(first)} needs${range}` };
+}
+
+function portOf({ purpose, port }: PortTest): string {
+  return purpose === 'migration-data' ? RANGE : String(port);
+}
+
+function userOf({ purpose, resource }: PortTest): string {
+  return purpose === 'drbd' ? `DRBD ${resource}` : purpose === 'dlm' ? 'the lock manager' : 'live migration';
+}
+
+export function healthyPorts({ tests, tooOld }: PortReport): readonly Well[] {
+  const ports = [...Map.groupBy(tests, portOf)];
+  const open = ports.filter(([, all]) => all.every(({ result }) => result === 'open'));
+  const untested = ports.filter(([, all]) => all.some(({ result }) => result === 'untested'));
+  const names = (found: typeof ports): string => listed(found.map(([port]) => `${port}/tcp`));
+  const parts = [
+    open.length > 0 && `${names(open)} ${open.length === 1 ? 'is' : 'are'} open between the nodes`,
+    untested.length > 0 && `${names(untested)} could not be tested`,
+    tooOld.length > 0 && `the TCP ports of ${listed(tooOld)} were not tested (older version of Picket)`,
+  ].filter((part) => part !== false);
+  return parts.length === 0 ? [] : [{ area: 'links', text: parts.join('; ') }];
+}
+
+/** Every node polls the witness continuously, so its status is the result of the test. */
+export function witnessFindings({ node, witness }: StatusDocument): readonly Finding[] {
+  if (witness === undefined) return [];
+  const { address, port } = witness;
+  const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote if the nodes lose contact. Check that picket-witness is running and that the firewalls allow this port`;
+  const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
+  return [{ area: 'quorum', severity: 'error', nodes: [node], text, steps }];
+}
