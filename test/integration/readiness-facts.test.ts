@@ -79,8 +79,7 @@ test.skipIf(packages === undefined)(
   async () => {
     await hosts.shell(
       'n2',
-      `until virsh domiflist web | grep -q br7; do sleep 0.5; done
-       mv /usr/lib/systemd/system/shop.service /var/lib; systemctl mask db; chmod -x /var/lib/job; rm ${ISO}; ip link del br7`,
+      `mv /usr/lib/systemd/system/shop.service /var/lib; systemctl mask db; chmod -x /var/lib/job; rm ${ISO}; ip link del br7`,
     );
     const commands = await shown(
       /service:shop cannot start on n2: unit shop.service does not exist/,
@@ -95,8 +94,13 @@ test.skipIf(packages === undefined)(
        mv /var/lib/shop.service /usr/lib/systemd/system; truncate -s 1M ${ISO}; ip link add br7 type veth peer name br7-peer`,
     );
     await shown();
+    // The guest's definition is unchanged this time, and its last check had no findings.
+    await hosts.shell('n2', `rm ${ISO}`);
+    await shown(/web cannot start on n2: disk hdc/);
+    await hosts.shell('n2', `truncate -s 1M ${ISO}`);
+    await shown();
   },
-  180_000,
+  300_000,
 );
 
 test.skipIf(packages === undefined)(
