@@ -15,6 +15,7 @@ import type {
 import { lastLine } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
+import { reviewPacemakerUse } from './ocf-pacemaker.ts';
 import { explainOutcome, resultOf } from './outcome-messages.ts';
 
 const OCF_ROOT = '/usr/lib/ocf';
@@ -74,6 +75,7 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
     summary: 'Any OCF resource agent. Attributes not listed here are passed to the agent as OCF_RESKEY_name.',
     attributes: ATTRIBUTES,
     openAttributes: true,
+    review: reviewPacemakerUse,
     timing: TIMING,
     start: (operation) => perform(root, operation, 'start'),
     stop: (operation) => perform(root, operation, 'stop'),

@@ -11,10 +11,11 @@ import { didYouMean } from './suggest.ts';
 
 export function readActions(
   elements: readonly XmlElement[],
+  type: string,
   label: string,
   problems: Problems,
 ): readonly ActionOverride[] {
-  return elements.flatMap((element) => readAction(element, `${label}, <action>`, problems));
+  return elements.flatMap((element) => readAction(element, type, `${label}, <action>`, problems));
 }
 
 /** Timing set where a resource is used overrides the timing in its definition, action by action. */
@@ -28,9 +29,20 @@ export function mergeActions(
   return [...kept, ...used];
 }
 
-function readAction(element: XmlElement, label: string, problems: Problems): readonly ActionOverride[] {
+function readAction(
+  element: XmlElement,
+  type: string,
+  label: string,
+  problems: Problems,
+): readonly ActionOverride[] {
   const attributes = readAttributes(element, label, problems, ACTION);
   const name = readName(attributes);
+  if (type === 'ocf' && (name === 'promote' || name === 'demote'))
+    attributes.warning(
+      'name',
+      `action "${name}" is ignored: promotable OCF agents require Pacemaker`,
+      'run one instance on shared storage or on a <drbd> resource',
+    );
   // As in rgmanager, a missing depth means every depth.
   const everyDepth = (attributes.text('depth') ?? '*') === '*';
   const depth = everyDepth ? '*' : attributes.integer('depth', 0);

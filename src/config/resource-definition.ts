@@ -68,7 +68,7 @@ export function readDefinition(
     reader.wrong('ref', 'ref is not allowed in <resources>', 'use it only inside a service');
     reader.accept('ref');
   }
-  const actions = readActions(element.children.filter(isAction), label, problems);
+  const actions = readActions(element.children.filter(isAction), type, label, problems);
   const values = agent === undefined ? takeRest(reader) : readAgentAttributes(reader, agent, unique);
   reader.finish();
   if (name === undefined) return undefined;

@@ -105,7 +105,7 @@ export function createResourceReader(
     const attributes = readAttributes(element, label, problems, REFERENCE_RULE);
     const ref = attributes.required('ref');
     const meta = readMeta(attributes);
-    const actions = readActions(element.children.filter(isAction), attributes.label, problems);
+    const actions = readActions(element.children.filter(isAction), type, attributes.label, problems);
     for (const { name, nameAt } of attributes.rest()) {
       const place = { at: nameAt, path: element.path };
       const message = `${attributes.label}: ${name} is ignored when ref is used`;

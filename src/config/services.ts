@@ -117,7 +117,7 @@ function readTree(
   { resources, problems }: ServiceContext,
 ): readonly ResourceConfig[] {
   const actions = element.children.filter(isAction);
-  readActions(actions, label, problems);
+  readActions(actions, 'service', label, problems);
   for (const child of actions) {
     problems.warning(child, `${label}: <action> is ignored: it belongs inside a resource`);
   }
