@@ -16,7 +16,16 @@ const PACKAGES = [
   ...['openipmi', 'ipmitool', 'fence-agents', 'resource-agents'],
   // Programs that other agents call (gnutls-cli, snmpget, ssh), and the matching servers.
   ...['gnutls-bin', 'openssl', 'snmp', 'snmpd', 'openssh-client', 'openssh-server'],
-  ...['iproute2', 'iputils-ping', 'nftables', 'procps', 'libxml2-utils', 'systemd'],
+  ...[
+    'iproute2',
+    'iputils-ping',
+    'iputils-arping',
+    'ndisc6',
+    'nftables',
+    'procps',
+    'libxml2-utils',
+    'systemd',
+  ],
   // Hosts with guests. libvirt-daemon-system is omitted because it would start services on this machine.
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
   // Guests with snapshots, a TPM and UEFI.

@@ -32,6 +32,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-facts',
   'readiness-memory',
   'readiness-hardware',
+  'readiness-monitors',
   'simulate',
 ];
 

@@ -68,6 +68,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'apps/setup/': [
     ...BASE,
     'agents/interfaces.ts',
+    'agents/umbrella-unit.ts',
     'api/types/',
     'config/',
     'fencing/agents/',

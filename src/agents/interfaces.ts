@@ -8,6 +8,8 @@ export interface Interface {
   readonly name: string;
   readonly flags: readonly string[];
   readonly addresses: readonly InterfaceAddress[];
+  /** The current MAC address, and the permanent one if it differs, as on a port of a bond. */
+  readonly macs?: readonly string[];
 }
 
 export interface InterfaceAddress {
@@ -36,13 +38,15 @@ export function runIp(operation: Operation, args: readonly string[], namespace?:
 
 export function parseInterfaces(json: string): readonly Interface[] {
   return listOf(json).flatMap((each) => {
-    const { ifname, flags, addr_info: addresses } = each as Record<string, unknown>;
+    const { ifname, flags, addr_info: addresses, address, permaddr } = each as Record<string, unknown>;
     if (typeof ifname !== 'string' || !Array.isArray(flags) || !Array.isArray(addresses)) return [];
+    const macs = [address, permaddr].filter((mac) => typeof mac === 'string');
     return [
       {
         name: ifname,
         flags: flags.filter((flag) => typeof flag === 'string'),
         addresses: addresses.flatMap((entry) => addressOf(entry) ?? []),
+        ...(macs.length > 0 && { macs }),
       },
     ];
   });

@@ -1,6 +1,7 @@
 /** The resource types that this release supports. */
 import type { Agent, AgentRegistry } from './agent.ts';
 import { createDrbdAgent } from './drbd/drbd.ts';
+import { detectingReadOnly } from './mapped/read-only.ts';
 import { createOcfAgent } from './ocf.ts';
 import { createProcessAgent } from './process.ts';
 import { createExistingTypes } from './rgmanager-types.ts';
@@ -15,7 +16,7 @@ export function createRegistry(all: readonly Agent[]): AgentRegistry {
   return { find: (type) => byName.get(type), types: all.map((agent) => agent.type) };
 }
 
-const ocf = provingAddresses(createOcfAgent());
+const ocf = detectingReadOnly(provingAddresses(createOcfAgent()));
 
 export const agents: AgentRegistry = createRegistry([
   createProcessAgent(),

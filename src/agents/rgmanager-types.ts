@@ -12,6 +12,7 @@ import {
   ORALISTENER,
   POSTGRES,
 } from './mapped/databases.ts';
+import { detectingDuplicates } from './mapped/duplicate-address.ts';
 import { preservingLocks } from './mapped/export-locks.ts';
 import { restoringExports } from './mapped/export-restore.ts';
 import * as filesystems from './mapped/filesystems.ts';
@@ -76,7 +77,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
         unused: 'not-running',
       }),
     ),
-    withLink(mapped(IP)),
+    detectingDuplicates(withLink(mapped(IP))),
     createSharing(shared(CLUSTERFS), clustered),
     createSharing(shared(GFS2), clustered),
     createSharing(mounted(NETFS, 'none'), {

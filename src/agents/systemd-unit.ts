@@ -19,6 +19,7 @@ export const SHOWN = [
   'TimeoutStopUSec',
   'Job',
   'Triggers',
+  'InvocationID',
 ] as const;
 
 export type UnitState = Readonly<Partial<Record<(typeof SHOWN)[number], string>>>;

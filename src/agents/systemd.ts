@@ -21,7 +21,9 @@ import {
   SHOWN,
   type UnitState,
 } from './systemd-unit.ts';
-import { isUnitName, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
+import { mayBeUmbrella, umbrellaMembers, umbrellaProblem, umbrellaQuery } from './umbrella-unit.ts';
+import { withJournal } from './unit-journal.ts';
+import { isUnitName, permitPath, permitStart, revokePermit, updatePermit } from './unit-permit.ts';
 
 const TIMING: AgentTiming = {
   startTimeout: 100_000,
@@ -36,6 +38,9 @@ const UNCONFIRMED_TYPES = ['simple', 'exec', 'idle'];
 const SETTLE_MS: Millis = 1_000;
 /** How long a start waits for `Restart=` to bring up a program that has exited. */
 const AUTO_RESTART_MS: Millis = 15_000;
+const QUERY_AFTER_FAILURE_MS: Millis = 2_000;
+/** How old journal lines without an invocation ID may be to explain a failure that a monitor has found. */
+const RECENT_MS: Millis = 30_000;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute('name', 'Name of the resource. Also the unit name, unless `unit` is set.', { required: true }),
@@ -97,6 +102,17 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
       'the unit is enabled, so systemd starts it at boot; run "systemctl disable" on every node',
     );
   }
+  const since = operation.ports.clock.wall();
+  const result = await startUnit(operation, unit, before);
+  if (result.ok || before.LoadState !== 'loaded' || operation.cancel.aborted) return result;
+  const after = await show({ ...operation, timeout: QUERY_AFTER_FAILURE_MS }, unit);
+  // If the start failed before the unit ran, for example because of a dependency, the last invocation is an older one.
+  const isNew = typeof after !== 'string' && after.InvocationID !== before.InvocationID;
+  const invocation = isNew ? after.InvocationID : undefined;
+  return { ...result, reason: await withJournal(operation, { unit, invocation, since }, result.reason) };
+}
+
+async function startUnit(operation: Operation, unit: string, before: UnitState): Promise<OperationResult> {
   await permitStart(operation, unit);
   const outcome = await callSystemctl(operation, ['start', '--', unit]);
   if (outcome.kind !== 'exited' || outcome.code !== 0) {
@@ -107,8 +123,7 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
   if (operation.cancel.aborted) return failed('canceled');
   // The start job has succeeded, so a slow query is left to the monitor.
   if (typeof state === 'string') return { ok: true };
-  if (state === undefined || awaitsAutoRestart(state))
-    return failed(`${unit} exited after it was started; see journalctl -u ${unit}`);
+  if (state === undefined || awaitsAutoRestart(state)) return failed(`${unit} exited after it was started`);
   const after = judgeState(operation, state);
   if (after.status === 'running') await stopAfterPicket(operation, unit);
   if (after.status === 'running' || after.status === 'degraded') return { ok: true };
@@ -160,11 +175,36 @@ async function monitor(operation: Operation, unit: string): Promise<MonitorResul
   if (operation.probe === true) return found;
   // This also covers a unit that an earlier release of Picket started.
   if (found.status === 'running') await stopAfterPicket(operation, unit);
-  if (found.status !== 'not-running') return found;
+  if (typeof state === 'string') return found;
+  if (found.status === 'running' && mayBeUmbrella(unit, state.Type))
+    return (await checkUmbrella(operation, unit)) ?? found;
+  if (found.status !== 'not-running' && found.status !== 'failed') return found;
+  const down = found.status === 'failed' ? found : ((await checkTriggered(operation, unit)) ?? found);
+  if (operation.periodic !== true || state.LoadState !== 'loaded') return down;
+  const reason = down.reason || `${unit} is inactive`;
+  const run = { unit, invocation: state.InvocationID, since: operation.ports.clock.wall() - RECENT_MS };
+  return { ...down, reason: await withJournal(operation, run, reason) };
+}
+
+/** An active umbrella unit proves nothing about its members, so the service must not be shown as healthy. */
+async function checkUmbrella(operation: Operation, unit: string): Promise<MonitorResult | undefined> {
+  const outcome = await callSystemctl(operation, umbrellaQuery(unit));
+  const members = outcome.kind === 'exited' ? umbrellaMembers(outcome.stdout) : undefined;
+  if (members === undefined) return undefined;
+  // Only the units that Picket has started, and therefore monitors, have a permit.
+  const { runDirectory, ports } = operation;
+  const permits = await Promise.all(
+    members.map((member) => ports.files.stat(permitPath(runDirectory, member)).catch(() => undefined)),
+  );
+  const problem = umbrellaProblem(unit, members, (member) => permits[members.indexOf(member)] !== undefined);
+  return problem && { status: 'degraded', reason: `${problem.message}; ${problem.hint}` };
+}
+
+async function checkTriggered(operation: Operation, unit: string): Promise<MonitorResult | undefined> {
   for (const triggered of await triggeredBy(operation, unit))
     if ((await judge(operation, triggered)).status !== 'not-running')
       return { status: 'failed', reason: `${unit} is inactive, but ${triggered} may still be running` };
-  return found;
+  return undefined;
 }
 
 async function triggeredBy(operation: Operation, unit: string): Promise<readonly string[]> {

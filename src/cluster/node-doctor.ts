@@ -74,7 +74,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
     const [host, key, drbd, problems, strays] = await Promise.all([
-      node.inspectHost?.() ?? NO_FACTS,
+      node.inspectHost?.(deps.config().services) ?? NO_FACTS,
       keyHere(),
       node.drbd?.query(),
       problemsHere(),

@@ -22,6 +22,7 @@ import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
+import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
@@ -242,7 +243,11 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ports,
     redact: configManager.redact,
     conditions: () => hooks.status().conditions ?? [],
-    ownWarnings: () => [...hooks.warnings(), ...configManager.warnings()],
+    ownWarnings: () => [
+      ...hooks.warnings(),
+      ...configManager.warnings(),
+      ...local.warnings().filter(isSharedResourceWarning),
+    ],
     quorate: () => quorum.now().quorate,
     mayAct: () => quorum.mayAct(),
   });

@@ -106,10 +106,10 @@ async function checkRequirements(
   problems: Problems,
 ): Promise<void> {
   for (const finding of await checkHostRequirements(ports, questions.wanted)) {
-    const { wanted, severity = 'warning', message, hint, ...details } = finding;
+    const { wanted, severity = 'warning', message, hint, canRun, ...details } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
     const area = isStorage ? 'storage' : 'cluster.xml';
-    const isFatal = EXECUTED.includes(wanted.kind) && details.code !== 'unit-enabled';
+    const isFatal = EXECUTED.includes(wanted.kind) && details.code !== 'unit-enabled' && !canRun;
     const prevents = isFatal && wanted.resource !== undefined ? { prevents: wanted.resource } : {};
     problems[severity](wanted.place, `${wanted.by}: ${message}`, hint, { ...details, ...prevents, area });
   }

@@ -11,10 +11,18 @@ export interface HostFacts {
   readonly disk?: DiskFacts;
   /** The slowest write to the state directory in the last hour; absent if it is not measured. */
   readonly slowest?: SlowWrite;
+  /** The missing programs that would detect a duplicate service address. Absent if there are none. */
+  readonly missingProbes?: readonly MissingProbe[];
   /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
   /** The area of each entry in `silent`. Absent if `silent` is empty, and in replies from older daemons. */
   readonly silentAreas?: readonly Area[];
+}
+
+export interface MissingProbe {
+  readonly program: string;
+  /** The command that installs the program on this host. */
+  readonly install: readonly string[];
 }
 
 export interface SlowWrite {

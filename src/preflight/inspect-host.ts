@@ -1,8 +1,11 @@
 /** Inspects picketd's unit, the clock and the disk for `picket doctor`. Has no side effects and never hangs. */
+import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
 import type { Area } from '#src/conditions/types.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
-import type { ClockFacts, DiskFacts, HostFacts, UnitFacts } from './host-facts.ts';
+import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from './host-facts.ts';
 import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
 
 export interface InspectPorts extends AskPorts {
@@ -22,7 +25,11 @@ const TIME_KEEPERS: readonly (readonly [unit: string, fix: readonly string[]])[]
 ];
 
 /** `state` is the persistent state directory. Never rejects. */
-export async function inspectHost(ports: InspectPorts, state: string): Promise<HostFacts> {
+export async function inspectHost(
+  ports: InspectPorts,
+  state: string,
+  services: readonly ServiceConfig[] = [],
+): Promise<HostFacts> {
   const silent: string[] = [];
   const silentAreas: Area[] = [];
   /** Returns the program's output, or undefined if it fails. A timeout is recorded in `silent`. */
@@ -35,15 +42,17 @@ export async function inspectHost(ports: InspectPorts, state: string): Promise<H
       silentAreas.push(area);
       return undefined;
     };
-  const [unit, clock, disk] = await Promise.all([
+  const [unit, clock, disk, missingProbes] = await Promise.all([
     unitHere(ports, askFor('daemon')),
     clockHere(ports, askFor('clocks')),
     diskHere(state, askFor('disk')),
+    findMissingProbes(ports, services),
   ]);
   return {
     ...(unit && { unit }),
     ...(clock && { clock }),
     ...(disk && { disk }),
+    ...(missingProbes.length > 0 && { missingProbes }),
     silent,
     ...(silent.length > 0 && { silentAreas }),
   };
@@ -79,13 +88,34 @@ async function clockHere(ports: InspectPorts, ask: Ask): Promise<ClockFacts | un
     synchronised: output['NTPSynchronized'] === 'yes',
     by,
     mend:
-      remedy ?? (output['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports)),
+      remedy ??
+      (output['CanNTP'] === 'yes' ? ['timedatectl', 'set-ntp', 'true'] : await installation(ports, 'chrony')),
   };
 }
 
-async function installation({ files }: InspectPorts): Promise<readonly string[]> {
+async function installation(
+  { files }: InspectPorts,
+  debian: string,
+  redHat = debian,
+): Promise<readonly string[]> {
   const isDebian = (await files.stat('/usr/bin/apt-get').catch(() => undefined)) !== undefined;
-  return [isDebian ? 'apt-get' : 'dnf', 'install', 'chrony'];
+  return isDebian ? ['apt-get', 'install', debian] : ['dnf', 'install', redHat];
+}
+
+async function findMissingProbes(
+  ports: InspectPorts,
+  services: readonly ServiceConfig[],
+): Promise<readonly MissingProbe[]> {
+  const addresses = services
+    .flatMap(startOrder)
+    .flatMap(({ type, attributes }) => (type === 'ip' ? (probedAddress(attributes) ?? []) : []));
+  const missing = [...new Set(addresses.map(probeProgram))].map(async (program) => {
+    // Debian's package arping contains an incompatible program of the same name, which rejects -V.
+    if ((await answerOf(ports, program, ['-V'])) !== undefined) return [];
+    const [debian, redHat] = program === 'arping' ? ['iputils-arping', 'iputils'] : [program, program];
+    return [{ program, install: await installation(ports, debian, redHat) }];
+  });
+  return (await Promise.all(missing)).flat();
 }
 
 async function diskHere(path: string, ask: Ask): Promise<DiskFacts | undefined> {

@@ -5,7 +5,7 @@ import { type AskPorts, ask } from './ask-host.ts';
 
 export type UnitProperties = Readonly<Record<string, string>>;
 
-const SHOWN = ['Id', 'LoadState', 'ActiveState', 'UnitFileState'];
+const SHOWN = ['Id', 'LoadState', 'ActiveState', 'UnitFileState', 'Type'];
 
 /** Returns the properties by requested name, or undefined if systemd does not respond. Never rejects. */
 export async function unitStates(

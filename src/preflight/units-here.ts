@@ -1,5 +1,6 @@
-/** Checks that the required systemd units exist on this host and are not enabled. */
-import type { AskPorts } from './ask-host.ts';
+/** Checks that the required systemd units exist on this host, are not enabled, and can be monitored. */
+import { mayBeUmbrella, umbrellaMembers, umbrellaProblem, umbrellaQuery } from '#src/agents/umbrella-unit.ts';
+import { type AskPorts, ask } from './ask-host.ts';
 import { createGuess, listDirectories } from './paths-here.ts';
 import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
 import type { Complaint, Finding, Wanted } from './wanted.ts';
@@ -23,10 +24,25 @@ export async function unitFindings(ports: AskPorts, all: readonly Wanted[]): Pro
   const isMissing = [...stateOf.values()].some(({ LoadState }) => LoadState === 'not-found');
   const known = isMissing ? await knownUnits(ports) : [];
   const guess = createGuess();
-  return wanted.flatMap((one) => {
-    const found = judge(one.name, stateOf.get(one.name) ?? {}, () => guess(one.name, known));
-    return found === undefined ? [] : [{ wanted: one, ...found }];
+  const findings = wanted.map(async (one) => {
+    const state = stateOf.get(one.name) ?? {};
+    const found = judge(one.name, state, () => guess(one.name, known));
+    const umbrella = await judgeUmbrella(ports, one.name, state, names);
+    return [found, umbrella].flatMap((complaint) => (complaint ? [{ wanted: one, ...complaint }] : []));
   });
+  return (await Promise.all(findings)).flat();
+}
+
+async function judgeUmbrella(
+  ports: AskPorts,
+  name: string,
+  { Type }: UnitProperties,
+  managed: readonly string[],
+): Promise<Complaint | undefined> {
+  if (!mayBeUmbrella(name, Type)) return undefined;
+  const members = umbrellaMembers((await ask(ports, 'systemctl', umbrellaQuery(name))) ?? '');
+  const problem = members && umbrellaProblem(name, members, (member) => managed.includes(member));
+  return problem && { ...problem, canRun: true };
 }
 
 function judge(

@@ -42,6 +42,8 @@ export type Thing =
  */
 export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;
+  /** The resource can run on this host despite the problem. */
+  readonly canRun?: true;
 }
 
 export interface Finding extends Complaint {

@@ -83,8 +83,9 @@ describe('a unit', () => {
     expect(await systemd.start(of('once'))).toEqual({
       ok: false,
       timedOut: false,
-      reason:
+      reason: expect.stringContaining(
         'once.service is not running after it was started (a Type=oneshot unit needs RemainAfterExit=yes)',
+      ),
     });
   });
 

@@ -7,7 +7,8 @@ import type { ServiceParts } from '#src/apps/setup/service.ts';
 import { dialog } from './dialog.ts';
 
 const OFFERS: Offers = {
-  units: ['apache2', 'cron', 'nginx', 'postgresql@15-main'],
+  units: ['apache2', 'cron', 'nginx', 'postgresql', 'postgresql@15-main'],
+  umbrellas: ['postgresql'],
   volumes: [{ device: 'UUID=0a-1', type: 'ext4', size: '1T' }],
   drbd: [],
 };
@@ -61,6 +62,16 @@ test.each<[string, string, ServiceOptions, string]>([
   ],
 ])('refused: %s', async (_what, word, options, message) => {
   await expect(gather(word, options)).rejects.toThrow(message);
+});
+
+test('the prompt for a database refuses the umbrella unit, and proposes the real one', async () => {
+  const asker = dialog(
+    ['systemd unit', 'postgresql'],
+    ['systemd unit', ''],
+    ['Shared device', ''],
+    ['Floating IP address', ''],
+  );
+  expect(await gather('database', {}, asker)).toEqual({ ...NOTHING, unit: 'postgresql@15-main' });
 });
 
 test('prompts offer defaults and are repeated after an invalid answer', async () => {

@@ -1,7 +1,11 @@
 /** The host facts that `picket doctor` collects from program output. */
 import { expect, test } from 'vitest';
+import { agents } from '#src/agents/registry.ts';
+import { loadConfig } from '#src/config/load.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
+import { hostFindings } from '#src/views/doctor/nodes.ts';
 
 const exited = (stdout: string, code = 0): CommandOutcome => ({ kind: 'exited', code, stdout, stderr: '' });
 const UNIT =
@@ -12,7 +16,7 @@ const KEEPERS = ['chrony', 'chronyd', 'ntpsec', 'ntp', 'ntpd', 'systemd-timesync
   .join('\n');
 
 /** `answers` is keyed by the start of the command line. */
-function check(answers: Readonly<Record<string, CommandOutcome>>) {
+function check(answers: Readonly<Record<string, CommandOutcome>>, services: readonly ServiceConfig[] = []) {
   const run = ({ file, args }: { readonly file: string; readonly args: readonly string[] }) => {
     const line = [file, ...args].join(' ');
     const found = Object.entries(answers).find(([begin]) => line.startsWith(begin))?.[1];
@@ -22,7 +26,11 @@ function check(answers: Readonly<Record<string, CommandOutcome>>) {
     read: () => Promise.resolve(new TextEncoder().encode('100.00 50.00\n')),
     stat: () => Promise.resolve(undefined),
   };
-  return inspectHost({ clock: { wall: () => 1_000_000 }, commands: { run }, files }, '/var/lib/picket');
+  return inspectHost(
+    { clock: { wall: () => 1_000_000 }, commands: { run }, files },
+    '/var/lib/picket',
+    services,
+  );
 }
 
 test('picketd, the clock and the disk', async () => {
@@ -55,4 +63,20 @@ test('a host without systemd reports fewer facts, and hanging programs are named
     'the time service (timedatectl) did not respond within 3 s',
     'the disk under /var/lib/picket did not respond within 3 s',
   ]);
+});
+
+test('reports a missing program that is needed to detect duplicates of the configured addresses', async () => {
+  const text = `<cluster name="c" config_version="1"><fence_daemon allow_none="1"/>
+<clusternodes><clusternode name="n1" nodeid="1"><address link="a" ip="10.0.0.1"/></clusternode></clusternodes>
+<heartbeat><link name="a"/></heartbeat>
+<rm><service name="web"><ip address="10.0.0.80"/><ip address="fd00::80" detect_duplicates="no"/></service></rm></cluster>`;
+  const services = loadConfig(text, 'cluster.xml', agents).config?.services;
+  expect(hostFindings('n1', await check({}, services), 0)).toMatchObject([
+    {
+      severity: 'warning',
+      text: expect.stringContaining('without arping'),
+      steps: [{ command: ['dnf', 'install', 'iputils'] }],
+    },
+  ]);
+  expect(await check({ arping: exited('arping from iputils') }, services)).toEqual({ silent: [] });
 });

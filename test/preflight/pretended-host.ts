@@ -5,7 +5,7 @@ import type { AskPorts } from '#src/preflight/ask-host.ts';
 export interface PretendedHost {
   /** The type of each path. Parent directories exist implicitly. */
   readonly paths: Readonly<Record<string, 'directory' | 'file' | 'program' | 'other' | 'unclear'>>;
-  /** By name: `LoadState UnitFileState ActiveState`. */
+  /** By name: `LoadState UnitFileState ActiveState`, followed by other properties as `Name=value`. */
   readonly units?: Readonly<Record<string, string>>;
   readonly groups?: readonly string[];
   readonly replicas?: readonly string[];
@@ -85,8 +85,8 @@ function systemctl(units: Readonly<Record<string, string>>, args: readonly strin
   const names = args.slice(args.indexOf('--') + 1);
   return names
     .map((name) => {
-      const [load = '', file = '', active = ''] = (units[name] ?? 'not-found').split(' ');
-      return `Id=${name}\nLoadState=${load}\nActiveState=${active}\nUnitFileState=${file}\n`;
+      const [load = '', file = '', active = '', ...others] = (units[name] ?? 'not-found').split(' ');
+      return `Id=${name}\nLoadState=${load}\nActiveState=${active}\nUnitFileState=${file}\n${others.map((line) => `${line}\n`).join('')}`;
     })
     .join('\n');
 }

@@ -33,6 +33,7 @@ const HOST: PretendedHost = {
     'nginx.service': 'loaded disabled',
     'smbd.service': 'masked masked',
     'mariadb.service': 'loaded enabled',
+    'shop.service': 'loaded disabled inactive Type=oneshot RemainAfterExit=yes Wants=nginx.service',
   },
   groups: ['vg_data', 'vg_root'],
   replicas: ['r0'],
@@ -235,6 +236,13 @@ test.each([
   expect(await messagesFor(service(inside))).toEqual([]);
 });
 
+test('an umbrella unit is reported unless its members are managed too', async () => {
+  expect(await messagesFor(service('<systemd name="shop"/>'))).toEqual([
+    '[shop] systemd "shop": shop.service is an umbrella unit that runs no program, so Picket cannot detect a failure of nginx.service (in cluster.xml, replace it with <systemd name="nginx"/>)',
+  ]);
+  expect(await messagesFor(service('<systemd name="shop"/><systemd name="nginx"/>'))).toEqual([]);
+});
+
 test('only services that can run on this host are checked', async () => {
   const domain =
     '<failoverdomains><failoverdomain name="d" restricted="1"><failoverdomainnode name="n2"/></failoverdomain></failoverdomains>';
@@ -275,6 +283,7 @@ test.each([
   ['<script name="s" file="/opt/nginx"/>', ['script:s']],
   ['<ocf name="o" agent="heartbeat:apach"/>', ['ocf:o']],
   ['<systemd name="mariadb"/>', []],
+  ['<systemd name="shop"/>', []],
   ['<fs name="f" device="/dev/sdb1" mountpoint="/srv"><script name="s" file="/srv/run"/></fs>', []],
 ])('marks the resources that cannot run in %s', async (inside, expected) => {
   const text = service(inside);

@@ -77,6 +77,13 @@ test('suggests startable units and unmounted file systems', () => {
   forAll(damaged(OUTPUT), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
 });
 
+test.each([
+  ['Type=oneshot\nRemainAfterExit=yes\nExecStart={ path=/bin/true ; argv[]=/bin/true }', ['postgresql']],
+  ['Type=notify\nRemainAfterExit=no\nExecStart={ path=/usr/bin/postmaster ; argv[]=postmaster }', undefined],
+])('postgresql.service with %j gives the umbrella units %j', (shown, umbrellas) => {
+  expect(parseOffers(`${OUTPUT}${shown}\n`).umbrellas).toEqual(umbrellas);
+});
+
 test('an added service can be removed completely', () => {
   const added = addToRm(
     CLUSTER,

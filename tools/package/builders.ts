@@ -92,7 +92,7 @@ function buildDeb(options: BuildOptions): string {
     'Maintainer: Picket <root@localhost>',
     `Installed-Size: ${run(options, ['du', '-sk', '--apparent-size', tree]).split('\t')[0]}`,
     'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
-    'Recommends: iputils-ping',
+    'Recommends: iputils-ping, iputils-arping',
     'Suggests: ipmitool, fence-agents, resource-agents, libvirt-daemon-system, libvirt-clients',
     'Section: admin',
     'Priority: optional',

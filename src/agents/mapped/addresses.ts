@@ -25,6 +25,11 @@ export const IP: MappedType = {
       type: 'boolean',
       default: 'yes',
     }),
+    attribute('detect_duplicates', 'Warn if another machine answers for the address.', {
+      type: 'boolean',
+      default: 'yes',
+      reconfigurable: true,
+    }),
     attribute(
       'sleeptime',
       'How long a stop waits after removing the address. The default in rgmanager was 10 s.',

@@ -7,6 +7,9 @@ export interface Mount {
   /** The directory within the file system that appears at the mount point. */
   readonly root: string;
   readonly path: string;
+  readonly type: string;
+  /** The options of the mount, followed by those of its file system. */
+  readonly options: readonly string[];
 }
 
 /** All mounts, in the order in which they were made. Rejects with HostError. */
@@ -17,9 +20,11 @@ export async function readMounts(files: Pick<Files, 'read'>): Promise<readonly M
 
 export function parseMounts(text: string): readonly Mount[] {
   return text.split('\n').flatMap((line) => {
-    const [, , device, root, path] = line.split(' ');
+    const [, , device, root, path, own = '', ...rest] = line.split(' ');
     if (device === undefined || root === undefined || path === undefined) return [];
-    return [{ device, root: unquoted(root), path: unquoted(path) }];
+    const [type = '', , shared = ''] = rest.slice(rest.indexOf('-') + 1);
+    const options = `${own},${shared}`.split(',');
+    return [{ device, root: unquoted(root), path: unquoted(path), type, options }];
   });
 }
 

@@ -75,8 +75,10 @@ function elsewhere(mounts: readonly Mount[], own: string): readonly (Mount & { r
 }
 
 /** The mount point as the kernel lists it, without symbolic links. */
-export async function directoryOf(operation: Operation): Promise<string> {
-  const directory = operation.resource.attributes['mountpoint']?.trim() ?? '';
+export async function directoryOf(
+  operation: Operation,
+  directory = operation.resource.attributes['mountpoint']?.trim() ?? '',
+): Promise<string> {
   const outcome = await runProgram(operation, 'readlink', [
     '--canonicalize-missing',
     '--no-newline',

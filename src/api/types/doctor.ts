@@ -31,6 +31,12 @@ const hostFacts = schemaOf<HostFacts>()(
     clock: optional(object({ synchronised: flag(), by: text(), mend: list(text()) })),
     disk: optional(object({ path: text(), mount: text(), readOnly: flag(), free: number(), size: number() })),
     slowest: optional(object({ ms: duration(), at: time() }, 'The slowest write of the last hour')),
+    missingProbes: optional(
+      list(
+        object({ program: text(), install: list(text()) }),
+        'Missing programs that would detect a duplicate service address',
+      ),
+    ),
     silent: list(text(), 'Checks that timed out'),
     silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
   }),

@@ -129,9 +129,9 @@ export async function runDaemon(
     configuration,
     checkHost: createHostCheck(host, { node: self.name, runDirectory: options.run, path: options.config }),
     checkRequirements: (config) => checkRequirements(host, requirementsOf(config, self.id)),
-    inspectHost: async () => {
+    inspectHost: async (services) => {
       const slowest = timed.slowest();
-      return { ...(await inspectHost(host, options.state)), ...(slowest && { slowest }) };
+      return { ...(await inspectHost(host, options.state, services)), ...(slowest && { slowest }) };
     },
     neededPorts: (active) => neededPorts({ commands, drbd, agents, config: active, self }),
     gatherReport: createReportGatherer(host, self.name, options),

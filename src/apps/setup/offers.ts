@@ -1,10 +1,13 @@
 /** Lists the resources that a host can provide for a service: systemd units and unmounted file systems. */
+import { umbrellaMembers, umbrellaQuery } from '#src/agents/umbrella-unit.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
 import { PATH_LINE } from './inventory.ts';
 
 export interface Offers {
   /** Sorted unit names, without `.service`. */
   readonly units: readonly string[];
+  /** The units that only group other units, and must not be proposed. */
+  readonly umbrellas?: readonly string[];
   readonly volumes: readonly Volume[];
   readonly drbd: readonly string[];
 }
@@ -17,8 +20,13 @@ export interface Volume {
 }
 
 const WITHIN: Millis = 60_000;
+/** This unit is an umbrella on Debian, but runs the server on other distributions. */
+const POSTGRESQL = 'postgresql';
+// systemd lists only loaded instances, so the PostgreSQL clusters are also found by their configuration files.
 const SCRIPT = `${PATH_LINE}systemctl list-unit-files --type=service --no-legend --plain 2>/dev/null | sed 's/^/file /'
 systemctl list-units --all --type=service --no-legend --plain '*@*' 2>/dev/null | sed 's/^/instance /'
+ls /etc/postgresql/*/*/postgresql.conf 2>/dev/null | awk -F/ '{ print "instance postgresql@" $4 "-" $5 ".service loaded" }'
+systemctl ${umbrellaQuery(`${POSTGRESQL}.service`).join(' ')} 2>/dev/null
 lsblk --noheadings --pairs --output UUID,FSTYPE,SIZE,MOUNTPOINT 2>/dev/null
 timeout 10 drbdadm sh-resources 2>/dev/null | sed 's/^/drbd /'
 true`;
@@ -39,6 +47,7 @@ export function parseOffers(text: string): Offers {
   const volumes = [...text.matchAll(/^UUID="([\w-]+)" FSTYPE="([^"]*)" SIZE="([^"]*)" MOUNTPOINT=""$/gm)];
   return {
     units: [...new Set(units.map(([, name = '']) => name))].toSorted(),
+    ...(umbrellaMembers(text) && { umbrellas: [POSTGRESQL] }),
     volumes: volumes
       .map(([, uuid = '', type = '', size = '']) => ({ device: `UUID=${uuid}`, type, size: size.trim() }))
       .filter(({ type }) => !NO_FILE_SYSTEM.test(type)),

@@ -48,7 +48,6 @@ export const SERVICE_KINDS: readonly ServiceKind[] = [
     summary: 'a database',
     needs: 'unit',
     offers: ['address', 'fileSystem'],
-    // On Debian, postgresql.service only groups the PostgreSQL clusters.
     units:
       /^(?:postgresql@.+|postgresql(?:-\d+)?|mariadb|mysqld?|redis(?:-server)?|valkey(?:-server)?|mongod|slapd)$/,
   },

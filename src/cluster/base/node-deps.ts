@@ -3,7 +3,7 @@
 import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Drbd, Host } from '#src/host/ports.ts';
@@ -56,7 +56,7 @@ export interface NodeDeps
   /** Finds what this host lacks in order to start the services; absent if unsupported. Never rejects or hangs. */
   readonly checkRequirements?: (config: ClusterConfig) => Promise<RequirementsResult>;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
-  readonly inspectHost?: () => Promise<HostFacts>;
+  readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
   /** Lists the TCP ports that the resources need on this host; absent if unsupported. Never rejects. */
   readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
   /** Collects this host's part of `picket report`; absent if unsupported. */

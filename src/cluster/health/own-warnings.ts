@@ -8,6 +8,7 @@ import {
   warningsOf,
   warningsRecord,
 } from '#src/cluster/ledger/warning-records.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -22,6 +23,17 @@ export interface OwnWarnings {
 }
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
+
+/** Matches the ID of a resource, which may follow the path of its parents. */
+const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb):/;
+
+/**
+ * Whether the other members must show this warning about a local resource too. DRBD is excluded, because every node
+ * reports its own side of the replication.
+ */
+export function isSharedResourceWarning(warning: Condition): boolean {
+  return hasCode(warning, 'resource.degraded') && SHARED_TYPES.test(warning.resource ?? '');
+}
 
 export function createOwnWarnings({
   self,

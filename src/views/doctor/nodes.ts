@@ -66,7 +66,7 @@ function withoutReport({
 /** The host checks, which also work when the daemon is not running. */
 export function hostFindings(
   node: string,
-  { unit, clock, disk, slowest, silent, silentAreas }: HostFacts,
+  { unit, clock, disk, slowest, silent, silentAreas, missingProbes = [] }: HostFacts,
   now: Millis,
 ): readonly Finding[] {
   const found: Finding[] = [];
@@ -106,6 +106,8 @@ export function hostFindings(
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
     add('clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
   }
+  for (const { program, install } of missingProbes)
+    add('services', 'warning', `cannot detect duplicate service addresses without ${program}`, install);
   return found;
 }
 

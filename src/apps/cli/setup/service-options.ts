@@ -67,7 +67,7 @@ export async function gatherParts(
     if (kind.needs === part) missing.push(option);
     return undefined;
   }
-  const known = offers.units.filter((unit) => kind.units.test(unit));
+  const known = offers.units.filter((unit) => kind.units.test(unit) && !offers.umbrellas?.includes(unit));
   const only = known.length === 1 && asker === undefined ? known[0] : undefined;
   const unit = await find(
     'unit',
@@ -111,10 +111,18 @@ function readAddress(text: string): string | Problem {
   return typeof found === 'object' ? found : `${found}${length ?? ''}`;
 }
 
-async function askForUnit(asker: Asker, known: readonly string[], { units }: Offers): Promise<string> {
+async function askForUnit(
+  asker: Asker,
+  known: readonly string[],
+  { units, umbrellas }: Offers,
+): Promise<string> {
   if (known.length > 1) asker.print(`  This host has ${known.join(', ')}.`);
   return askFor<string>(asker, 'systemd unit', known[0], (text) => {
     const unit = text.replace(/\.service$/, '');
+    if (umbrellas?.includes(unit))
+      return {
+        problem: `${unit} is an umbrella unit, so Picket could not detect a failure. Use the unit that runs the server, such as ${known.find((one) => one.startsWith(`${unit}@`)) ?? `${unit}@VERSION-CLUSTER`}`,
+      };
     return units.includes(unit)
       ? unit
       : {
