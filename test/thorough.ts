@@ -33,6 +33,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-memory',
   'readiness-hardware',
   'readiness-monitors',
+  'readiness-verdict',
   'simulate',
 ];
 

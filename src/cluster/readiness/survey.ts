@@ -16,7 +16,9 @@ import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { run } from '#src/conditions/step.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
@@ -128,15 +130,17 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
     // A disconnected copy only prevents a move, but it misses the owner's writes and would be refused afterward.
     const { start, move } = disks[service.id] ?? {};
     const why = start ?? move;
-    return why === undefined ? undefined : { kind: 'data', node, text: `on ${node}, ${why}` };
+    if (why === undefined) return undefined;
+    const fix = advise`check the copy on ${node} with: ${run(node, 'drbdadm', 'status')}`;
+    return { kind: 'data', node, text: `on ${node}, ${why}`, ...fixedBy(fix) };
   }
 
   function host({ id: service }: ServiceConfig): Cause | undefined {
     const [finding] = findings[service] ?? [];
     if (finding?.prevents !== 'start') return undefined;
-    const steps = finding.steps.map((step) => ({ on: node, ...step }));
-    const fix = finding.fix === '' ? '' : `on ${node}, ${finding.fix}`;
-    return { kind: 'host', node, text: `on ${node}, ${finding.cause}`, ...fixedBy({ text: fix, steps }) };
+    const { cause, fix, steps } = finding;
+    const text = mentions(cause, node) ? cause : `on ${node}, ${cause}`;
+    return { kind: 'host', node, text, ...fixedBy({ text: fix, steps }) };
   }
 
   return {

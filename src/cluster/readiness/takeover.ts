@@ -77,15 +77,29 @@ export function takeover(survey: Survey, failed: NodeId): Takeover {
   const ids = affected.map(({ id }) => id);
   // A service that is down already may start or not, but that is no loss.
   const short = overcommitted.filter(({ id }) => ids.includes(id));
-  const refusals = unplaced.flatMap((service) => {
-    const { id } = service;
-    const ranks = placement.ranks(id);
-    if (!survey.entry(service).frozen)
-      short.push(...ranks.filter(isShortOfMemory).map(({ node }) => ({ id, node })));
-    return whyDown(survey, service, ranks).map((cause) => ({ cause, id }));
-  });
+  const refusals = unplaced.flatMap((service) =>
+    [...new Set(rootsOf(index, service, unplaced))].flatMap((root) => {
+      const { id } = service;
+      const ranks = placement.ranks(root.id);
+      if (!survey.entry(root).frozen)
+        short.push(...ranks.filter(isShortOfMemory).map(({ node }) => ({ id, node })));
+      return whyDown(survey, root, ranks).map((cause) => ({ cause, id }));
+    }),
+  );
   const causes = [...memoryCauses(survey, index, short), ...merged(refusals)];
   return { affected: ids, bound: bound.map(({ id }) => id), causes };
+}
+
+/** The dependencies that stay down for a cause of their own, or the service itself if it has none. */
+function rootsOf(
+  index: ServiceIndex,
+  service: ServiceConfig,
+  down: readonly ServiceConfig[],
+): readonly ServiceConfig[] {
+  const missing = service.depend
+    .flatMap((id) => index.find(id) ?? index.instances(id))
+    .filter((needed) => down.includes(needed));
+  return missing.length === 0 ? [service] : missing.flatMap((needed) => rootsOf(index, needed, down));
 }
 
 interface WithoutMemory {
@@ -111,7 +125,7 @@ function memoryCauses(
   for (const { id } of found) update(index, id, { state: 'stopped', owner: 0 });
   return [...Map.groupBy(found, ({ node }) => node)].map(([id, there]) => {
     const node = nameOfNode(survey.config.nodes, id);
-    const services = there.map((one) => one.id);
+    const services = [...new Set(there.map((one) => one.id))];
     const risk = survey.config.overcommit === undefined ? '; placement does not prevent the overcommit' : '';
     return {
       kind: 'memory',
@@ -221,11 +235,11 @@ function whyDown(survey: Survey, service: ServiceConfig, ranks: readonly NodeRan
   });
 }
 
-/** Lists each cause once. Placement rules come last, because they are often a consequence of another cause. */
+/** Lists each cause once. Faults come before placement rules, because they can be repaired. */
 function merged(found: readonly { readonly cause: Cause; readonly id: string }[]): readonly ReadinessCause[] {
   return [...Map.groupBy(found, ({ cause }) => cause.text).values()]
     .flatMap((same) =>
-      same.slice(0, 1).map(({ cause }) => ({ ...cause, services: same.map(({ id }) => id) })),
+      same.slice(0, 1).map(({ cause }) => ({ ...cause, services: [...new Set(same.map(({ id }) => id))] })),
     )
     .toSorted((a, b) => Number(a.kind === 'rule') - Number(b.kind === 'rule'));
 }

@@ -128,11 +128,11 @@ function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
   return [];
 }
 
-/** Doctor checks the hosts itself, so these findings add the consequence to a cause that it may already list. */
+/** These are warnings, because cluster.xml may intend the result, as with `keep_apart` on two nodes. */
 function readinessFindings(status: StatusDocument): readonly Finding[] {
   return readinessProblems(status).map(({ text, causes: [first] }) => ({
     area: 'services',
-    severity: first === undefined ? 'warning' : 'error',
+    severity: 'warning',
     nodes: [],
     text: first?.fix === undefined || first.steps !== undefined ? text : `${text} (${first.fix})`,
     steps: oneLine(first?.steps ?? [], picket('status')),

@@ -3,7 +3,7 @@
 import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
 
 export interface ReadinessProblem {
@@ -41,44 +41,47 @@ function newProblem(outcome: NodeReadiness, status: StatusDocument): readonly Re
   const causes = outcome.causes.filter((cause) => !isReported(cause, status));
   const [first] = causes;
   if (first === undefined) return [];
-  const down = outcome.down.filter((id) =>
-    causes.some(({ services }) => services.length === 0 || services.includes(id)),
-  );
+  const down = downFor(outcome, causes);
   const { node } = outcome;
   return [{ node, text: outcomeText({ node, down }, first.text), causes }];
 }
 
+/** The warnings that state a cause in full, with its fix. */
+const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
+  witness: ['witness.unreachable'],
+  data: ['drbd.copy-unusable', 'drbd.split-brain'],
+  host: ['service.requirement-missing', 'guest.host-unfit'],
+};
+
 /** Whether `picket status`, `--check` and `picket doctor` all show the cause as a problem of its own. */
-function isReported({ kind }: ReadinessCause, { view, nodes, conditions = [] }: StatusDocument): boolean {
-  switch (kind) {
-    case 'no-node':
-    case 'lost':
-    case 'lock':
-    case 'maintenance':
-    case 'frozen':
-    case 'fencing':
-      return true;
-    case 'standby':
-      // This is the condition for the line "no redundancy".
-      return (
-        nodes.filter(({ name, standby }) => view?.members.includes(name) && standby === undefined).length < 2
-      );
-    case 'witness':
-      return conditions.some((one) => hasCode(one, 'witness.unreachable'));
-    default:
-      return false;
-  }
+function isReported({ kind, node }: ReadinessCause, status: StatusDocument): boolean {
+  const { view, nodes, conditions = [] } = status;
+  if (['no-node', 'lost', 'lock', 'maintenance', 'frozen', 'fencing'].includes(kind)) return true;
+  // The line "no redundancy" names the nodes in standby if fewer than two others are left.
+  if (kind === 'standby')
+    return nodes.filter(({ name, standby }) => view?.members.includes(name) && !standby).length < 2;
+  return conditions.some((one) => hasCode(one, ...(WARNED_AS[kind] ?? [])) && (one.node ?? node) === node);
 }
 
-/** The lines for the header of `picket status`, if the cluster is not ready and all causes are reported separately. */
+/** The impact of the causes that are reported separately, unless the header of `picket status` already implies it. */
 export function readinessImpact(status: StatusDocument): readonly string[] {
   const { readiness, view } = status;
   if (readiness?.state !== 'not-ready' || view?.mayStart !== true) return [];
-  const shown = new Set(readinessProblems(status).map(({ node }) => node));
-  return readiness.nodes.flatMap((one) => {
-    const isWorthSaying = one.causes.some(
-      ({ kind }) => kind === 'fencing' || kind === 'frozen' || kind === 'witness',
-    );
-    return isWorthSaying && one.down.length > 0 && !shown.has(one.node) ? [outcomeText(one, undefined)] : [];
+  return readiness.nodes.flatMap((outcome) => {
+    const causes = outcome.causes.filter((cause) => isReported(cause, status) && briefly(cause) !== undefined);
+    const [first] = causes;
+    const down = downFor(outcome, causes);
+    return first === undefined || down.length === 0 ? [] : [outcomeText({ ...outcome, down }, briefly(first))];
   });
+}
+
+function briefly({ kind, node, text }: ReadinessCause): string | undefined {
+  if (kind === 'fencing') return `${node} cannot be fenced`;
+  if (kind === 'data') return `${node} has no usable copy of the data`;
+  if (kind === 'host') return `${node} does not meet the requirements`;
+  return kind === 'frozen' || kind === 'witness' ? text : undefined;
+}
+
+function downFor({ down }: NodeReadiness, causes: readonly ReadinessCause[]): readonly string[] {
+  return down.filter((id) => causes.some(({ services }) => services.length === 0 || services.includes(id)));
 }

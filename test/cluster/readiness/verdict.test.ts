@@ -114,7 +114,7 @@ test.each<readonly [string, Situation, string]>([
   [
     'a dependent of a service without data',
     { services: [{ name: 'web', depend: ['service:db'] }, DB], records: disks(2, { start: 'Diskless' }) },
-    'not-ready: web db: data rule',
+    'not-ready: web db: data',
   ],
   [
     'a diskless owner that reads from the failing node',

@@ -88,6 +88,20 @@ test('status, --check, the web page, doctor, explain and the metrics agree', asy
   );
 });
 
+test('a fault that has its own warning is stated once, and the header adds its impact', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  const unit = (missing: boolean) => world.apply({ kind: 'unit', service: 'service:web', node: 2, missing });
+  unit(true);
+  await world.run(60_000);
+  for (const node of [1, 2]) {
+    expect(text(world, node)).toContain('If node1 fails, service:web stays down: node2 does not meet the requirements');
+    expect(check(statusOf(world, node)).reasons).toEqual([expect.stringContaining('cannot start on node2')]);
+  }
+  unit(false);
+  await world.run(60_000);
+  expect(states(world)).toEqual(['ready', 'ready']);
+});
+
 test('simulate reproduces a fault of the real hosts', async () => {
   const world = await runningCluster({ nodes: 2, services: WEB });
   const resources = [{ ...RESOURCE_DEFAULTS, type: 'process', name: 'web', id: 'process:web' }];
