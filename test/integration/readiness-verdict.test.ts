@@ -43,9 +43,7 @@ describe.skipIf(missing)('the failover readiness', () => {
     await expectOnBoth('picket status --check', 'PICKET WARNING');
     await expectOnBoth('picket explain shop', 'If n1 fails, service:shop stays down');
     await expectOnBoth('picket events', 'readiness.lost');
-    expect(await hosts.shell('n1', 'picket simulate "n1 crashes" --boot-time 1h')).toContain(
-      'as in the running cluster',
-    );
+    expect(await hosts.shell('n1', 'picket simulate "n1 crashes"')).toContain('as in the running cluster');
     await hosts.shell('n2', `mv /root/shop.service ${UNIT}; systemctl daemon-reload`);
     await expectOnBoth('picket status', 'Failover ready: either node can fail', 120_000);
     await expectOnBoth('picket status --check', 'PICKET OK');

@@ -68,10 +68,14 @@ export function readinessImpact(status: StatusDocument): readonly string[] {
   const { readiness, view } = status;
   if (readiness?.state !== 'not-ready' || view?.mayStart !== true) return [];
   return readiness.nodes.flatMap((outcome) => {
-    const causes = outcome.causes.filter((cause) => isReported(cause, status) && briefly(cause) !== undefined);
+    const causes = outcome.causes.filter(
+      (cause) => isReported(cause, status) && briefly(cause) !== undefined,
+    );
     const [first] = causes;
     const down = downFor(outcome, causes);
-    return first === undefined || down.length === 0 ? [] : [outcomeText({ ...outcome, down }, briefly(first))];
+    return first === undefined || down.length === 0
+      ? []
+      : [outcomeText({ ...outcome, down }, briefly(first))];
   });
 }
 

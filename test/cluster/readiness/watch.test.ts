@@ -94,7 +94,9 @@ test('a fault that has its own warning is stated once, and the header adds its i
   unit(true);
   await world.run(60_000);
   for (const node of [1, 2]) {
-    expect(text(world, node)).toContain('If node1 fails, service:web stays down: node2 does not meet the requirements');
+    expect(text(world, node)).toContain(
+      'If node1 fails, service:web stays down: node2 does not meet the requirements',
+    );
     expect(check(statusOf(world, node)).reasons).toEqual([expect.stringContaining('cannot start on node2')]);
   }
   unit(false);
