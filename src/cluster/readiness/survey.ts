@@ -21,6 +21,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { run } from '#src/conditions/step.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { startOrder } from '#src/config/order.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import { failureStanding, failureSummary } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
@@ -46,6 +47,8 @@ export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
   memory(node: NodeId): NodeMemory | undefined;
   /** Whether the service's owner has no usable copy of its data, and reads it from `node`. */
   usesDiskOf(node: NodeId, service: ServiceConfig, owner: NodeId): boolean;
+  /** Whether DRBD or the lock manager suspends the service's I/O from the loss of `node` until it has been fenced. */
+  awaitsFenceOf(node: NodeId, service: ServiceConfig): boolean;
 }
 
 export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
@@ -53,7 +56,7 @@ export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
 }
 
 export function createSurvey(input: SurveyInput): Survey {
-  const { config, view, ledger, ports } = input;
+  const { config, view, ledger, agents, ports } = input;
   const now = ports.clock.wall();
   const members = new Map(view.members.map((member) => [member.id, surveyMember(member, input)]));
   const entry = (service: ServiceConfig): ServiceEntry =>
@@ -74,6 +77,14 @@ export function createSurvey(input: SurveyInput): Survey {
     };
   }
 
+  function copyOn(node: NodeId, service: ServiceConfig): Unready | undefined {
+    // Each node has its own instance of a service with instances="all".
+    const there = config.services.find(
+      ({ instanceOf, only }) => only === node && instanceOf === service.instanceOf,
+    );
+    return members.get(node)?.disks((there ?? service).id);
+  }
+
   return {
     config,
     ports,
@@ -84,11 +95,14 @@ export function createSurvey(input: SurveyInput): Survey {
     memory: (node) => members.get(node)?.memory,
     usesDiskOf(node, service, owner) {
       if (members.get(owner)?.disks(service.id)?.start === undefined) return false;
-      // Each node has its own instance of a service with instances="all".
-      const there = config.services.find(
-        ({ instanceOf, only }) => only === node && instanceOf === service.instanceOf,
-      );
-      return members.get(node)?.disks((there ?? service).id)?.leave !== undefined;
+      return copyOn(node, service)?.leave !== undefined;
+    },
+    awaitsFenceOf(node, service) {
+      if (startOrder(service).some(({ type, attributes }) => agents.find(type)?.hasLockspace?.(attributes)))
+        return true;
+      // DRBD already runs without a copy that is disconnected or outdated.
+      const { start, move } = copyOn(node, service) ?? {};
+      return hasPrerequisites(service, agents) && (start ?? move) === undefined;
     },
   };
 }

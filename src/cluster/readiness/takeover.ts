@@ -195,16 +195,31 @@ function released({ state, after, failedOn }: ServiceEntry): Partial<ServiceEntr
   };
 }
 
+/** The running services whose I/O is suspended until the failed node has been fenced, and their dependents. */
+export function suspendedBy(survey: Survey, failed: NodeId): readonly string[] {
+  const { services } = survey.config;
+  const index = createServiceIndex(services, survey.entry);
+  const waiting = services.filter((service) => survey.awaitsFenceOf(failed, service));
+  return withDependents(index, waiting).flatMap((one) => (isRunning(survey.entry(one)) ? one.id : []));
+}
+
 /** The services on the failed node, those that have their only current data there, and their dependents. */
 function interruptedBy(survey: Survey, index: ServiceIndex, failed: NodeId): readonly ServiceConfig[] {
-  const ownerOf = ({ id }: ServiceConfig): NodeId => index.entry(id)?.owner ?? 0;
-  const found = new Set([
+  return withDependents(index, [
     ...index.on(failed),
-    ...index.services.filter((service) => survey.usesDiskOf(failed, service, ownerOf(service))),
+    ...index.services.filter((service) => survey.usesDiskOf(failed, service, ownerOf(index, service))),
   ]);
+}
+
+function ownerOf(index: ServiceIndex, { id }: ServiceConfig): NodeId {
+  return index.entry(id)?.owner ?? 0;
+}
+
+function withDependents(index: ServiceIndex, services: readonly ServiceConfig[]): readonly ServiceConfig[] {
+  const found = new Set(services);
   for (const service of found)
     for (const dependent of index.dependents(service.id))
-      if (ownerOf(dependent) === ownerOf(service)) found.add(dependent);
+      if (ownerOf(index, dependent) === ownerOf(index, service)) found.add(dependent);
   return [...found].toSorted(index.compare);
 }
 

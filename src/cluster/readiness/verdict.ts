@@ -12,7 +12,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type Cause, createSurvey, fixedBy, type SurveyInput } from './survey.ts';
-import { isRunning, takeover } from './takeover.ts';
+import { isRunning, suspendedBy, takeover } from './takeover.ts';
 
 /** What this node knows in addition to the ledger. */
 export interface Observations {
@@ -56,11 +56,15 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
       return { node: node.name, state, down: [], bound, causes };
     }
     const stopsAll = quorum.some(({ pending }) => !pending) && config.quorum.noQuorumPolicy !== 'freeze';
-    const candidates = stopsAll
-      ? config.services.flatMap((one) =>
-          isRunning(survey.entry(one)) && !bound.includes(one.id) ? one.id : [],
-        )
-      : affected;
+    const staysUnfenced = known.some(
+      ({ kind }) => kind === 'fencing' || kind === 'quorum' || kind === 'witness',
+    );
+    const alsoDown = stopsAll
+      ? config.services.flatMap((one) => (isRunning(survey.entry(one)) ? one.id : []))
+      : staysUnfenced
+        ? suspendedBy(survey, node.id)
+        : [];
+    const candidates = [...new Set([...affected, ...alsoDown])].filter((id) => !bound.includes(id));
     const down = candidates.filter((id) =>
       known.some(({ services }) => services.length === 0 || (services.includes(id) && !open.has(id))),
     );

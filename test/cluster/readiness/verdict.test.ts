@@ -125,6 +125,55 @@ test.each<readonly [string, Situation, string]>([
     'not-ready: db: data',
   ],
   [
+    'a survivor whose DRBD waits for a fence that fails',
+    {
+      services: [
+        { name: 'web', depend: ['service:db'], is: { owner: 2 } },
+        { ...DB, is: { owner: 2 } },
+        { name: 'other', is: { owner: 2 } },
+      ],
+      records: { ...disks(1, {}), 'devices:2': BROKEN },
+    },
+    'not-ready: web db: fencing',
+  ],
+  [
+    'a survivor whose DRBD waits for a fence without quorum',
+    {
+      services: [{ ...DB, is: { owner: 2 } }],
+      quorum: WITNESS,
+      records: disks(1, {}),
+      input: { withoutWitness: [2] },
+    },
+    'not-ready: db: witness',
+  ],
+  [
+    'a survivor whose DRBD is already disconnected, and needs no fence',
+    {
+      services: [{ ...DB, is: { owner: 2 } }],
+      records: { ...disks(1, { move: 'stale' }), 'devices:2': BROKEN },
+    },
+    'not-ready: fencing',
+  ],
+  [
+    'a survivor with DRBD in maintenance, which does not prevent the fence',
+    { services: [{ ...DB, is: { owner: 2 } }], records: { ...disks(1, {}), maintenance: ON } },
+    'not-ready: maintenance',
+  ],
+  [
+    'a survivor whose cluster file system waits for a fence that fails',
+    {
+      services: [
+        {
+          name: 'fs',
+          resources: [{ ...RESOURCE_DEFAULTS, type: 'simfs', name: 'a', id: 'simfs:a' }],
+          is: { owner: 2 },
+        },
+      ],
+      unfenced: [1],
+    },
+    'not-ready: fs: fencing',
+  ],
+  [
     'a dependent that is listed first',
     { services: [{ name: 'web', depend: ['service:db'] }, { name: 'db' }] },
     'ready',
