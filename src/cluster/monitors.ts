@@ -235,6 +235,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       const fencer = view.epoch.proposer === node ? Math.min(...others) : view.epoch.proposer;
       return others.length < view.members.length && fencer === self;
     },
+    checkDevices: ({ name }) => devices.checkNow(name, false),
     mayRead: ({ id, name }, label) =>
       membership().peer(id)?.state === 'up' &&
       nodeRecord(ledger(), id).standing === 'member' &&

@@ -18,6 +18,8 @@ export interface SensorWatchDeps extends Pick<NodeContext, 'config'> {
   readonly wouldFence: (node: NodeId) => boolean | undefined;
   /** Whether the node is up and its device (by label) passes the periodic check. */
   readonly mayRead: (node: NodeConfig, label: string) => boolean;
+  /** Checks the node's fence devices now, instead of at the next periodic check. */
+  readonly checkDevices: (node: NodeConfig) => void;
   /** Replaces the readers of the fence drivers. */
   readonly openReader?: typeof openReader;
 }
@@ -55,6 +57,7 @@ export function createSensorWatch(
     let shown: readonly SensorFault[] = [];
     let previous: readonly SensorFault[] = [];
     let readAt = clock.now();
+    let wasReadable = false;
     let isStopped = false;
     let timer: Cancel = clock.after(INTERVAL_MS, () => void round());
     const isAllowed = (): boolean => deps.wouldFence(node.id) === true && deps.mayRead(node, label);
@@ -67,6 +70,9 @@ export function createSensorWatch(
     async function round(): Promise<void> {
       const reading = isAllowed() ? await reader.read() : undefined;
       if (isStopped) return;
+      // The open session reveals a dead BMC early, without additional logins. Only the device check reports a fault.
+      if (wasReadable && reading === undefined && isAllowed()) deps.checkDevices(node);
+      wasReadable = reading !== undefined;
       if (reading !== undefined) {
         shown = confirmed(shown, previous, reading);
         [previous, readAt] = [reading, clock.now()];

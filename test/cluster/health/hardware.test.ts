@@ -170,6 +170,7 @@ describe('sensors', () => {
       wouldFence: true,
       isOpen: false,
       readings: 0,
+      deviceChecks: 0,
       events: [] as string[],
     };
     const reader = {
@@ -188,6 +189,9 @@ describe('sensors', () => {
       emit: ({ name }) => void state.events.push(name),
       wouldFence: () => state.wouldFence,
       mayRead: () => state.isUp,
+      checkDevices() {
+        state.deviceChecks += 1;
+      },
       openReader: () => ({ label: 'ipmi', reader }),
       ports: {
         ...realPorts(),
@@ -239,6 +243,17 @@ describe('sensors', () => {
     expect(watch.warnings()).toHaveLength(1);
     await run(6 * 60_000);
     expect([watch.warnings(), state.events]).toEqual([[], ['hardware.fault']]);
+  });
+
+  test('a BMC that stops responding gets one fence device check within 25 s', async () => {
+    const { state, run } = stage();
+    await run(50_000);
+    expect(state.deviceChecks).toBe(0);
+    state.faults = undefined;
+    await run(25_000);
+    expect(state.deviceChecks).toBe(1);
+    await run(5 * 60_000);
+    expect(state.deviceChecks).toBe(1);
   });
 
   test.each(['isUp', 'wouldFence'] as const)('the session is closed as soon as %s is false', async (name) => {
