@@ -3,6 +3,7 @@
  *
  *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- [--update] test/scenarios/*.scenario
+ *   npm run sim -- --readiness --seeds 500 --from 1 [--trace]
  *   npm run sim -- --sabotage NAME|all [--jobs J]
  *
  * `--with '<drbd'` selects seeds whose cluster.xml contains that text. If repeated, all texts must match. The last line
@@ -11,10 +12,12 @@
  */
 import { parseArgs } from 'node:util';
 import { runFiles } from './sim/files.ts';
+import { runReadiness } from './sim/readiness.ts';
 import { runSeeds, WrongArguments } from './sim/seeds.ts';
 
 const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- [--update] [FILE.scenario ..]
+npm run sim -- --readiness [--seeds N] [--from SEED] [--trace]
 npm run sim -- --sabotage NAME|all [--jobs J]`;
 
 function read(): Promise<number> {
@@ -29,6 +32,7 @@ function read(): Promise<number> {
       shrink: { type: 'string' },
       trace: { type: 'boolean' },
       update: { type: 'boolean' },
+      readiness: { type: 'boolean' },
       sabotage: { type: 'string' },
       help: { type: 'boolean' },
     },
@@ -44,7 +48,11 @@ function read(): Promise<number> {
     return runFiles(positionals, { update: values.update === true });
   }
   const minutes = number('minutes', values.minutes, [0.01, 1e6]);
-  return runSeeds({
+  if (values.readiness === true) {
+    const other = Object.keys(values).find((name) => !['readiness', 'seeds', 'from', 'trace'].includes(name));
+    if (other !== undefined) throw new WrongArguments(`--${other} cannot be combined with --readiness`);
+  }
+  return (values.readiness === true ? runReadiness : runSeeds)({
     // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,

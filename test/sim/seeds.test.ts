@@ -68,11 +68,24 @@ describe('random scenarios', () => {
   });
 });
 
+describe('random latent faults', () => {
+  test('never leave a service down that the failover readiness omitted', async () => {
+    const ended = await sim('--readiness', '--seeds', '15');
+    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+    expect(summaryOf(ended)).toMatchObject({
+      seeds: 15,
+      violations: 0,
+      results: { 'ready, recovered': expect.any(Number), 'not-ready, outage': expect.any(Number) },
+    });
+  });
+});
+
 describe('npm run sim', () => {
   test.each([
     [['--seeds', 'many'], '--seeds must be a number from 1 to'],
     [['--nodes', '1'], '--nodes must be a number from 2 to 16, not "1"'],
     [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
+    [['--readiness', '--jobs', '2'], '--jobs cannot be combined with --readiness'],
     [['--sed', '1'], "Unknown option '--sed'"],
   ])('with %j reports the valid arguments', async (args, message) => {
     const { code, stderr } = await sim(...args);

@@ -9,6 +9,7 @@ import { LOCKS } from './locks.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { OPERATORS } from './operators.ts';
 import { ORDERS } from './orders.ts';
+import { READINESS } from './readiness.ts';
 import { REPORTS } from './reports.ts';
 import type { Sabotage } from './sabotage.ts';
 import { STRAYS } from './strays.ts';
@@ -30,6 +31,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...WAITING,
   ...WATCHDOGS,
   ...HARM,
+  ...READINESS,
 ];
 
 /** Throws if no sabotage has this name. */

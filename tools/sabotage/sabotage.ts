@@ -3,8 +3,11 @@
  * that does not detect the sabotage proves nothing about that measure.
  */
 
-/** The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services, and `memory` is the limit of `overcommit`. */
-export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order' | 'memory';
+/**
+ * The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services, `memory` is the
+ * limit of `overcommit`, and `readiness` is the accuracy of the failover readiness.
+ */
+export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order' | 'memory' | 'readiness';
 
 export interface Patch {
   /** Path relative to src. */

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
+import { checkReadiness } from '#src/sim/scenario/readiness-check.ts';
 import { type Broken, runScenario, runSimulation } from '#src/sim/scenario/run.ts';
 import { parseScenario } from '#src/sim/scenario/text.ts';
 import { findSabotage } from './list.ts';
@@ -48,6 +49,11 @@ async function tryScenario(name: string): Promise<Broken | undefined> {
 }
 
 async function trySeed(seed: number): Promise<Broken | undefined> {
+  if (sabotage.rules.includes('readiness')) {
+    const { violation: detail } = await checkReadiness(seed);
+    simulations++;
+    return detail === undefined ? undefined : { rule: 'readiness', at: 0, detail };
+  }
   const options = sabotage.nodes === undefined ? {} : { nodes: sabotage.nodes };
   const { violation } = await runSimulation(randomSimulation(seed, options), { ignored });
   simulations++;

@@ -91,7 +91,7 @@ async function execute(
   return outcome;
 }
 
-function logLine({ at, who, text }: World['events'][number]): string {
+export function logLine({ at, who, text }: World['events'][number]): string {
   return `${(at / 1000).toFixed(1)}s  ${who.padEnd(6)}  ${text}`.trimEnd();
 }
 
