@@ -34,6 +34,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-hardware',
   'readiness-monitors',
   'readiness-verdict',
+  'readiness-alive',
   'simulate',
 ];
 

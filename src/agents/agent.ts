@@ -28,6 +28,11 @@ export interface Agent {
    * guest that is waiting for disk space, or restore an NFS export. `depth` 0 is the cheapest check.
    */
   monitor(operation: Operation, depth: number): Promise<MonitorResult>;
+  /**
+   * Whether a resource that has just been started is not usable yet. The start of its service completes once this returns
+   * false, which it must do after a timeout.
+   */
+  isBooting?(operation: Operation): Promise<boolean>;
   /** Calls `changed` as soon as the resource may have died. Returns a function that cancels the watch. */
   watch?(operation: Operation, changed: () => void): () => void;
   /**
@@ -272,6 +277,8 @@ export interface MonitorResult {
   readonly reason: string;
   /** With `degraded`: recovery progress. It is displayed, but a change does not cause an event. */
   readonly progress?: MigrationProgress;
+  /** With `degraded`: the guest's liveness check fails. */
+  readonly silent?: true;
   /** With `unknown`: a required program is not installed, so the resource cannot have been started here. */
   readonly notInstalled?: boolean;
   /** With `failed`: see OperationResult. */

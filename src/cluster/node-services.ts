@@ -20,7 +20,12 @@ export function createNodeServices(
   hooks: Required<
     Pick<
       LocalDeps,
-      'reported' | 'mayRestartResources' | 'forbidsPrerequisites' | 'prerequisitesChanged' | 'needsReset'
+      | 'reported'
+      | 'mayRestartResources'
+      | 'forbidsPrerequisites'
+      | 'prerequisitesChanged'
+      | 'needsReset'
+      | 'isEvacuating'
     >
   >,
 ): LocalServices {

@@ -23,6 +23,7 @@ import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
@@ -107,6 +108,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     forbidsPrerequisites: () => quorum.forbidsPrerequisites(),
     prerequisitesChanged: () => watches.readinessChanged(),
     needsReset: (why) => directives.reboots.needsReset(why),
+    isEvacuating: (): boolean =>
+      departure.leaving || standbyDirective(membership.agreement.ledger, id) !== undefined,
   });
   const membership: Membership = new Membership({
     self,

@@ -547,6 +547,15 @@ export const WAITS = {
       ends: [end],
     }),
   },
+  'guest.booting': {
+    severity: 'info',
+    area: 'guests',
+    meaning: 'A start waits for the first response to the liveness check of a guest.',
+    render: ({ service, node, checks }: Named<'service' | 'node'> & { checks: readonly string[] }) => ({
+      summary: `${service} is booting on ${node}; waiting for its liveness check (${checks.join(', ')})`,
+      ends: ['the guest responds, or boot_timeout expires'],
+    }),
+  },
   'guest.inspecting': {
     severity: 'info',
     area: 'guests',

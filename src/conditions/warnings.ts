@@ -487,6 +487,19 @@ export const WARNINGS = {
       summary: `${guest} ${canStart ? 'would lose state' : 'cannot start'} on ${node}: ${cause}${fix === '' ? '' : `. To fix this, ${fix}`}`,
     }),
   },
+  'guest.unresponsive': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'The liveness check of a running guest fails.',
+    title: ({ resource, node }) => `${resource} does not respond on ${node}`,
+    render: ({ service }: Named<'service' | 'resource' | 'node' | 'cause'>) => ({
+      remedies: [
+        advise`check the guest's console, and the service or agent that should respond`,
+        advise`if the alive attribute is wrong, correct it with: ${picket('config', 'edit')}`,
+        advise`to suspend monitoring while you work on the guest, run: ${picket('freeze', service)}`,
+      ],
+    }),
+  },
   'guest.password-missing': {
     area: 'guests',
     meaning: "This node does not have the password of a guest's console.",

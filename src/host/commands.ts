@@ -5,15 +5,16 @@ import { type Output, openOutput } from './capture.ts';
 import { hostError } from './host-error.ts';
 import { describeExit, launch } from './launch.ts';
 import { launchError, launched } from './launcher.ts';
-import type {
-  Cancel,
-  Command,
-  CommandOutcome,
-  Commands,
+import {
+  type Address,
+  type Cancel,
+  type Command,
+  type CommandOutcome,
+  type Commands,
   HostError,
-  LocalStream,
-  Millis,
-  ProcessId,
+  type LocalStream,
+  type Millis,
+  type ProcessId,
 } from './ports.ts';
 import { groupAlive, processAlive, signalGroup } from './process-table.ts';
 import { type Exit, MissingProgramError, notStarted, type Spawn, type Spawned, spawnGroup } from './spawn.ts';
@@ -51,6 +52,7 @@ export function createCommands(spawn: Spawn = spawnGroup): Commands {
     launch: (...args) => launch(spawn, ...args),
     follow: (...args) => follow(spawn, ...args),
     dial,
+    connect,
     alive: processAlive,
     groupAlive,
     signalGroup,
@@ -167,6 +169,26 @@ function dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: s
       socket.destroy();
     },
   };
+}
+
+function connect(
+  { host, port }: Address,
+  timeout: Millis,
+  cancel: AbortSignal,
+): Promise<HostError | undefined> {
+  const { promise, resolve } = Promise.withResolvers<HostError | undefined>();
+  const action = `connect to ${host} on ${port}/tcp`;
+  const socket = createConnection({ host, port, timeout });
+  const canceled = (): void => resolve(new HostError('ECANCELED', `cannot ${action}: canceled`));
+  socket.on('connect', () => resolve(undefined));
+  socket.on('error', (error) => resolve(hostError(error, action)));
+  socket.on('timeout', () => resolve(new HostError('ETIMEDOUT', `cannot ${action}: timed out`)));
+  cancel.addEventListener('abort', canceled);
+  if (cancel.aborted) canceled();
+  return promise.finally(() => {
+    cancel.removeEventListener('abort', canceled);
+    socket.destroy();
+  });
 }
 
 /** Runs a long-lived program that reports line by line. The program never outlives this daemon. */

@@ -208,6 +208,11 @@ export interface Commands {
    */
   dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: string) => void): LocalStream;
   /**
+   * Opens a TCP connection and closes it again. Resolves with undefined on success, or with the error, which is
+   * ETIMEDOUT after `timeout` ms. Never rejects.
+   */
+  connect(remote: Address, timeout: Millis, cancel: AbortSignal): Promise<HostError | undefined>;
+  /**
    * Starts a program that outlives this daemon, in its own process group. Rejects with HostError if it cannot start.
    */
   launch(spec: LaunchSpec, exited?: (how: string, code?: number) => void): Promise<ProcessId>;

@@ -20,7 +20,10 @@ export const REFUSAL = {
   aborted: 78,
   unsafe: 81,
   unsupported: 84,
+  agentUnresponsive: 86,
   otherCpu: 91,
+  /** Older versions of libvirt report `agentUnresponsive` instead. */
+  agentTimeout: 112,
 } as const;
 
 /** Whether the domain does not exist. */
@@ -46,6 +49,12 @@ export function isJobLockTimeout(refusal: Refusal): boolean {
 /** For a job query: the domain is the target of a migration in progress. */
 export function isIncoming(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.unsupported, /available only on the source host/);
+}
+
+/** The guest agent has not replied in time, or is not running. */
+export function isAgentUnresponsive(refusal: Refusal): boolean {
+  const pattern = /Guest agent is not responding|guest agent command timed out/;
+  return is(refusal, REFUSAL.agentUnresponsive, pattern) || refusal.code === REFUSAL.agentTimeout;
 }
 
 /** Whether the hypervisor lacks the feature, as Xen lacks snapshots. */

@@ -100,6 +100,8 @@ const VERBS: Readonly<Record<string, Verb>> = {
     content: (domain) => joined(word(1), domain, word(128), word(0)),
   },
   domtime: flagged(337),
+  // An empty device name selects the sum of all disks.
+  domblkstat: { ...plain(64), content: (domain) => joined(domain, text('')), answer: readBlockStats },
   dumpxml: {
     ...flagged(14, { '--security-info': 1, '--inactive': 2, '--migratable': 8 }),
     answer: (reply) => reply.text(),
@@ -247,6 +249,10 @@ const STATES: readonly (readonly [state: string, ...reasons: readonly string[]])
 function readState(reply: XdrReader, given: Given): Reading {
   const [state = 'no state', ...reasons] = STATES[reply.word()] ?? [];
   return { state: { state, reason: given.has('--reason') ? (reasons[reply.word()] ?? 'unknown') : '' } };
+}
+
+function readBlockStats(reply: XdrReader): string {
+  return ['rd_req', 'rd_bytes', 'wr_req', 'wr_bytes'].map((name) => `${name} ${reply.hyper()}\n`).join('');
 }
 
 /** virDomainJobType and virDomainJobOperation. */

@@ -176,6 +176,7 @@ export function createCommands(
       );
       return { send: () => {}, end };
     },
+    connect: () => Promise.resolve(new HostError('ENOSYS', 'a simulated host cannot connect to guests')),
     launch: () => Promise.reject(new HostError('ENOSYS', 'a simulated host cannot launch programs')),
     alive: (process) => processes.alive(process),
     groupAlive: (process) => processes.alive(process),

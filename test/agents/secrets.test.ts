@@ -49,6 +49,7 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
         run: talkative(),
         follow: () => () => {},
         dial: () => ({ send: () => {}, end: () => {} }),
+        connect: refused,
         launch: refused,
         alive: () => false,
         groupAlive: () => false,

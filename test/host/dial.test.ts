@@ -1,6 +1,6 @@
 /** Connections to local services, with real sockets. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
@@ -55,4 +55,15 @@ it('reports once that the peer disconnected or is unreachable', async () => {
   await until('that has ended', () => missing.talked.ends.length > 0);
   expect(talked.ends).toEqual(['the service closed the connection']);
   expect(missing.talked.ends).toEqual([expect.stringContaining(join(directory, 'missing'))]);
+});
+
+it('connect reports whether a TCP port accepts a connection', async () => {
+  const { connect } = createCommands();
+  const { signal } = new AbortController();
+  const listener = createServer((socket) => socket.destroy());
+  await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
+  const remote = { host: '127.0.0.1', port: (listener.address() as AddressInfo).port };
+  expect(await connect(remote, 60_000, signal)).toBeUndefined();
+  expect(await connect(remote, 60_000, AbortSignal.abort())).toMatchObject({ code: 'ECANCELED' });
+  await new Promise((resolve) => listener.close(resolve));
 });

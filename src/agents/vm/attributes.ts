@@ -3,6 +3,7 @@ import { parseFlag } from '#src/config/attribute-values.ts';
 import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import { attribute, doubtful, ignored, isOn, needless, wrong } from '../mapped/attribute-kinds.ts';
 import { type DriverAttribute, driverOf } from './driver.ts';
+import { reviewLiveness } from './liveness-check.ts';
 import { reviewMigrateOptions } from './migrate-options.ts';
 import { hypervisorUri } from './settings.ts';
 
@@ -139,6 +140,21 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
     LIVE,
   ),
   attribute(
+    'alive',
+    'Liveness check: `agent` (the QEMU guest agent), `tcp:ADDRESS:PORT` or `ping:ADDRESS`. Dependents start once the guest responds, and a hung guest is recovered.',
+    LIVE,
+  ),
+  attribute(
+    'alive_timeout',
+    'Time without a response to `alive` and without disk I/O after which the guest is recovered. With 0, Picket only shows a warning.',
+    { type: 'duration', default: '60s', ...LIVE },
+  ),
+  attribute(
+    'boot_timeout',
+    'How long a start waits for the first response to `alive`. The start then completes with a warning.',
+    { type: 'duration', default: '5m', ...LIVE },
+  ),
+  attribute(
     'memory',
     "Memory in MiB that the guest needs, for placement and migration. Used only while the guest's definition is unknown.",
     { type: 'integer', ...LIVE },
@@ -206,6 +222,7 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
   return [
     ...findings,
     ...reviewMigrateOptions(attributes),
+    ...reviewLiveness(attributes, libvirt === undefined || driverOf(libvirt).hasMonitor),
     ...idle.map(({ name, why }) => doubtful(name, `${name} has no effect: ${why}`, 'remove the attribute')),
   ];
 }

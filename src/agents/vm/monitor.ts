@@ -3,13 +3,14 @@ import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
-import type { MonitorResult, Operation } from '../agent.ts';
+import type { MonitorResult } from '../agent.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type FullDisks, hasIoError } from './full-disk.ts';
-import { type Guest, isHere, type Observation, openGuest } from './guest.ts';
+import { type Guest, isHere, type Observation } from './guest.ts';
 import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
+import { livenessCheck } from './liveness-check.ts';
 import { discardOnTarget, resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
@@ -30,11 +31,11 @@ const PROBE_PAUSE_MS: Millis = 500;
  * periodic monitor resumes a guest that is waiting for disk space.
  */
 export async function monitorGuest(
-  operation: Operation,
+  guest: Guest,
   depth: number,
   fullDisks: FullDisks,
 ): Promise<MonitorResult> {
-  const guest = await openGuest(operation);
+  const { operation } = guest;
   let observation = await guest.observe();
   if (operation.passive === true) return judgePassively(guest, observation);
   if (hasIoError(observation)) {
@@ -244,9 +245,13 @@ async function checkProgram(guest: Guest): Promise<MonitorResult | undefined> {
   return { status: 'degraded', reason: `the guest is ${stateText(observation.domain)}` };
 }
 
-/** Checks the guest agent if it is connected. A stopped agent does not imply that the guest is unhealthy. */
+/**
+ * Checks the guest agent if it is connected, unless the guest has a liveness check. A stopped agent does not imply that
+ * the guest is unhealthy.
+ */
 async function checkAgent(guest: Guest): Promise<MonitorResult | undefined> {
-  if (!guest.driver.hasMonitor) return undefined;
+  if (!guest.driver.hasMonitor || livenessCheck(guest.operation.resource.attributes) !== undefined)
+    return undefined;
   const live = await guest.call(['dumpxml', guest.name]);
   if (live.kind !== 'done' || parseDomain(live.stdout)?.agent !== 'connected') return undefined;
   // libvirt waits up to 5 s for the agent.

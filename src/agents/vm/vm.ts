@@ -11,6 +11,7 @@ import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
+import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
@@ -33,10 +34,11 @@ const TIMING: AgentTiming = {
 
 type WatchGuest = (operation: Operation, changed: Listener) => Cancel;
 
-/** The agent's only state is its libvirt event listeners, and the guests that run or are paused on this host. */
+/** The agent's only state is its libvirt event listeners, and the history of the guests on this host. */
 export function createVmAgent(): Agent {
   const residents = createResidents();
   const fullDisks = createFullDisks();
+  const liveness = createLiveness();
   return {
     type: 'vm',
     aliases: [],
@@ -50,16 +52,32 @@ export function createVmAgent(): Agent {
       // A start never resumes a paused instance, but replaces it.
       await fullDisks.release(operation);
       const result = await catchHostError(() => startGuest(operation));
+      liveness.started(operation);
       if (result.ok) await residents.note(operation);
       return result;
     },
-    stop: (operation) => catchHostError(async () => stopGuest(operation, await residents.has(operation))),
-    monitor: async (operation, depth) =>
-      residents.judge(operation, await monitorGuest(operation, depth, fullDisks)),
+    isBooting: liveness.isBooting,
+    stop(operation) {
+      // The saved memory of a hung guest would still be hung after the next start.
+      const stop = liveness.isHung(operation) ? withoutSnapshot(operation) : operation;
+      liveness.forget(operation);
+      return catchHostError(async () => stopGuest(stop, await residents.has(operation)));
+    },
+    async monitor(operation, depth) {
+      const guest = await openGuest(operation);
+      return liveness.judge(
+        guest,
+        await residents.judge(operation, await monitorGuest(guest, depth, fullDisks)),
+      );
+    },
     watch: createGuestWatch(),
     migration: {
-      prepare: (operation) => catchHostError(() => prepareGuest(operation)),
+      prepare(operation) {
+        liveness.forget(operation);
+        return catchHostError(() => prepareGuest(operation));
+      },
       async migrate(operation, target, progress) {
+        liveness.forget(operation);
         await residents.forget(operation);
         return catchHostError(() => migrateGuest(operation, target, progress));
       },
@@ -71,6 +89,10 @@ export function createVmAgent(): Agent {
     },
     timingOf: async (operation) => timingOf(operation),
   };
+}
+
+function withoutSnapshot({ resource, ...operation }: Operation): Operation {
+  return { ...operation, resource: { ...resource, attributes: { ...resource.attributes, snapshot: '' } } };
 }
 
 function timingOf({ resource: { attributes } }: Operation): AgentTiming {

@@ -49,6 +49,7 @@ export const GuestReport = schemaOf<Report>()(
       }),
     ),
     findings: list(finding, 'Findings that apply to every node'),
+    unwatched: optional(flag('The guest is managed, and has neither a liveness check nor a watchdog device')),
   }),
 );
 

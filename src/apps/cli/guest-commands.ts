@@ -16,6 +16,7 @@ export interface GuestAddOptions {
   readonly json?: boolean;
   readonly domain?: string;
   readonly diskDrbd?: readonly string[];
+  readonly alive?: string;
   readonly set?: readonly string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
@@ -44,6 +45,7 @@ export function declareGuest(program: Command, end: End): void {
   )
     .option('--domain <name>', 'failover domain of the guest')
     .option('--disk-drbd <resource...>', "DRBD resources that hold the guest's disks")
+    .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set other <vm> attributes, such as migrate_transport=tls')
     .option('--dry-run', 'show the change without applying it')
     .option('--force', 'ignore failed checks')
@@ -116,10 +118,13 @@ export async function guestAddCommand(
   name: string,
   options: GuestAddOptions,
 ): Promise<number> {
-  const { json, domain, diskDrbd = [], dryRun = false, force = false, yes = false } = options;
+  const { json, domain, alive, diskDrbd = [], dryRun = false, force = false, yes = false } = options;
   const { node } = await client.status();
   const who = `${user()} on ${node}`;
-  const attributes = Object.fromEntries((options.set ?? []).map(pair));
+  const attributes = {
+    ...Object.fromEntries((options.set ?? []).map(pair)),
+    ...(alive !== undefined && { alive }),
+  };
   const wanted = { name, drbd: diskDrbd, attributes, force, who, ...(domain !== undefined && { domain }) };
   const plan = await client.guests.add({ ...wanted, dryRun: true });
   // Failed checks are printed only once, below.

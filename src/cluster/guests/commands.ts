@@ -4,6 +4,8 @@
  * that belongs in the ledger.
  */
 
+import { livenessCheck } from '#src/agents/vm/liveness-check.ts';
+import { guestSettings } from '#src/agents/vm/settings.ts';
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { Absence } from '#src/api/types/status.ts';
@@ -21,10 +23,11 @@ import { createSurvey } from '#src/cluster/readiness/survey.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
-import { guestsOf } from '#src/config/guests.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Files, Host, Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { find, readTree } from '#src/libvirt/xml-tree.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
@@ -176,10 +179,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         findings: host,
       })),
       guests: wanted.map((name) => {
+        const definition = definedBy(name, hosts)?.definition ?? '';
         const report = judge(name, services.get(name)?.service ?? null, hosts, fits);
-        return added === undefined
-          ? report
-          : withMemory(report, definedBy(name, hosts)?.definition ?? '', added);
+        if (added !== undefined) return withMemory(report, definition, added);
+        return isUnwatched(services.get(name), definition) ? { ...report, unwatched: true } : report;
       }),
     };
   }
@@ -217,4 +220,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       isGuestQuestion(question) ? answerHere(question, argument) : deps.tests().answer(question, argument),
     waits: () => [...running],
   };
+}
+
+/** Whether nothing would detect a hang of a managed guest. */
+function isUnwatched(guest: KeptGuest | undefined, definition: string): boolean {
+  const domain = readTree(definition);
+  if (guest === undefined || domain === undefined) return false;
+  const { attributes } = guest.resource;
+  if ((livenessCheck(attributes) ?? guestSettings(attributes).statusProgram) !== undefined) return false;
+  return find(domain, 'devices', 'watchdog').every((device) => device.attributes['action'] === 'none');
 }

@@ -1,5 +1,6 @@
 /** The waits of services: for a node that can run them, or for other services to stop first. */
 
+import { livenessCheck } from '#src/agents/vm/liveness-check.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -9,12 +10,13 @@ import { toRun } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
-import { needsEnable } from '#src/resources/rules/service-record.ts';
+import { establishedState, needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingWait } from './flapping.ts';
 import { turnedOff } from './service-why.ts';
@@ -46,7 +48,11 @@ export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
     const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
     const place = below.length > 0 ? below : placed(service, input);
     const flapping = flappingWait(service, input.entry(service.id), input);
-    return [...(place.length === 0 ? flapping : place), ...stopWait(service, input)];
+    return [
+      ...(place.length === 0 ? flapping : place),
+      ...stopWait(service, input),
+      ...bootWait(service, input),
+    ];
   });
   return [...single, ...undecided(input)];
 }
@@ -166,6 +172,21 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
   return [
     condition('service.no-node', { ...facts, cause: why, nodes, standby, lacksMemory, since: record.since }),
   ];
+}
+
+function bootWait(
+  service: ServiceConfig,
+  { entry, members, config, stopWaits }: ServiceWaitsInput,
+): readonly Condition[] {
+  const record = entry(service.id);
+  if (record === undefined || establishedState(record) !== 'starting') return [];
+  if (!members.includes(record.owner) || stopWaits?.(service.id) !== undefined) return [];
+  const checks = startOrder(service).flatMap(({ type, attributes }) =>
+    type === 'vm' ? (livenessCheck(attributes)?.text ?? []) : [],
+  );
+  if (checks.length === 0) return [];
+  const node = nameOfNode(config.nodes, record.owner);
+  return [condition('guest.booting', { service: service.id, node, checks, since: record.since })];
 }
 
 function stopWait(

@@ -113,6 +113,8 @@ export interface GuestReport {
   readonly nodes: readonly GuestNode[];
   /** Findings that apply to every node. */
   readonly findings: readonly Finding[];
+  /** The guest is managed, but nothing would detect that it hangs. */
+  readonly unwatched?: boolean;
 }
 
 export interface GuestNode {

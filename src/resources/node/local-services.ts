@@ -5,6 +5,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
+import { awaitBoot } from './boot-wait.ts';
 import { isTouched } from './config-change.ts';
 import { type HostObjection, hostObjections, stillApplies } from './host-objections.ts';
 import { INITIAL, reportedState } from './local-machine.ts';
@@ -71,6 +72,12 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   const objections = new Map<string, readonly HostObjection[]>();
   let sequence = 0;
   let closed = false;
+  const boot = {
+    clock,
+    runner,
+    configured: (id: string) => configured.get(id),
+    mustFinish: () => closed || deps.isEvacuating?.() === true,
+  };
 
   function local(id: string): Local {
     const known = locals.get(id);
@@ -138,7 +145,14 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();
     order.state = 'begun';
-    order.resolve(await performer.perform(service, order, problem));
+    let result = await performer.perform(service, order, problem);
+    const isStarted = order.kind === 'start' && 'ok' in result && result.ok;
+    if (isStarted && service.active !== undefined && startOrder(service.active).some(runner.mayBoot)) {
+      // A boot can take minutes, so other services get the slot in the meantime.
+      release();
+      result = await awaitBoot(boot, service, order.cancel.signal);
+    }
+    order.resolve(result);
     release();
     service.orders.finished();
     const isStopped = order.kind === 'stop' && service.phase === 'stopped' && service.orders.idle();
@@ -257,8 +271,10 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
         .map(({ service, why }) => condition('service.host-unfit', { service, cause: why }));
       const degraded = monitoring
         .degraded()
-        .map(({ service, resource, reason, progress }) =>
-          condition('resource.degraded', { service, resource, cause: reason, progress: progress?.words }),
+        .map(({ service, resource, reason: cause, progress, silent }) =>
+          silent
+            ? condition('guest.unresponsive', { service, resource, cause, node: deps.nodeName })
+            : condition('resource.degraded', { service, resource, cause, progress: progress?.words }),
         );
       return [...noted, ...refused, ...prerequisites.warnings(), ...degraded];
     },

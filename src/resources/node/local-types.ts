@@ -18,7 +18,8 @@ export interface Degraded {
   readonly resource: string;
   readonly reason: string;
   /** See MonitorResult. */
-  readonly progress: MigrationProgress | undefined;
+  readonly progress?: MigrationProgress | undefined;
+  readonly silent?: true | undefined;
 }
 
 export interface LocalServices {
@@ -213,6 +214,8 @@ export interface LocalDeps {
   /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;
+  /** Whether this node is leaving or in standby, so that no start waits for a boot. Defaults to false. */
+  readonly isEvacuating?: () => boolean;
   /** Whether the ledger assigns the service to another node. Defaults to false. */
   readonly runsElsewhere?: (service: string) => boolean;
   /** The state of the service in the ledger, if it belongs to this node in this boot. See `establishedState`. */

@@ -45,7 +45,8 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       service,
       resource,
       first,
-      degraded: (reason, progress) => reportDegraded({ service, resource: name, reason, progress }),
+      degraded: (reason, progress, silent) =>
+        reportDegraded({ service, resource: name, reason, progress, silent }),
       failed: (reason) => {
         if (session.get(name) === own) session.delete(name);
         degraded.delete(`${service} ${name}`);

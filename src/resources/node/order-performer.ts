@@ -28,6 +28,8 @@ export interface Local {
   assumed: boolean;
   /** The configuration with which the service was started or found; undefined if it is stopped. */
   active: ServiceConfig | undefined;
+  /** The last failure that a monitor reported, with the name of the resource. */
+  failure?: string;
   /** The state of the service's independent resources. */
   readonly subtrees: SubtreeState;
 }
@@ -113,6 +115,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     if (service.phase !== 'running') return;
     void monitoring.end(service.id);
     step(service, 'resource-failed');
+    service.failure = `${resource}: ${reason}`;
     reported({ type: 'failed', service: service.id, resource, reason });
   }
 

@@ -71,6 +71,9 @@ export interface ResourceRunner {
     check: ProbeKind & { readonly service: string; readonly depth: number; readonly timeout: Millis },
     cancel: AbortSignal,
   ): Promise<MonitorResult>;
+  /** Whether the start of the resource may have to wait for a boot. */
+  readonly mayBoot: (resource: ResourceConfig) => boolean;
+  isBooting(service: string, resource: ResourceConfig, cancel: AbortSignal): Promise<boolean>;
   watch(service: string, resource: ResourceConfig, changed: () => void): () => void;
   objection(service: string, resource: ResourceConfig): Promise<string | undefined>;
   /**
@@ -298,6 +301,13 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       } catch (error) {
         return unknown(errorMessage(error));
       }
+    },
+    mayBoot: ({ type }) => deps.registry.find(type)?.isBooting !== undefined,
+    isBooting: async (service, resource, cancel) => {
+      const job = deps.registry
+        .find(resource.type)
+        ?.isBooting?.(operation(service, resource, CHECK_MS, cancel));
+      return job !== undefined && within(clock, CHECK_MS, job, () => true).catch(() => false);
     },
     objection: async (service, resource) => {
       const request = deps.registry

@@ -21,8 +21,8 @@ export interface Watched {
   readonly resource: ResourceConfig;
   /** The first monitor runs after one interval, or immediately at the cheapest depth. */
   readonly first: 'interval' | 'now';
-  /** Reports a degraded resource, or a healthy one if the reason is empty. See MonitorResult for `progress`. */
-  readonly degraded: (reason: string, progress?: MigrationProgress) => void;
+  /** Reports a degraded resource, or a healthy one if the reason is empty. See MonitorResult for the details. */
+  readonly degraded: (reason: string, progress?: MigrationProgress, silent?: true) => void;
   /** Called when the resource has failed and is no longer monitored. */
   readonly failed: (reason: string) => void;
 }
@@ -125,7 +125,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     release();
   }
 
-  function judge(monitor: Monitor, { status, reason, progress }: MonitorResult): void {
+  function judge(monitor: Monitor, { status, reason, progress, silent }: MonitorResult): void {
     const explained = (verdict: string): string => (reason === '' ? verdict : `${verdict}: ${reason}`);
     if (status === 'unknown') {
       repeat(monitor, explained('state unknown'));
@@ -133,7 +133,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     }
     schedule(monitor.depth);
     if (status === 'running') watched.degraded([...unknown.values()][0] ?? '');
-    else if (status === 'degraded') watched.degraded(reason || 'degraded', progress);
+    else if (status === 'degraded') watched.degraded(reason || 'degraded', progress, silent);
     else fail(explained(status.replace('-', ' ')));
   }
 

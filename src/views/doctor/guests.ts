@@ -1,6 +1,7 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
 
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
@@ -47,5 +48,8 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
 export function healthyGuests({ guests }: GuestsResult): readonly Well[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
-  return [{ area: 'guests', text: `${count} can start on every node` }];
+  const unwatched = guests.filter((guest) => guest.unwatched === true).map(({ name }) => name);
+  const note = `note: without a liveness check or a watchdog device, a hang of ${firstOf(unwatched, 5)} is not detected. Set the alive attribute with picket config edit`;
+  const texts = [`${count} can start on every node`, ...(unwatched.length > 0 ? [note] : [])];
+  return texts.map((text) => ({ area: 'guests', text }));
 }

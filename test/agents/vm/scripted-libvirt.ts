@@ -30,6 +30,7 @@ export interface ScriptedLibvirt {
   readonly calls: string[];
   /** Advances the clock until the promise settles. */
   during<T>(work: Promise<T>): Promise<T>;
+  advance(duration: Millis): Promise<unknown>;
   now(): Millis;
 }
 
@@ -106,6 +107,7 @@ export function scriptLibvirt(
       while (!over) await timeline.run(10, () => {});
       return work;
     },
+    advance: (duration) => timeline.run(duration, () => {}),
     now: () => timeline.now,
   };
 }

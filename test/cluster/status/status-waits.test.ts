@@ -7,7 +7,7 @@ import { buildStatus, type StatusInput } from '#src/cluster/status/builder.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { ledgerOf, nodeEntry, record, view } from '#test/membership/support/samples.ts';
-import { entry, NOW } from '#test/resources/service-samples.ts';
+import { entry, NOW, resource } from '#test/resources/service-samples.ts';
 
 const FENCE: FenceRecord = {
   node: 2,
@@ -45,6 +45,20 @@ const waits = (input: Partial<StatusInput>) => status(input).waits;
 
 test('a healthy cluster has no waits', () => {
   expect(waits({})).toEqual([]);
+});
+
+test('the start of a guest with a liveness check names the check', () => {
+  const guest = { ...resource('vm:db'), attributes: { alive: 'agent' } };
+  const config = {
+    ...CALM.config,
+    services: CALM.config.services.map((one) => ({ ...one, resources: [guest] })),
+  };
+  const ledger = (state: 'starting' | 'started') =>
+    ledgerOf(...CALM.ledger.values(), record('service:web', entry(state, { owner: 2 })));
+  expect(waits({ config, ledger: ledger('starting') })).toMatchObject([
+    { what: 'service:web is booting on node2; waiting for its liveness check (agent)' },
+  ]);
+  expect(waits({ config, ledger: ledger('started') })).toEqual([]);
 });
 
 describe('a node without a view', () => {
