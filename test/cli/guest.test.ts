@@ -27,7 +27,20 @@ const DIFF = ['line 1:', '-<cluster config_version="9">', '+<cluster config_vers
 test('guest add shows its findings and the change, and applies exactly that change', async () => {
   const { socketPath, cluster } = await serve();
   cluster.guestAddResult = { ...cluster.guestAddResult, report: REPORT, diff: DIFF, digest: 'd1' };
-  const args = ['guest', 'add', 'web0', '--disk-drbd', 'r0', '--domain', 'first', '--set', 'a=b=c', '--yes'];
+  const args = [
+    'guest',
+    'add',
+    'web0',
+    '--disk-drbd',
+    'r0',
+    '--domain',
+    'first',
+    '--set',
+    'a=b=c',
+    '--alive',
+    'agent',
+    '--yes',
+  ];
   const ran = await runCli('picket', args, { socket: socketPath });
   expect(ran).toMatchObject({ code: 0, stderr: '' });
   expect(ran.stdout).toBe(`web0 is running on node1
@@ -39,7 +52,13 @@ cluster.xml:
 ${DIFF.join('\n')}
 version 10 is active
 `);
-  const wanted = { kind: 'guest-add', name: 'web0', drbd: ['r0'], domain: 'first', attributes: { a: 'b=c' } };
+  const wanted = {
+    kind: 'guest-add',
+    name: 'web0',
+    drbd: ['r0'],
+    domain: 'first',
+    attributes: { a: 'b=c', alive: 'agent' },
+  };
   expect(cluster.received).toMatchObject([
     { ...wanted, dryRun: true },
     { ...wanted, dryRun: false, expect: 'd1' },

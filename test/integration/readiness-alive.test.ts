@@ -68,7 +68,6 @@ const stateOf = async (name: string): Promise<string | undefined> =>
 
 it.skipIf(missing)('a guest that has never responded only causes a warning', async () => {
   await bothShow(/connection refused.*has not responded on this node yet/);
-  console.log((await hosts.picket('n2', 'status')).stdout);
   expect((await hosts.picket('n2', 'doctor')).stdout).toMatch(/note:.*\sweb\s/s);
   await listen();
   await bothShow(/^$/);
@@ -96,7 +95,6 @@ it.skipIf(missing)('a silent guest is recovered only when its disk I/O stops too
 
 it.skipIf(missing)('a dependent waits for the boot, but an operator does not', async () => {
   await bothShow(/vm:db is booting on n1/);
-  console.log((await hosts.picket('n2', 'status')).stdout);
   await picket('disable', 'vm:db');
   const { xmlFile } = hosts.guest('web');
   await writeFile(xmlFile, (await readFile(xmlFile, 'utf8')).replace('</devices>', `${CHANNEL}</devices>`));
