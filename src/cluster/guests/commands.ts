@@ -4,8 +4,6 @@
  * that belongs in the ledger.
  */
 
-import { livenessCheck } from '#src/agents/vm/liveness-check.ts';
-import { guestSettings } from '#src/agents/vm/settings.ts';
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { Absence } from '#src/api/types/status.ts';
@@ -227,6 +225,8 @@ function isUnwatched(guest: KeptGuest | undefined, definition: string): boolean 
   const domain = readTree(definition);
   if (guest === undefined || domain === undefined) return false;
   const { attributes } = guest.resource;
-  if ((livenessCheck(attributes) ?? guestSettings(attributes).statusProgram) !== undefined) return false;
+  // rgmanager used "0" for no status program.
+  const isSet = (name: string): boolean => !['', '0'].includes(attributes[name]?.trim() ?? '');
+  if (isSet('alive') || isSet('status_program')) return false;
   return find(domain, 'devices', 'watchdog').every((device) => device.attributes['action'] === 'none');
 }

@@ -1,6 +1,5 @@
 /** The waits of services: for a node that can run them, or for other services to stop first. */
 
-import { livenessCheck } from '#src/agents/vm/liveness-check.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -182,7 +181,7 @@ function bootWait(
   if (record === undefined || establishedState(record) !== 'starting') return [];
   if (!members.includes(record.owner) || stopWaits?.(service.id) !== undefined) return [];
   const checks = startOrder(service).flatMap(({ type, attributes }) =>
-    type === 'vm' ? (livenessCheck(attributes)?.text ?? []) : [],
+    type === 'vm' ? attributes['alive']?.trim() || [] : [],
   );
   if (checks.length === 0) return [];
   const node = nameOfNode(config.nodes, record.owner);
