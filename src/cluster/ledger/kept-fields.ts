@@ -22,6 +22,7 @@ const SERVICE: Fields<ServiceEntry> = {
   frozen: true,
   restarts: true,
   failedOn: true,
+  clearedFailures: true,
   notTo: true,
   evacuation: true,
   unsteady: true,

@@ -23,7 +23,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
-import { failureStanding, failureSummary } from '#src/resources/rules/failed-starts.ts';
+import { failureStanding, failureSummary, lastFailedStarts } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -64,8 +64,9 @@ export function createSurvey(input: SurveyInput): Survey {
 
   /** Placement retries such a node, but the start is likely to fail again. */
   function failedStart(node: NodeId, service: ServiceConfig): Cause | undefined {
-    const failure = failureStanding(entry(service), node, now);
-    if (failure?.recent !== true || failure.atStart !== true) return undefined;
+    const current = entry(service);
+    const failure = failureStanding({ ...current, failedOn: lastFailedStarts(current) }, node, now);
+    if (failure?.recent !== true) return undefined;
     const name = nameOfNode(config.nodes, node);
     return {
       kind: 'failed-start',

@@ -26,7 +26,14 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const { config } = current;
   const index = createServiceIndex(config.services, (service) => afterLoss(current.entry(service), failed));
   const interrupted = interruptedBy(current, index, failed);
-  for (const service of interrupted) update(index, service.id, released(current.entry(service)));
+  // A service that loses its data on a survivor hangs there, so it still occupies that node.
+  const hung = interrupted.filter((service) => ownerOf(index, service) !== failed);
+  for (const service of interrupted)
+    update(
+      index,
+      service.id,
+      hung.includes(service) ? { state: 'stopping' } : released(current.entry(service)),
+    );
   const survivors = new Set(current.members.filter((id) => id !== failed));
   const memory = new Map([...survivors].map((node) => [node, condensedMemory(current, index, node)]));
   const survey: Survey = { ...current, memory: (node) => memory.get(node) };
@@ -75,7 +82,7 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const running = interrupted.filter((service) => isRunning(survey.entry(service)));
   const bound = running.filter((service) => isBound(survey, index, service, failed));
   const affected = running.filter((service) => !bound.includes(service));
-  const unplaced = affected.filter(({ id }) => index.entry(id)?.owner === 0);
+  const unplaced = affected.filter((service) => hung.includes(service) || ownerOf(index, service) === 0);
   const ids = affected.map(({ id }) => id);
   // A service that is down already may start or not, but that is no loss.
   const short = overcommitted.filter(({ id }) => ids.includes(id));

@@ -29,6 +29,15 @@ export function failureSummary({ why, atStart }: Failure): string {
   return atStart === true ? why : legacy.withoutStart(why);
 }
 
+/** The last failed start on each node since the service last ran there, even if a command has cleared it. */
+export function lastFailedStarts({
+  failedOn,
+  clearedFailures = [],
+}: Pick<ServiceEntry, 'failedOn' | 'clearedFailures'>): readonly Failure[] {
+  const starts = [...clearedFailures, ...failedOn].filter(({ atStart }) => atStart === true);
+  return [...new Map(starts.map((failure) => [failure.node, failure])).values()];
+}
+
 /** How the service moves to the node. Failed migrations only affect `live`. */
 export type Way = 'start' | 'live';
 

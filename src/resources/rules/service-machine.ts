@@ -360,7 +360,17 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const failures = stays && notTo !== undefined ? { failedOn, notTo } : { failedOn };
   const parts = runs && partial !== undefined ? { partial } : {};
   const series = unsteady === undefined ? {} : { unsteady };
-  const { paused, checked, choice, stoppedFor, cause, frozenBy, told, evacuation } = context;
+  const {
+    paused,
+    checked,
+    choice,
+    stoppedFor,
+    cause,
+    frozenBy,
+    told,
+    evacuation,
+    clearedFailures = [],
+  } = context;
   const origin = {
     ...(paused !== undefined && state === 'error' && { paused }),
     ...(checked !== undefined && state === 'checking' && { checked }),
@@ -370,6 +380,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
     ...(evacuation !== undefined && { evacuation }),
+    ...(clearedFailures.length > 0 && { clearedFailures }),
   };
   const where = { state, owner, ...way, lastOwner, after, ...placement };
   return { ...where, held, frozen, restarts, ...failures, ...series, ...parts, ...origin, since, why };

@@ -7,7 +7,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
-import { failureReason } from './failed-starts.ts';
+import { failureReason, lastFailedStarts } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
 import { byOperator, causeOf, pausedOn } from './service-record.ts';
 
@@ -326,7 +326,7 @@ function pauseNote(node: string): string {
   return `; Picket paused the copy on ${node}`;
 }
 
-export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'relocate'>): Patch {
+export function enabled(entry: Context, event: EventOf<'enable' | 'restart' | 'relocate'>): Patch {
   const target = 'target' in event ? event.target : 0;
   const byPicket = event.type === 'relocate' && event.why !== undefined;
   const targetBy = target === 0 ? undefined : byPicket ? ('picket' as const) : ('operator' as const);
@@ -336,6 +336,7 @@ export function enabled(_: Context, event: EventOf<'enable' | 'restart' | 'reloc
     held: false,
     restarts: [],
     failedOn: [],
+    clearedFailures: lastFailedStarts(entry),
     unsteady: undefined,
     stoppedFor: undefined,
     ...(byPicket ? { why: event.why } : byOperator(event.type)),
@@ -388,6 +389,7 @@ function worksOn(entry: Context, node: number): Patch {
     after: undefined,
     target: 0,
     failedOn: entry.failedOn.filter((failure) => failure.node !== node),
+    clearedFailures: entry.clearedFailures?.filter((failure) => failure.node !== node),
     // The drain ends the evacuation. A service that runs on another node no longer needs to move back.
     evacuation: evacuation === undefined || evacuation.from === node ? evacuation : { from: evacuation.from },
   };

@@ -125,6 +125,14 @@ test.each<readonly [string, Situation, string]>([
     'not-ready: db: data',
   ],
   [
+    'an exclusive service that hangs on the survivor',
+    {
+      services: [{ name: 'web' }, { ...DB, exclusive: 1, is: { owner: 2 } }],
+      records: { ...disks(2, { start: 'Diskless' }), ...disks(1, { leave: 'the only copy' }) },
+    },
+    'not-ready: db web: data rule',
+  ],
+  [
     'a survivor whose DRBD waits for a fence that fails',
     {
       services: [

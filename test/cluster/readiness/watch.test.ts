@@ -34,6 +34,21 @@ test('a new cluster is checked without a warning, and is then ready without an e
   expect(events(world)).toEqual([]);
 });
 
+test('a failed start on the standby outlasts a restart of the service, until a start there succeeds', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  const service = 'service:web';
+  const standby = 3 - (world.where(service)[0] ?? 0);
+  for (const manner of ['fail', 'ok'] as const) {
+    world.apply({ kind: 'behave', service, node: standby, operation: 'start', manner });
+    world.apply({ kind: 'operator', node: 1, verb: 'relocate', service, target: standby });
+    await world.run(10_000);
+    world.apply({ kind: 'operator', node: 1, verb: 'restart', service });
+    await world.run(55_000);
+    const expected = manner === 'fail' ? 'not-ready' : 'ready';
+    expect(states(world)).toEqual([expected, expected]);
+  }
+});
+
 test('a cluster of one node has no verdict', async () => {
   expect(states(await runningCluster({ nodes: 1, services: WEB }))).toEqual([undefined]);
 });

@@ -254,7 +254,17 @@ function learn(mayRun: Set<number>, before: ServiceEntry, event: ServiceEvent, r
 }
 
 function key({
-  entry: { since: _, why: __, cause: _cause, restarts, failedOn, unsteady: ___, frozenBy: ____, ...rest },
+  entry: {
+    since: _,
+    why: __,
+    cause: _cause,
+    restarts,
+    failedOn,
+    unsteady: ___,
+    frozenBy: ____,
+    clearedFailures: _cleared,
+    ...rest
+  },
   mayRun,
 }: World): string {
   const failed = [...new Set(failedOn.map(({ node }) => node))].sort();
