@@ -215,16 +215,20 @@ function directoryOf(path: string): string {
 /** Without --nolocking, vgs would wait for the locks of shared volume groups. */
 const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
 
+/** Returns undefined if vgs fails or times out. */
+export async function volumeGroups(ports: AskPorts): Promise<ReturnType<typeof readGroups> | undefined> {
+  const output = await askAsRoot(ports, 'vgs', [...VGS_OPTIONS, '-o', 'vg_name,vg_lock_type,vg_lock_args']);
+  return output === undefined ? undefined : readGroups(output);
+}
+
 /**
  * Checks that the required volume groups exist on this host, active or not, and use the right lock type. Foreign and
  * shared groups are treated as present, because this host may activate them. Never rejects.
  */
 async function groupFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
   const wanted = all.flatMap((one) => (one.kind === 'group' ? [{ one, name: one.name }] : []));
-  const args = [...VGS_OPTIONS, '-o', 'vg_name,vg_lock_type,vg_lock_args'];
-  const output = wanted.length === 0 ? undefined : await askAsRoot(ports, 'vgs', args);
-  if (output === undefined) return [];
-  const here = readGroups(output);
+  const here = wanted.length === 0 ? undefined : await volumeGroups(ports);
+  if (here === undefined) return [];
   const known = here.map(({ name }) => name);
   const missing = wanted
     .filter(({ name }) => !known.includes(name))

@@ -1,6 +1,6 @@
 /**
- * The periodic check of what this host lacks in order to start each service. It starts at most one shell for all paths
- * and one systemctl for all units. Unlike `picket check`, it omits every requirement that the service itself may provide.
+ * The periodic check of what this host lacks in order to start each service. It starts at most one shell, one systemctl
+ * and one vgs. Unlike `picket check`, it omits every requirement that the service itself may provide.
  */
 import { originOf } from '#src/agents/ocf.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -12,7 +12,7 @@ import type { Commands } from '#src/host/ports.ts';
 import type { AskPorts } from './ask-host.ts';
 import type { Provided } from './guests/fits-here.ts';
 import { inspectPaths, type Observation } from './paths-here.ts';
-import { pathOf } from './requirements-check.ts';
+import { pathOf, volumeGroups } from './requirements-check.ts';
 import { mountPointsOf, wantsOf } from './resource-requirements.ts';
 import { type UnitProperties, unitStates } from './unit-states.ts';
 import type { Thing } from './wanted.ts';
@@ -45,6 +45,7 @@ const CHECKED: readonly Thing['kind'][] = [
   'directory',
   'device',
   'interface',
+  'group',
 ];
 /** Programs and files in these places belong to the host, whatever the service mounts or creates. */
 const SYSTEM_PATH = /^(?:[^/]|\/(?:usr|etc|s?bin|lib|lib64)\/)/;
@@ -113,7 +114,9 @@ function mayProvideAnything(resource: ResourceConfig): boolean {
 }
 
 function belongsToHost(thing: Thing): boolean {
-  return 'path' in thing ? SYSTEM_PATH.test(thing.path) : thing.kind !== 'interface';
+  return 'path' in thing
+    ? SYSTEM_PATH.test(thing.path)
+    : thing.kind !== 'interface' && thing.kind !== 'group';
 }
 
 /** Never rejects. */
@@ -133,9 +136,10 @@ export async function checkRequirements(
   const units = [
     ...new Set(requirements.flatMap(({ thing }) => (thing.kind === 'unit' ? [thing.name] : []))),
   ];
-  const [seen, states] = await Promise.all([
+  const [seen, states, groups] = await Promise.all([
     inspectPaths(ports, [...paths, ...roots]),
     units.length === 0 ? undefined : unitStates(ports, units),
+    requirements.some(({ thing }) => thing.kind === 'group') ? volumeGroups(ports) : undefined,
   ]);
   const absentRoots = roots.filter((root) => seen.get(root)?.is !== 'directory');
   const unmet = requirements.flatMap(({ service, thing, mayDangle }) => {
@@ -145,7 +149,9 @@ export async function checkRequirements(
     const found =
       thing.kind === 'unit'
         ? unitFault(thing.name, states?.get(thing.name))
-        : pathFault(thing, path, seen.get(path));
+        : thing.kind === 'group'
+          ? groupFault(thing.name, groups)
+          : pathFault(thing, path, seen.get(path));
     return found === undefined ? [] : [{ service, ...found }];
   });
   return { unmet, timedOut };
@@ -175,6 +181,17 @@ function unitFault(name: string, { LoadState }: UnitProperties = {}): Fault | un
     default:
       return undefined;
   }
+}
+
+function groupFault(
+  name: string,
+  groups: readonly { readonly name: string }[] | undefined,
+): Fault | undefined {
+  if (groups === undefined || groups.some((group) => group.name === name)) return undefined;
+  return {
+    cause: `volume group ${name} does not exist`,
+    fix: advise`attach its disks to this host; to list the disks that LVM uses, run there: ${{ command: ['pvs'] }}`,
+  };
 }
 
 function pathFault(thing: Thing, path: string, observation: Observation | undefined): Fault | undefined {

@@ -58,3 +58,12 @@ test('one shell and one systemctl check all services, and a timeout is not a fin
   expect(result).toEqual({ unmet: [], timedOut: true });
   expect(host.ran.map(({ file }) => file)).toEqual(['sh', 'systemctl']);
 });
+
+test('a missing volume group is reported, unless a service may attach its disks', async () => {
+  const volume = (name: string): object => resource('lvm', { vg_name: name });
+  const config = configOf(volume('here'), volume('gone'), resource('script', {}, volume('attached')));
+  const groups = requirementsOf(config, 1).filter(({ thing }) => thing.kind === 'group');
+  const { unmet } = await checkRequirements(pretend({ paths: {}, groups: ['here'] }), groups);
+  expect(unmet).toMatchObject([{ service: 'service:1', cause: 'volume group gone does not exist' }]);
+  expect((await checkRequirements(pretend({ paths: {}, hangs: ['vgs'] }), groups)).unmet).toEqual([]);
+});
