@@ -155,13 +155,17 @@ function memoryCauses(
   return [...Map.groupBy(found, ({ node }) => node)].map(([id, there]) => {
     const node = nameOfNode(survey.config.nodes, id);
     const services = [...new Set(there.map((one) => one.id))];
-    const risk = survey.config.overcommit === undefined ? '; placement does not prevent the overcommit' : '';
+    const isEnforced = survey.config.overcommit !== undefined;
+    const risk = isEnforced ? '' : '; placement does not prevent the overcommit';
+    const fix = `add memory to ${node}, or shrink or disable guests`;
     return {
       kind: 'memory',
       node,
       text: `${node} is ${memoryText(shortage(survey, index, id, services))} short of memory${risk}`,
       services,
-      fix: `add memory to ${node}, shrink or disable guests, or allow overcommit with <rm overcommit="RATIO">`,
+      fix: isEnforced
+        ? `${fix}; to allow more guests instead, raise overcommit in <rm>`
+        : `${fix}; to start only the guests that fit, set <rm overcommit="1.0">`,
     };
   });
 }

@@ -258,6 +258,10 @@ test('the shortage of memory covers all services that do not fit', () => {
   expect(assess({ services: GUESTS, records: MEMORY })[0]?.causes[0]?.text).toContain('node2 is 3 GiB short');
 });
 
+test('the remedy for a shortage of memory recommends enforcement if cluster.xml has none', () => {
+  expect(assess({ services: GUESTS, records: MEMORY })[0]?.causes[0]?.fix).toContain('overcommit="1.0"');
+});
+
 test('services that are bound to a node are listed, but do not make it unready', () => {
   const services = [
     { name: 'fs', id: 'service:fs@node1', only: 1, instanceOf: 'service:fs' },
