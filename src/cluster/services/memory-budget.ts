@@ -1,6 +1,7 @@
 /** Applies the memory rule (resources/rules/memory.ts) to placement, if cluster.xml sets `overcommit`. */
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { returnsTo } from '#src/resources/flapping.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
 import type { Objection } from '#src/resources/rules/relations.ts';
@@ -17,13 +18,19 @@ export interface MemoryFacts {
 
 export interface MemoryBudget {
   isEnforced(): boolean;
-  /** Whether the memory of the service affects its placement. */
+  /** Whether memory affects the placement of the service, because of its guests or those that must run with it. */
   appliesTo(service: string): boolean;
+  /** Whether the service itself has guests, and their memory is enforced. */
+  needsMemory(service: string): boolean;
   objections(service: ServiceConfig, node: NodeId): readonly Objection[];
-  /** Whether no other member has room for all guests on the node. */
+  /** Whether a start of the waiting service on the node would leave no room for the guests that must run with it. */
+  isCrowded(service: ServiceConfig, node: NodeId): boolean;
+  /** Whether another member lacks the room for all guests on the node. */
   isTight(node: NodeId): boolean;
-  /** The nodes on which waiting services are about to start. Services of a lower priority cannot take their memory. */
-  readonly claims: Map<string, NodeId>;
+  /** Must be called before each placement. Forgets the claims of the previous one. */
+  renew(): void;
+  /** Records that a waiting service is about to start on the node. Less important ones cannot take its memory. */
+  claim(service: ServiceConfig, node: NodeId): void;
 }
 
 export function createMemoryBudget(
@@ -31,15 +38,66 @@ export function createMemoryBudget(
 ): MemoryBudget {
   const { index, members } = deps;
   const claims = new Map<string, NodeId>();
+  /** The services that were stopped only for the restart of a dependency. They keep their memory on that node. */
+  const homes = new Map<string, NodeId>();
   const isEnforced = (): boolean => deps.config().overcommit !== undefined;
+  const needsMemory = (id: string): boolean =>
+    isEnforced() && [...members].some((node) => (deps.memory(node)?.needs[id] ?? 0) > 0);
+  const isStarted = ({ id }: ServiceConfig): boolean => index().entry(id)?.state === 'started';
 
   function shortage(
     node: NodeId,
     services: readonly string[],
     entry: ServiceIndex['entry'] = index().entry,
+    memory = deps.memory(node),
   ): ReturnType<typeof memoryShortage> {
     const { overcommit } = deps.config();
-    return memoryShortage({ index: { entry }, node, memory: deps.memory(node), overcommit }, services);
+    return memoryShortage({ index: { entry }, node, memory, overcommit }, services);
+  }
+
+  /** The node to which the service is moving or on which it stays, or 0 if that is not known. */
+  function destination(service: ServiceConfig): NodeId {
+    const entry = index().entry(service.id);
+    if (entry === undefined || entry.after === 'stop' || entry.after === 'disable') return 0;
+    if (entry.state === 'failed' || entry.state === 'error') return 0;
+    if (entry.migration !== undefined) return entry.migration.to;
+    if (entry.frozen || (entry.owner === 0 && !wantsStart(entry))) return entry.owner;
+    const leaders =
+      service.dependMode === 'hard' ? service.depend.flatMap((id) => index().find(id) ?? []) : [];
+    // A service that still waits although its dependencies have started is blocked by something else.
+    if (leaders.length > 0 && (entry.owner !== 0 || !leaders.every(isStarted))) {
+      const [node = 0, ...others] = new Set(leaders.map(destination));
+      return (others.length === 0 && node) || (claims.get(service.id) ?? 0);
+    }
+    if (entry.owner === 0) return homes.get(service.id) ?? claims.get(service.id) ?? returnsTo(entry);
+    return entry.after === 'relocate' ? entry.target : entry.owner;
+  }
+
+  /**
+   * The entries as if the services that are on their way had arrived on the node. A `rival` that is waiting yields only
+   * to more important services, and only to those that are running or have a claim.
+   */
+  function expectedOn(node: NodeId, rival?: ServiceConfig): ServiceIndex['entry'] {
+    return (id) => {
+      const entry = index().entry(id);
+      const service = index().find(id);
+      if (entry === undefined || service === undefined || entry.owner === node) return entry;
+      const isHome = homes.get(id) === node && wantsStart(entry);
+      const isAhead =
+        rival === undefined || (service.priority > rival.priority && (entry.owner !== 0 || claims.has(id)));
+      const arrives = isHome || (isAhead && destination(service) === node);
+      return arrives ? { ...entry, owner: node, state: 'starting' } : entry;
+    };
+  }
+
+  /** A migration transfers the running size of a guest, which only its owner knows. The definition may be smaller. */
+  function withRunningSizes(memory: NodeMemory | undefined): NodeMemory | undefined {
+    if (memory === undefined) return undefined;
+    const needs = Object.entries(memory.needs).map(([id, need]) => {
+      const running = deps.memory(index().entry(id)?.owner ?? 0)?.needs[id] ?? 0;
+      return [id, Math.max(need, running)] as const;
+    });
+    return { ...memory, needs: Object.fromEntries(needs) };
   }
 
   function objections(service: ServiceConfig, node: NodeId): readonly Objection[] {
@@ -52,23 +110,60 @@ export function createMemoryBudget(
     const moving = colocated(index(), service)
       .map(({ id }) => id)
       .filter((id) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0);
-    const found = shortage(node, moving, (id) => {
-      const entry = index().entry(id);
-      const isAhead = claims.get(id) === node && (index().find(id)?.priority ?? 0) > service.priority;
-      return entry !== undefined && isAhead && wantsStart(entry) ? { ...entry, owner: node } : entry;
-    });
+    // A running service can stay where it is, so it yields to all services that are already on their way.
+    const isRunning = own.owner !== 0;
+    const expected = expectedOn(node, isRunning ? undefined : service);
+    const memory = isRunning ? withRunningSizes(deps.memory(node)) : deps.memory(node);
+    // The services in question are not treated as present merely because they are expected.
+    const others: ServiceIndex['entry'] = (id) =>
+      moving.includes(id) && homes.get(id) !== node ? index().entry(id) : expected(id);
+    const found = shortage(node, moving, others, memory);
     if (found === undefined) return [];
-    const lasting = shortage(node, moving, (id) => {
+    const staying: ServiceIndex['entry'] = (id) => {
       const entry = index().entry(id);
       return entry !== undefined && isLeaving(entry, node) ? undefined : entry;
+    };
+    const passing = shortage(node, moving, staying, memory) === undefined;
+    return [{ kind: 'memory', message: shortageText(found), passing }];
+  }
+
+  function isCrowded(service: ServiceConfig, node: NodeId): boolean {
+    if (!isEnforced() || index().entry(service.id)?.owner !== 0) return false;
+    const waiting = colocated(index(), service).flatMap(({ id }) => {
+      const entry = index().entry(id);
+      return entry !== undefined && wantsStart(entry) ? id : [];
     });
-    return [{ kind: 'memory', message: shortageText(found), passing: lasting === undefined }];
+    if (waiting.length < 2) return false;
+    const expected = expectedOn(node);
+    return shortage(node, waiting, (id) => (waiting.includes(id) ? undefined : expected(id))) !== undefined;
+  }
+
+  function renew(): void {
+    claims.clear();
+    if (!isEnforced()) return;
+    // These claims cover the moment between the end of a stop and the next placement, in which other moves may begin.
+    for (const service of index().services)
+      if (index().entry(service.id)?.after === 'relocate') claims.set(service.id, destination(service));
+    for (const service of index().dependent) {
+      const entry = index().entry(service.id);
+      const node = entry?.owner || homes.get(service.id);
+      if (entry === undefined || node === undefined) continue;
+      const needed = service.depend.flatMap((id) => index().dependency(id, node) ?? []);
+      const isStopped = entry.owner === 0 ? wantsStart(entry) : entry.after === 'relocate';
+      if (!isStopped || needed.some((one) => destination(one) !== node)) homes.delete(service.id);
+      else if (!needed.every(isStarted)) homes.set(service.id, node);
+    }
   }
 
   return {
     isEnforced,
-    appliesTo: (id) => isEnforced() && [...members].some((node) => (deps.memory(node)?.needs[id] ?? 0) > 0),
+    needsMemory,
+    appliesTo(id) {
+      const service = isEnforced() ? index().find(id) : undefined;
+      return service !== undefined && colocated(index(), service).some((one) => needsMemory(one.id));
+    },
     objections,
+    isCrowded,
     isTight(node) {
       if (!isEnforced()) return false;
       const there = index()
@@ -76,7 +171,8 @@ export function createMemoryBudget(
         .map(({ id }) => id);
       return [...members].some((other) => other !== node && shortage(other, there) !== undefined);
     },
-    claims,
+    renew,
+    claim: (service, node) => void claims.set(service.id, destination(service) || node),
   };
 }
 

@@ -265,7 +265,8 @@ export function createPlacement(deps: PlacingDeps): Placement {
       const strands = waiting.filter(
         (other) => node !== undefined && refusal(other, node) !== undefined,
       ).length;
-      return { objections: found, company: company(about, service, at), strands };
+      const isCrowded = budget.isCrowded(service, at);
+      return { objections: found, company: company(about, service, at), strands, isCrowded };
     };
     return rankOn(service, nodes, around, options);
   }
@@ -286,14 +287,14 @@ export function createPlacement(deps: PlacingDeps): Placement {
   function clearsSoon({ depend }: ServiceConfig, { passing, kind }: Objection): boolean {
     if (passing || kind !== 'depend') return passing;
     const needed = depend.flatMap((id) => index().find(id) ?? index().instances(id)).filter(isWaiting);
-    return needed.length > 0 && needed.every(({ id }) => !budget.appliesTo(id) && best(ranks(id)) !== 0);
+    return needed.length > 0 && needed.every(({ id }) => !budget.needsMemory(id) && best(ranks(id)) !== 0);
   }
 
   /** Sets memory aside for a guest that is only delayed, so that guests of a lower priority do not overtake it. */
   function claimMemory(service: ServiceConfig, found: readonly NodeRank[]): void {
     const likely =
       awaited(found) ?? found.find((one) => one.objections.every((each) => clearsSoon(service, each)));
-    if (likely !== undefined) budget.claims.set(service.id, likely.node);
+    if (likely !== undefined) budget.claim(service, likely.node);
   }
 
   function unplaced(id: string): string | undefined {
@@ -315,7 +316,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     ranks,
     place(own) {
       if (!own) unplaceable.clear();
-      budget.claims.clear();
+      budget.renew();
       const waiting = index()
         .waiting()
         .filter((service) => !unplaceable.has(service.id) || index().isRelated(service))

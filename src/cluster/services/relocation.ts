@@ -142,7 +142,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
       }
       // If not all guests fit elsewhere, those with the highest priority get the memory.
       if (deps.budget.isTight(node))
-        for (const one of going) if (canMigrate(one) && runs(index().entry(one.id))) move(one.id, { why });
+        for (const { id } of going)
+          if (deps.budget.appliesTo(id) && runs(index().entry(id))) move(id, { why });
       for (const { id } of stopWaves(going).flat()) {
         if (index().entry(id)?.state !== 'started') continue;
         const service = index().find(id);
@@ -189,8 +190,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
     // A service that cannot migrate is placed after it has stopped.
     const live = canMigrate(service) && to !== undefined && deps.startsBlocked() === undefined;
     if (!must && (to === undefined || (canMigrate(service) && !live))) return false;
-    // A stopping guest reserves memory on its target, so that parallel moves do not count on the same memory.
-    const isFixed = live || (to !== undefined && group.some(deps.budget.appliesTo));
+    // A fixed target reserves memory for the service and its dependents, so that parallel moves cannot count on it.
+    const isFixed = live || (to !== undefined && deps.budget.appliesTo(id));
     for (const each of group) {
       const one = index().find(each);
       const reason = each === id ? why : `${why} (kept together with ${id})`;

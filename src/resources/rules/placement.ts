@@ -38,6 +38,8 @@ export interface Surroundings {
   readonly company: number;
   /** Number of waiting services of its `keep_together` group that could not follow it to the node. */
   readonly strands: number;
+  /** Whether the node lacks the memory for the waiting services that must run with this one. */
+  readonly isCrowded?: boolean;
 }
 
 export interface PlacementInput {
@@ -187,7 +189,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
       entry.target === node.id ? 0 : 1,
       lastResort ? 1 : 0,
       input.avoid === node.id ? 1 : 0,
-      around.strands,
+      around.strands + Number(around.isCrowded === true),
       preference,
       Math.min(around.company, 1),
       entry.owner === node.id ? 0 : 1,
@@ -215,6 +217,7 @@ function remarks(
     avoid === node.id ? 'source of the relocation' : '',
     around.company === 0 ? '' : 'runs other services',
     around.strands === 0 ? '' : `cannot run ${around.strands} of its keep_together group`,
+    around.isCrowded === true ? 'not enough memory for the services that must run with it' : '',
     domain === undefined ? '' : domainText(domain, preferenceOf(node.id, domain)),
     entry.owner === node.id ? 'current owner' : '',
     loadText(node),

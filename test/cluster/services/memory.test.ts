@@ -131,3 +131,60 @@ test('a keep_together group moves only if all of it fits', async () => {
   await asked(world, world.host(1).daemon?.restrict({ verb: 'standby', node: 'node1', wait: true }));
   expect(places(world)).toEqual([1, 1]);
 });
+
+/** A service without guests, and a guest that depends on it. */
+function stack(name: string, priority = 1): readonly Service[] {
+  const disk = `${name}-disk`;
+  return [{ name: disk, priority, domain: 'first' }, guest(name, priority, { depend: [`service:${disk}`] })];
+}
+
+test('a standby counts the guests that follow a moving dependency', async () => {
+  const world = await cluster([...stack('low', 1), ...stack('top', 3)], [2, 1]);
+  const before = world.events.length;
+  await asked(world, world.host(1).daemon?.restrict({ verb: 'standby', node: 'node1', wait: true }));
+  await world.run(10_000);
+  expect(places(world)).toEqual([1, 1, 2, 2]);
+  expect(world.events.slice(before).filter(({ text }) => text.includes('low is inactive'))).toEqual([]);
+});
+
+test.each([
+  ['cannot migrate', THREE.map(({ name, priority = 0 }) => guest(name, priority, {}, 'never')), [0, 0, 2]],
+  ['has a dependency', [guest('low', 1), ...stack('top', 3)], [0, 2, 2]],
+])('a node that leaves saves the most important guest if it %s', async (_, services, expected) => {
+  const world = await cluster(services, [3, 1]);
+  world.apply({ kind: 'leave', node: 1 });
+  await world.until('the node has left', () => !world.host(1).hasDaemon);
+  await world.run(10_000);
+  expect(places(world)).toEqual(expected);
+});
+
+test('a dependency starts where its guest fits', async () => {
+  expect(places(await cluster([...stack('low', 1), ...stack('top', 3)], [1, 1]))).toEqual([2, 2, 1, 1]);
+});
+
+test('a guest returns to an overcommitted node after its dependency has been restarted', async () => {
+  const world = await cluster(stack('db'), [1, 0]);
+  world.memory.set(1, { capacityMiB: 512 });
+  await world.run(25_000);
+  world.apply({ kind: 'crash', service: 'service:db-disk' });
+  await world.until('the guest stops', () => places(world)[1] === 0);
+  await world.run(30_000);
+  expect(places(world)).toEqual([1, 1]);
+});
+
+test('a migration needs the running size of a guest whose definition has been reduced', async () => {
+  const world = await cluster([guest('db', 1)], [2, 1]);
+  world.memory.set(1, { capacityMiB: 2048, needs: { 'service:db': 2048 } });
+  await world.run(25_000);
+  expect(await command(world, 'migrate', 'service:db', 'node2')).toMatchObject({ code: 'NODE' });
+});
+
+test('a guest whose dependency is disabled sets no memory aside', async () => {
+  const depend = ['service:disk', 'service:off'];
+  const others = [
+    { name: 'disk', priority: 5, domain: 'first' },
+    { name: 'off', autostart: false },
+  ];
+  const world = await cluster([...others, guest('top', 3, { depend }), guest('low', 1)], [1, 0]);
+  expect(places(world)).toEqual([1, 0, 0, 1]);
+});
