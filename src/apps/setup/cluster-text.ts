@@ -54,6 +54,11 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
   };
   const devices = nodes.flatMap((node) => (node.bmc === undefined ? [] : [fenceDevice(node.name, node.bmc)]));
   const isBare = nodes.some(({ bmc }) => bmc === undefined);
+  const fencing = {
+    ...(isBare && !watchdog && { allow_none: 'yes' }),
+    // With the default interval, a changed BMC password would go unnoticed for five minutes.
+    ...(devices.length > 0 && { fence_check_interval: '45s' }),
+  };
   const children: readonly XmlText[] = [
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
@@ -65,7 +70,7 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
       children: nodes.map((node, index) => clusterNode(node, index + 1, links, watchdog)),
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
-    ...(isBare && !watchdog ? [one('fence_daemon', { allow_none: 'yes' })] : []),
+    ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
     one('rm', { overcommit: '1.0' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });

@@ -23,7 +23,7 @@ export function latentCluster(dice: Dice): string {
       .replaceAll('<simguest ', `<simguest memory="${GUEST_MIB}" `)
       .replace('<rm ', dice.chance(0.6) ? '<rm overcommit="1.0" ' : '<rm ')
       // The simulated devices use an external agent, which is checked only every five minutes by default.
-      .replace('<fence_daemon', '<fence_daemon fence_check_interval="30s"')
+      .replace('<fence_daemon', '<fence_daemon fence_check_interval="45s"')
   );
 }
 
