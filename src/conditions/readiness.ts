@@ -6,7 +6,7 @@ interface Outcome {
   readonly state: string;
   readonly down: readonly string[];
   readonly bound: readonly string[];
-  readonly causes: readonly { readonly text: string }[];
+  readonly causes: readonly { readonly text: string; readonly startsAnyway?: true }[];
 }
 
 const MAX_SERVICES = 4;
@@ -42,13 +42,13 @@ export function readinessSummary({
 
 /** `If n1 fails, vm:db0 and vm:ci stay down: n2 is 22 GiB short of memory`. */
 export function outcomeText(
-  { node, down }: Pick<Outcome, 'node' | 'down'>,
+  { node, down, causes }: Pick<Outcome, 'node' | 'down' | 'causes'>,
   cause: string | undefined,
 ): string {
   const names = down.length > MAX_SERVICES ? firstOf(down, MAX_SERVICES - 1) : listed(down);
-  const impact =
-    down.length === 0
-      ? 'no service can be recovered'
-      : `${names} ${down.length === 1 ? 'stays' : 'stay'} down`;
+  const isOvercommit = causes.length > 0 && causes.every(({ startsAnyway }) => startsAnyway);
+  const [stay, start] = down.length === 1 ? ['stays', 'starts'] : ['stay', 'start'];
+  const fate = isOvercommit ? `${start} on an overcommitted host` : `${stay} down`;
+  const impact = down.length === 0 ? 'no service can be recovered' : `${names} ${fate}`;
   return `If ${node} fails, ${impact}${cause === undefined ? '' : `: ${cause}`}`;
 }

@@ -31,6 +31,9 @@ export const ReadinessCause = object({
   services: list(text(), 'The services that stay down for this cause; empty if it blocks the whole failover'),
   fix: optional(text('An instruction that includes the commands of `steps`')),
   steps: optional(steps),
+  startsAnyway: optional(
+    onlyTrue('Memory is not enforced, so the services would start and overcommit the node'),
+  ),
   pending: optional(onlyTrue('A result that is still expected, and not a known problem')),
 });
 

@@ -156,13 +156,13 @@ function memoryCauses(
     const node = nameOfNode(survey.config.nodes, id);
     const services = [...new Set(there.map((one) => one.id))];
     const isEnforced = survey.config.overcommit !== undefined;
-    const risk = isEnforced ? '' : '; placement does not prevent the overcommit';
     const fix = `add memory to ${node}, or shrink or disable guests`;
     return {
       kind: 'memory',
       node,
-      text: `${node} is ${memoryText(shortage(survey, index, id, services))} short of memory${risk}`,
+      text: `${node} is ${memoryText(shortage(survey, index, id, services))} short of memory`,
       services,
+      ...(!isEnforced && { startsAnyway: true as const }),
       fix: isEnforced
         ? `${fix}; to allow more guests instead, raise overcommit in <rm>`
         : `${fix}; to start only the guests that fit, set <rm overcommit="1.0">`,

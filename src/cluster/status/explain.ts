@@ -63,7 +63,9 @@ function failoverField(id: string, readiness: Readiness | undefined): Pick<Expla
   const outcome = readiness?.nodes.find(({ down }) => down.includes(id));
   if (outcome === undefined) return {};
   const causes = outcome.causes.filter(({ services }) => services.length === 0 || services.includes(id));
-  return { failover: outcomeText({ ...outcome, down: [id] }, causes.map(({ text }) => text).join('; ')) };
+  return {
+    failover: outcomeText({ ...outcome, down: [id], causes }, causes.map(({ text }) => text).join('; ')),
+  };
 }
 
 function rulesOf(

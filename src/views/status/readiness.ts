@@ -43,7 +43,7 @@ function newProblem(outcome: NodeReadiness, status: StatusDocument): readonly Re
   if (first === undefined) return [];
   const down = downFor(outcome, causes);
   const { node } = outcome;
-  return [{ node, text: outcomeText({ node, down }, first.text), causes }];
+  return [{ node, text: outcomeText({ node, down, causes }, first.text), causes }];
 }
 
 /** The warnings that state a cause in full, with its fix. */

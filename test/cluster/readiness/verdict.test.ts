@@ -1,7 +1,9 @@
 /** The verdict for given ledgers. */
+
 import { expect, test } from 'vitest';
 import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
 import { assessMembers, type VerdictInput } from '#src/cluster/readiness/verdict.ts';
+import { readinessSummary } from '#src/conditions/readiness.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { NO_LOG } from '#src/host/ports.ts';
@@ -260,6 +262,13 @@ test('the shortage of memory covers all services that do not fit', () => {
 
 test('the remedy for a shortage of memory recommends enforcement if cluster.xml has none', () => {
   expect(assess({ services: GUESTS, records: MEMORY })[0]?.causes[0]?.fix).toContain('overcommit="1.0"');
+});
+
+test('without enforcement, guests that do not fit are not said to stay down', () => {
+  const nodes = assess({ services: GUESTS, records: MEMORY });
+  expect(readinessSummary({ state: 'not-ready', nodes })).toContain(
+    'on an overcommitted host: node2 is 3 GiB',
+  );
 });
 
 test('services that are bound to a node are listed, but do not make it unready', () => {
