@@ -1,6 +1,6 @@
 /**
- * The periodic check of what this host lacks in order to start each service. It starts at most one shell, one systemctl
- * and one vgs. Unlike `picket check`, it omits every requirement that the service itself may provide.
+ * The periodic check of what this host lacks in order to start each service. The number of programs that it starts does
+ * not grow with the services. Unlike `picket check`, it omits every requirement that the service itself may provide.
  */
 import { originOf } from '#src/agents/ocf.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -11,18 +11,24 @@ import { startOrder } from '#src/config/order.ts';
 import type { Commands } from '#src/host/ports.ts';
 import type { AskPorts } from './ask-host.ts';
 import type { Provided } from './guests/fits-here.ts';
+import { inspectNetworks, type Network, networkOf } from './networks-here.ts';
 import { inspectPaths, type Observation } from './paths-here.ts';
 import { pathOf, volumeGroups } from './requirements-check.ts';
 import { mountPointsOf, wantsOf } from './resource-requirements.ts';
+import { needsOf, UNIT_NEEDS } from './unit-requirements.ts';
 import { type UnitProperties, unitStates } from './unit-states.ts';
 import type { Thing } from './wanted.ts';
 import { broughtBy } from './wanted-here.ts';
 
 export interface Requirement {
   readonly service: string;
-  readonly thing: Thing;
+  readonly thing: Thing | Network;
   /** The path may be a link into storage that the service mounts. Such a link dangles where the service is not running. */
   readonly mayDangle?: boolean;
+  /** For a unit: whether the cluster may provide something that the unit needs. */
+  readonly isProvided?: (thing: Thing) => boolean;
+  /** The unit that has the requirement, if cluster.xml does not name it. */
+  readonly requiredBy?: string;
 }
 
 export interface Unmet {
@@ -61,20 +67,30 @@ export function requirementsOf(config: ClusterConfig, node: number): readonly Re
 
 function collect(config: ClusterConfig, node: number): readonly Requirement[] {
   const isBrought = broughtBy(config.services.flatMap(startOrder));
+  const providedAfter = (isAfterProvider: boolean) => (thing: Thing) =>
+    isBrought(thing) || (isAfterProvider && !belongsToHost(thing));
   return config.services
     .filter((service) => mayRunOn(service, config, node))
     .flatMap((service) => {
       const before = resourcesBefore(service, config);
       const hasMounts = mountPointsOf([...before, ...startOrder(service)]).length > 0;
       let isAfterProvider = before.some(mayProvideAnything);
+      let mayHaveRoute = before.some(mayAddRoute);
       return startOrder(service).flatMap((resource) => {
+        const isProvided = providedAfter(isAfterProvider);
+        const networks = mayHaveRoute ? [] : networkOf(resource);
         const things = wantsOf(resource)
           .map(({ thing }) => thing)
-          .filter((thing) => CHECKED.includes(thing.kind) && !isBrought(thing))
-          .filter((thing) => !isAfterProvider || belongsToHost(thing));
+          .filter((thing) => CHECKED.includes(thing.kind) && !isProvided(thing));
         const mayDangle = hasMounts || isAfterProvider;
         isAfterProvider ||= mayProvideAnything(resource);
-        return things.map((thing) => ({ service: service.id, thing, mayDangle }));
+        mayHaveRoute ||= mayAddRoute(resource);
+        return [...things, ...networks].map((thing) => ({
+          service: service.id,
+          thing,
+          mayDangle,
+          isProvided,
+        }));
       });
     });
 }
@@ -113,6 +129,11 @@ function mayProvideAnything(resource: ResourceConfig): boolean {
   );
 }
 
+/** An address on an explicit interface adds the route to its own network. */
+function mayAddRoute(resource: ResourceConfig): boolean {
+  return mayProvideAnything(resource) || (resource.type === 'ip' && networkOf(resource).length === 0);
+}
+
 function belongsToHost(thing: Thing): boolean {
   return 'path' in thing
     ? SYSTEM_PATH.test(thing.path)
@@ -122,7 +143,7 @@ function belongsToHost(thing: Thing): boolean {
 /** Never rejects. */
 export async function checkRequirements(
   { commands }: AskPorts,
-  requirements: readonly Requirement[],
+  configured: readonly Requirement[],
 ): Promise<RequirementsResult> {
   let timedOut = false;
   const run: Commands['run'] = async (command) => {
@@ -131,30 +152,56 @@ export async function checkRequirements(
     return outcome;
   };
   const ports = { commands: { run } };
-  const paths = requirements.flatMap(({ thing }) => pathOf(thing) ?? []);
+  const own = await statesOf(ports, configured, UNIT_NEEDS);
+  const derived = configured.flatMap((one) => requirementsOfUnit(one, own));
+  const requirements = [...configured, ...derived];
+  const pathIn = (thing: Thing | Network) => (thing.kind === 'network' ? undefined : pathOf(thing));
+  const paths = requirements.flatMap(({ thing }) => pathIn(thing) ?? []);
   const roots = ROOTS.filter((root) => paths.some((path) => path.startsWith(`${root}/`)));
-  const units = [
-    ...new Set(requirements.flatMap(({ thing }) => (thing.kind === 'unit' ? [thing.name] : []))),
-  ];
-  const [seen, states, groups] = await Promise.all([
+  const [seen, others, networkFault, groups] = await Promise.all([
     inspectPaths(ports, [...paths, ...roots]),
-    units.length === 0 ? undefined : unitStates(ports, units),
+    statesOf(ports, derived),
+    inspectNetworks(
+      ports,
+      requirements.flatMap(({ thing }) => (thing.kind === 'network' ? [thing] : [])),
+    ),
     requirements.some(({ thing }) => thing.kind === 'group') ? volumeGroups(ports) : undefined,
   ]);
   const absentRoots = roots.filter((root) => seen.get(root)?.is !== 'directory');
-  const unmet = requirements.flatMap(({ service, thing, mayDangle }) => {
-    const path = pathOf(thing) ?? '';
+  const unmet = requirements.flatMap(({ service, thing, mayDangle, requiredBy }) => {
+    const path = pathIn(thing) ?? '';
     if (mayDangle === true && seen.get(path)?.dangles === true) return [];
     if (absentRoots.some((root) => path.startsWith(`${root}/`))) return [];
     const found =
-      thing.kind === 'unit'
-        ? unitFault(thing.name, states?.get(thing.name))
-        : thing.kind === 'group'
-          ? groupFault(thing.name, groups)
-          : pathFault(thing, path, seen.get(path));
-    return found === undefined ? [] : [{ service, ...found }];
+      thing.kind === 'network'
+        ? networkFault(thing)
+        : thing.kind === 'unit'
+          ? unitFault(thing.name, own?.get(thing.name) ?? others?.get(thing.name))
+          : thing.kind === 'group'
+            ? groupFault(thing.name, groups)
+            : pathFault(thing, path, seen.get(path));
+    if (found === undefined) return [];
+    const cause = requiredBy === undefined ? found.cause : `${found.cause} (required by ${requiredBy})`;
+    return [{ service, cause, fix: found.fix }];
   });
   return { unmet, timedOut };
+}
+
+async function statesOf(ports: AskPorts, requirements: readonly Requirement[], more?: readonly string[]) {
+  const units = new Set(requirements.flatMap(({ thing }) => (thing.kind === 'unit' ? [thing.name] : [])));
+  return units.size === 0 ? undefined : unitStates(ports, [...units], more);
+}
+
+/** A unit file often remains when its program is gone, for example if it was copied to the host manually. */
+function requirementsOfUnit(
+  { service, thing: unit, mayDangle, isProvided }: Requirement,
+  states: ReadonlyMap<string, UnitProperties> | undefined,
+): readonly Requirement[] {
+  if (unit.kind !== 'unit') return [];
+  const { things, mayProvide } = needsOf(states?.get(unit.name));
+  return things
+    .filter((thing) => isProvided?.(thing) !== true && (!mayProvide || belongsToHost(thing)))
+    .map((thing) => ({ service, thing, mayDangle: mayDangle === true || mayProvide, requiredBy: unit.name }));
 }
 
 /** Without these directories, as in a container without udev, a missing entry proves nothing. */

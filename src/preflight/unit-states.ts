@@ -11,8 +11,14 @@ const SHOWN = ['Id', 'LoadState', 'ActiveState', 'UnitFileState', 'Type'];
 export async function unitStates(
   ports: AskPorts,
   names: readonly string[],
+  more: readonly string[] = [],
 ): Promise<ReadonlyMap<string, UnitProperties> | undefined> {
-  const output = await ask(ports, 'systemctl', ['show', `--property=${SHOWN.join(',')}`, '--', ...names]);
+  const output = await ask(ports, 'systemctl', [
+    'show',
+    `--property=${[...SHOWN, ...more].join(',')}`,
+    '--',
+    ...names,
+  ]);
   // systemctl prints one paragraph per unit, in order. They are matched by position, because an alias has another Id.
   const states = (output ?? '').trim().split(/\n\n+/).map(propertiesOf);
   if (states.length !== names.length) return undefined;
@@ -33,9 +39,9 @@ export function systemctl(args: readonly string[], note = ''): { hint: string; s
   return { hint, steps };
 }
 
-/** Parses `name=value` lines. */
+/** Parses `name=value` lines. A property that is repeated, such as ExecStart, gets one line for each value. */
 export function propertiesOf(paragraph = ''): UnitProperties {
-  return Object.fromEntries(
-    paragraph.split('\n').map((line) => [line.replace(/=.*/, ''), line.slice(line.indexOf('=') + 1).trim()]),
-  );
+  const afterName = (line: string): string => line.slice(line.indexOf('=') + 1).trim();
+  const byName = Map.groupBy(paragraph.split('\n'), (line) => line.replace(/=.*/, ''));
+  return Object.fromEntries([...byName].map(([name, lines]) => [name, lines.map(afterName).join('\n')]));
 }

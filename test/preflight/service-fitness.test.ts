@@ -3,9 +3,10 @@ import { symlink, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createCommands } from '#src/host/commands.ts';
+import type { Commands } from '#src/host/ports.ts';
 import { checkRequirements, requirementsOf } from '#src/preflight/service-fitness.ts';
 import { tempDirectory } from '#test/api/serve.ts';
-import { pretend } from './pretended-host.ts';
+import { type PretendedHost, pretend } from './pretended-host.ts';
 
 function resource(type: string, attributes: object, ...children: readonly object[]): object {
   return { id: `${type}:x`, type, name: 'x', attributes, children };
@@ -56,7 +57,94 @@ test('one shell and one systemctl check all services, and a timeout is not a fin
   const host = pretend({ paths: {}, hangs: ['sh', 'systemctl'] });
   const result = await checkRequirements(host, requirementsOf(configOf(...trees), 1));
   expect(result).toEqual({ unmet: [], timedOut: true });
-  expect(host.ran.map(({ file }) => file)).toEqual(['sh', 'systemctl']);
+  expect(host.ran.map(({ file }) => file)).toEqual(['systemctl', 'sh']);
+});
+
+/** `prints` has the output of systemctl and ip, by their last argument. */
+async function causesOn(
+  paths: PretendedHost['paths'],
+  prints: Readonly<Record<string, string>>,
+  ...trees: readonly object[]
+): Promise<readonly string[]> {
+  const run: Commands['run'] = async (command) => {
+    const stdout = prints[command.args.at(-1) ?? ''];
+    if (command.file === 'sh' || stdout === undefined) return pretend({ paths }).commands.run(command);
+    return { kind: 'exited', code: 0, stdout, stderr: '' };
+  };
+  const wanted = requirementsOf(configOf(...trees), 1).filter(({ thing }) => thing.kind !== 'agent');
+  return (await checkRequirements({ commands: { run } }, wanted)).unmet.map(({ cause }) => cause);
+}
+
+const exec = (path: string, ignore = 'no'): string =>
+  `{ path=${path} ; argv[]=${path} -f ; ignore_errors=${ignore} ; start_time=[n/a] ; pid=0 ; status=0/0 }`;
+const unit = (...lines: readonly string[]) => ({ 'x.service': ['LoadState=loaded', ...lines].join('\n') });
+const UNIT = resource('systemd', {});
+
+test('the programs, environment files and required units of a unit are checked', async () => {
+  const prints = {
+    ...unit(
+      `ExecStart=${exec('/opt/app/run')}`,
+      `ExecStart=${exec('/opt/app/plain')}`,
+      `ExecStart=${exec('/opt/app/optional', 'yes')}`,
+      'EnvironmentFiles=/etc/app.env (ignore_errors=no)',
+      'EnvironmentFiles=/etc/default/app (ignore_errors=yes)',
+      'Requires=system.slice -.mount cache.service sysinit.target',
+    ),
+    'cache.service': 'LoadState=masked',
+  };
+  expect(await causesOn({ '/opt/app/plain': 'file' }, prints, UNIT)).toEqual([
+    'program /opt/app/run does not exist (required by x.service)',
+    '/opt/app/plain is not executable (required by x.service)',
+    'file /etc/app.env does not exist (required by x.service)',
+    'unit cache.service is masked (required by x.service)',
+  ]);
+});
+
+test.each([
+  ['a mount of the service', [], resource('fs', { device: 'nas:/a', mountpoint: '/opt/app' }, UNIT)],
+  ['an earlier resource', [], resource('script', { file: '/usr/bin/s' }, UNIT)],
+  ['a mount unit', ['Requires=opt-app.mount'], UNIT],
+  ['an earlier command', [`ExecStartPre=${exec('/usr/bin/s')}`], UNIT],
+  ['a root directory', ['RootDirectory=/srv/jail'], UNIT],
+])('a program of a unit is not reported if %s may provide it', async (_, lines, tree) => {
+  const prints = unit(`ExecStart=${exec('/opt/app/run')}`, ...lines);
+  expect(await causesOn({ '/usr/bin/s': 'program' }, prints, tree)).toEqual([]);
+});
+
+const ROUTES = {
+  inet: JSON.stringify([
+    { dst: 'default', gateway: '10.0.0.254', dev: 'eth0', flags: [] },
+    { dst: '10.0.0.0/24', dev: 'eth0', scope: 'link', flags: [] },
+    { dst: '10.1.0.0/24', dev: 'eth1', scope: 'link', flags: ['linkdown'] },
+    { dst: '10.2.0.0/24', gateway: '10.0.0.254', dev: 'eth0', flags: [] },
+  ]),
+  inet6: JSON.stringify([{ dst: 'fd00::/64', dev: 'eth0', flags: [] }]),
+};
+
+test.each([
+  [{ address: '10.0.0.80/24' }, []],
+  [{ address: '10.0.0.80' }, []],
+  [{ address: 'fd00::80/64' }, []],
+  [{ address: '10.2.0.80/24' }, ['no interface is up in the network of 10.2.0.80/24']],
+  [{ address: '10.0.0.80/16' }, ['no interface is up in the network of 10.0.0.80/16']],
+  [{ address: 'fd01::80/64' }, ['no interface is up in the network of fd01::80/64']],
+  [{ address: '10.2.0.80/24', prefer_interface: 'eth0' }, []],
+  [{ address: '10.1.0.80/24' }, ['interface eth1 has no link']],
+  [{ address: '10.1.0.80/24', monitor_link: 'no' }, []],
+])('the network of <ip> %j is checked as IPaddr2 would find it', async (attributes, expected) => {
+  const run: Commands['run'] = async ({ args }) => {
+    const stdout = args.includes('inet6') ? ROUTES.inet6 : ROUTES.inet;
+    return { kind: 'exited', code: 0, stdout, stderr: '' };
+  };
+  const { unmet } = await checkRequirements(
+    { commands: { run } },
+    requirementsOf(configOf(resource('ip', attributes)), 1),
+  );
+  expect(unmet.map(({ cause }) => cause)).toEqual(expected);
+});
+
+test('the network of an address is not reported if the routes are unknown', async () => {
+  expect(await causesOn({}, { route: 'error' }, resource('ip', { address: '10.2.0.80/24' }))).toEqual([]);
 });
 
 test('a missing volume group is reported, unless a service may attach its disks', async () => {

@@ -1,5 +1,5 @@
 /** Finds the networks that the hosts share, based on their interface addresses. */
-import { ipv4Bits, unusableIp } from '#src/config/address.ts';
+import { ipBits, unusableIp } from '#src/config/address.ts';
 import { isName } from './answers.ts';
 import type { HostInventory } from './inventory.ts';
 
@@ -121,17 +121,7 @@ function isSameNetwork(one: HostAddress, other: HostAddress): boolean {
 }
 
 function inNetwork(ip: string, { ip: own, length }: HostAddress): boolean {
-  const [a, b] = [bitsOf(ip), bitsOf(own)];
+  const [a, b] = [ipBits(ip), ipBits(own)];
   // A host address (/32 or /128) has no neighbors.
   return a.length === b.length && length < a.length && a.slice(0, length) === b.slice(0, length);
-}
-
-/** The 32 or 128 bits of a canonical address as text. */
-function bitsOf(ip: string): string {
-  if (!ip.includes(':')) return ipv4Bits(ip);
-  const [head = [], tail] = ip.split('::').map((half) => half.split(':').filter((group) => group !== ''));
-  const gap = tail === undefined ? 0 : 8 - head.length - tail.length;
-  return [...head, ...Array.from({ length: gap }, () => '0'), ...(tail ?? [])]
-    .map((group) => Number.parseInt(group, 16).toString(2).padStart(16, '0'))
-    .join('');
 }

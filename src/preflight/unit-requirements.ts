@@ -1,0 +1,47 @@
+/** Derives what a systemd unit needs in order to start from its properties. */
+import type { UnitProperties } from './unit-states.ts';
+import type { Thing } from './wanted.ts';
+
+/** With one of these settings, the unit's paths differ from those of the host. */
+const REMAPPING = ['RootDirectory', 'RootImage', 'BindPaths', 'BindReadOnlyPaths', 'MountImages'];
+
+/** The properties that `needsOf` reads. */
+export const UNIT_NEEDS = [
+  'ExecStartPre',
+  'ExecStart',
+  'EnvironmentFiles',
+  'Requires',
+  'BindsTo',
+  ...REMAPPING,
+];
+
+export interface UnitNeeds {
+  readonly things: readonly Thing[];
+  /** Starting the unit runs commands or mounts file systems that may provide its files. */
+  readonly mayProvide: boolean;
+}
+
+/** Omits optional commands and files, patterns, and anything in /run, which is created at run time. */
+export function needsOf(unit: UnitProperties = {}): UnitNeeds {
+  const matches = (pattern: RegExp, ...names: readonly string[]): readonly string[] =>
+    names.flatMap((name) => [...(unit[name] ?? '').matchAll(pattern)].map(([, found = '']) => found));
+  const required = matches(/(\S+)/g, 'Requires', 'BindsTo');
+  const isRemapped = REMAPPING.some((name) => (unit[name] ?? '') !== '');
+  const programs = matches(/^\{ path=(\/\S+) ; .* ; ignore_errors=no ; /gm, 'ExecStartPre', 'ExecStart');
+  const files = matches(/^(\/[^*?[\n]+) \(ignore_errors=no\)$/gm, 'EnvironmentFiles');
+  const paths = [
+    ...(isRemapped ? [] : programs).map((path) => ({ kind: 'program', path }) as const),
+    ...files.map((path) => ({ kind: 'file', path }) as const),
+  ];
+  // systemctl quotes names that contain escapes.
+  const units = required.filter((name) => /^[\w@:.-]+\.(?:service|socket)$/.test(name));
+  return {
+    things: [
+      ...paths.filter(({ path }) => !/^(?:\/var)?\/run\//.test(path)),
+      ...units.map((name) => ({ kind: 'unit', name }) as const),
+    ],
+    mayProvide:
+      (unit['ExecStartPre'] ?? '') !== '' ||
+      required.some((name) => /\.mount"?$/.test(name) && name !== '-.mount'),
+  };
+}
