@@ -189,3 +189,17 @@ test('each failure is a row with the affected services, their downtime and the r
     ['cut link lan', 'all', '-', '-', 'failover is impossible until it is repaired'],
   ]);
 });
+
+test('services that fail to start together share one row', () => {
+  const story = ['vm:a', 'vm:b'].map((service) => ({
+    at: 0,
+    name: 'resource.start-failed',
+    node: 'n2',
+    service,
+    text: '',
+  }));
+  const empty = { notes: [], events: [], nodes: [], todo: [], services: [] };
+  expect(simulatedText({ ...empty, cluster: 'c', asToday: true, length: 0, story }, STYLE)).toContain(
+    '2 services failed to start on n2: vm:a, vm:b',
+  );
+});

@@ -102,10 +102,11 @@ function togetherText(
   last: Millis,
   nodes: number,
 ): string {
-  const what = name.slice(name.indexOf('.') + 1).replace('-', ' ');
+  const state = name.slice(name.indexOf('.') + 1);
+  const what = state.endsWith('failed') ? state.replace(/^(\w+)-failed$/, 'failed to $1') : `are ${state}`;
   const until = last - at < 1_000 ? '' : `, the last at ${secondsText(last).trim()}`;
   const where = node === undefined ? '' : ` on ${nodes === 1 ? node : `${nodes} nodes`}`;
-  return `${services.length} services are ${what}${where}${until}: ${firstOf(services, MOST_NAMES)}`;
+  return `${services.length} services ${what}${where}${until}: ${firstOf(services, MOST_NAMES)}`;
 }
 
 /** Services with the same outcome share one row, and so do all unaffected services. */
