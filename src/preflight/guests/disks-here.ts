@@ -103,7 +103,7 @@ async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevic
     return [bare, [error(`disk ${target}: ${source} does not exist`, fix)]];
   }
   if (stat.kind === 'directory') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
-  if (stat.kind === 'other') return [await blockDisk(ports, disk, devices), []];
+  if (stat.kind === 'other') return blockDisk(ports, disk, devices);
   if (isRemovable(disk) || disk.readonly) return [{ ...bare, identity: 'read only', size: stat.size }, []];
   return fileDisk(ports, disk, stat.size);
 }
@@ -124,22 +124,25 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
   return [disk, [error(text, fix)]];
 }
 
-async function blockDisk(
-  ports: HostPorts,
-  { target, source }: DomainDisk,
-  devices: DrbdDevices,
-): Promise<HostDisk> {
+async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevices): Promise<Inspection> {
+  const { target, source } = disk;
   const listed = await run(ports, 'lsblk', ['-bdnro', 'MAJ:MIN,SIZE,WWN', '--', source]);
   const [numbers = '', size = '0', wwn = ''] = (listed ?? '').trim().split(' ');
   const mapped = await readLine(ports, `/sys/dev/block/${numbers}/dm/uuid`);
-  const identity = numbers.startsWith(`${DRBD_MAJOR}:`)
+  const isDrbd = numbers.startsWith(`${DRBD_MAJOR}:`);
+  const identity = isDrbd
     ? drbdIdentity(numbers, devices)
     : mapped !== ''
       ? `device mapper ${mapped}`
       : wwn !== ''
         ? `WWN ${wwn}`
         : '';
-  return { target, source, identity, size: Number(size) || 0 };
+  const found = { target, source, identity, size: Number(size) || 0 };
+  // A DRBD device is read-only until it is promoted.
+  const mustBeWritable = !isDrbd && !disk.readonly && !isRemovable(disk);
+  if (!mustBeWritable || (await readLine(ports, `/sys/dev/block/${numbers}/ro`)) !== '1') return [found, []];
+  const fix = `give this host write access to the disk, then run there: blockdev --setrw ${source}`;
+  return [found, [error(`disk ${target}: ${source} is read-only`, fix)]];
 }
 
 /** Device numbers of each DRBD resource's volumes. `known` is false if the resource is not defined on this host. */

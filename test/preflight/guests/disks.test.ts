@@ -115,3 +115,13 @@ test("a logical volume that the guest's service activates is not reported as mis
   expect(await missing('/dev/fast-disks/other')).toBe(1);
   expect(await missing('/dev/fast-disks/web0-data')).toBe(1);
 });
+
+test.each([
+  ['8:16', block('/dev/x'), ['disk vda: /dev/x is read-only']],
+  ['8:16', block('/dev/x').replace('</disk>', '<readonly/></disk>'), []],
+  ['147:0', block('/dev/x'), []],
+])('the read-only block device %s as %s', async (numbers, disk, expected) => {
+  const ports = host({ '/dev/x': `${numbers} 1024` }, {}, { [`/sys/dev/block/${numbers}/ro`]: '1\n' });
+  const { findings } = await disksHere(ports, noVolumes, guest(disk), []);
+  expect(findings.map(({ text }) => text)).toEqual(expected);
+});
