@@ -132,6 +132,11 @@ export class Node implements ClusterControl {
     else this.#warnings.set(about, warning);
   }
 
+  /** Reports in heartbeats why the ledger cannot be written. A warning would need a write, and get this node fenced. */
+  setUnwritable(why: string | undefined): void {
+    this.#parts.membership.agreement.unwritable = why;
+  }
+
   status(): StatusDocument {
     return nodeStatus(this.#parts, {
       coordinator: this.#coordinator,

@@ -54,7 +54,7 @@ export function correctPassword(fence: FenceDevices): readonly Ending[] {
 }
 
 export function freeSpaceAdvice(node: string): Advice {
-  return advise`free up disk space on ${node} (large service logs are a common cause), and check with: ${run(node, 'df', '-h', '/var/lib/picket')}`;
+  return advise`free up disk space on ${node} (large service logs are a common cause), or repair and remount the file system if it is read-only. Check the space with: ${run(node, 'df', '-h', '/var/lib/picket')}`;
 }
 
 /** Lists the files of at least `large` MiB on the file system at `mount`. */

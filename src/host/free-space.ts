@@ -1,5 +1,5 @@
-/** Detects low disk space. */
-import { stat, statfs } from 'node:fs/promises';
+/** Detects a disk that is nearly full or read-only. */
+import { access, constants, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /** Below this much free space, writes may soon fail, because a growing log can fill it in minutes. */
@@ -31,6 +31,14 @@ export async function scarcity(path: string): Promise<Scarcity | undefined> {
   } catch {
     return undefined;
   }
+}
+
+/** The kernel makes a file system read-only after an I/O error. An idle node writes nothing, so it would not notice. */
+export function isReadOnly(path: string): Promise<boolean> {
+  return access(path, constants.W_OK).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === 'EROFS',
+  );
 }
 
 async function mountOf(path: string): Promise<string> {

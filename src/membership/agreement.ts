@@ -72,6 +72,8 @@ export type ProposalResult = { readonly ok: true } | { readonly ok: false; reado
 export class Agreement {
   readonly #deps: AgreementDeps;
   readonly #disk: DurableBox;
+  /** Why the next write would fail. It is only reported, and affects no decision. */
+  unwritable: string | undefined;
   #promised: Epoch | undefined;
   #highestSeen: number;
   /** Records an epoch number that is in use, so that this node's next proposal uses a higher one. */
@@ -216,7 +218,7 @@ export class Agreement {
 
   /** Cancels pending changes at shutdown. */
   stop = (): void => this.#replicator?.stop();
-  readonly unstored = (): string | undefined => this.#disk.problem;
+  readonly unstored = (): string | undefined => this.#disk.problem ?? this.unwritable;
 
   /** Whether a command from `from` in `epoch` may be executed now. */
   obeys(from: Member, epoch: Epoch): boolean {

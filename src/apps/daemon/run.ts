@@ -14,7 +14,7 @@ import { largeFiles } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
-import { type Scarcity, scarcity } from '#src/host/free-space.ts';
+import { isReadOnly, type Scarcity, scarcity } from '#src/host/free-space.ts';
 import { type Host, pause } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { createDurableDirectory, type DurableDirectory } from '#src/membership/durable-directory.ts';
@@ -260,7 +260,9 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirect
   let scantSince: number | undefined;
   // Checks never overlap, because pending calls to a hung disk would block all other file access.
   const checkDisk = async (): Promise<void> => {
-    const scant = await scarcity(stateDirectory.path);
+    const { path } = stateDirectory;
+    node.setUnwritable((await isReadOnly(path)) ? `${path} is on a read-only file system` : undefined);
+    const scant = await scarcity(path);
     if (scant === undefined && stateDirectory.full) createBallast();
     if (scant === undefined && !stateDirectory.full) scantSince = undefined;
     else scantSince ??= clock.wall();

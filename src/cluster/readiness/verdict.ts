@@ -18,6 +18,8 @@ import { isRunning, suspendedBy, takeover } from './takeover.ts';
 export interface Observations {
   /** The members that do not reach the witness. */
   readonly withoutWitness: readonly NodeId[];
+  /** The members that cannot write their ledger. */
+  readonly unstored: readonly NodeId[];
   /** The members whose state is about to change, each with a phrase that follows its name. */
   readonly unsettled: readonly (readonly [node: NodeId, state: string])[];
   /**
@@ -40,7 +42,9 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     const { affected, bound, causes: ofServices } = takeover(survey, node.id);
     const isAlone = survivors.length === 0;
     const quorum = isAlone ? [] : quorumCauses(input, survivors);
-    const blocking = isAlone ? [NO_NODE] : [...quorum, ...fencingCauses(input, node), ...common];
+    const blocking = isAlone
+      ? [NO_NODE]
+      : [...quorum, ...fencingCauses(input, node), ...diskCauses(input, survivors), ...common];
     const all: readonly ReadinessCause[] = [
       ...blocking.map((cause) => ({ ...cause, services: [] })),
       ...(isAlone ? [] : ofServices),
@@ -98,6 +102,14 @@ function quorumCauses(input: VerdictInput, survivors: readonly NodeId[]): readon
         ...(isEarly && { pending: true }),
       };
     });
+}
+
+/** Every survivor must store the next view. */
+function diskCauses({ config, unstored }: VerdictInput, survivors: readonly NodeId[]): readonly Cause[] {
+  return survivors
+    .filter((id) => unstored.includes(id))
+    .map((id) => nameOfNode(config.nodes, id))
+    .map((node) => ({ kind: 'member', node, text: `${node} cannot write its ledger` }));
 }
 
 /** Any survivor is enough, because the coordinator delegates a fence that it cannot complete. */

@@ -66,7 +66,6 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     if (membership().held(id) !== undefined) return 'is restarting its daemon';
     const { state, heartbeat } = membership().peer(id) ?? {};
     if (state !== 'up') return 'has missed heartbeats';
-    if (heartbeat?.unstored) return 'cannot write its ledger';
     return heartbeat?.configVersion === config().version ? undefined : 'uses another version of cluster.xml';
   }
 
@@ -76,6 +75,9 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     return {
       withoutWitness: ids.filter((id) =>
         id === self ? !deps.reachesWitness() : membership().peer(id)?.heartbeat?.lacksWitness === true,
+      ),
+      unstored: ids.filter((id) =>
+        id === self ? membership().agreement.unstored() : membership().peer(id)?.heartbeat?.unstored,
       ),
       unsettled: ids.flatMap((id) => {
         const state = unsettled(id, leaving);

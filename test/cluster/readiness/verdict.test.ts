@@ -37,6 +37,7 @@ function assess({ nodes = 2, services = [{ name: 'web' }], records = {}, ...rest
     self: 1,
     devices: { faults: [], wasChecked: () => true },
     withoutWitness: [],
+    unstored: [],
     unsettled: [],
     isEarly: false,
     ...rest.input,

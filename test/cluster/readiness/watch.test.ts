@@ -49,6 +49,24 @@ test('a failed start on the standby outlasts a restart of the service, until a s
   }
 });
 
+test('a read-only state directory is shown on both nodes before a write fails, and causes no fence', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  await world.run(65_000);
+  const owner = world.where('service:web')[0] ?? 0;
+  const standby = world.host(3 - owner).daemon;
+  standby?.setUnwritable('the disk is read-only');
+  await world.run(60_000);
+  for (const { id } of world.hosts) {
+    expect(text(world, id)).toContain(`If node${owner} fails, service:web stays down`);
+    expect(text(world, id)).toMatch(/Cause: +the disk is read-only.*remount/s);
+    expect(check(statusOf(world, id)).state).toBe('WARNING');
+  }
+  standby?.setUnwritable(undefined);
+  await world.run(5_000);
+  expect(states(world)).toEqual(['ready', 'ready']);
+  expect(world.host(3 - owner).daemon).toBe(standby);
+});
+
 test('a cluster of one node has no verdict', async () => {
   expect(states(await runningCluster({ nodes: 1, services: WEB }))).toEqual([undefined]);
 });
