@@ -138,8 +138,9 @@ async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevice
         ? `WWN ${wwn}`
         : '';
   const found = { target, source, identity, size: Number(size) || 0 };
-  // A DRBD device is read-only until it is promoted.
-  const mustBeWritable = !isDrbd && !disk.readonly && !isRemovable(disk);
+  // A DRBD device is read-only until it is promoted, and so is any device that is stacked on it.
+  const mayBeOnDrbd = isDrbd || (devices.size > 0 && wwn === '');
+  const mustBeWritable = !mayBeOnDrbd && !disk.readonly && !isRemovable(disk);
   if (!mustBeWritable || (await readLine(ports, `/sys/dev/block/${numbers}/ro`)) !== '1') return [found, []];
   const fix = `give this host write access to the disk, then run there: blockdev --setrw ${source}`;
   return [found, [error(`disk ${target}: ${source} is read-only`, fix)]];

@@ -117,11 +117,12 @@ test("a logical volume that the guest's service activates is not reported as mis
 });
 
 test.each([
-  ['8:16', block('/dev/x'), ['disk vda: /dev/x is read-only']],
-  ['8:16', block('/dev/x').replace('</disk>', '<readonly/></disk>'), []],
-  ['147:0', block('/dev/x'), []],
-])('the read-only block device %s as %s', async (numbers, disk, expected) => {
-  const ports = host({ '/dev/x': `${numbers} 1024` }, {}, { [`/sys/dev/block/${numbers}/ro`]: '1\n' });
+  ['8:16 1024 0x5', block('/dev/x'), ['disk vda: /dev/x is read-only']],
+  ['8:16 1024 0x5', block('/dev/x').replace('</disk>', '<readonly/></disk>'), []],
+  ['147:0 1024', block('/dev/x'), []],
+  ['7:0 1024', block('/dev/x'), []],
+])('the read-only block device %s as %s', async (line, disk, expected) => {
+  const ports = host({ '/dev/x': line }, {}, { [`/sys/dev/block/${line.split(' ')[0]}/ro`]: '1\n' });
   const { findings } = await disksHere(ports, noVolumes, guest(disk), []);
   expect(findings.map(({ text }) => text)).toEqual(expected);
 });
