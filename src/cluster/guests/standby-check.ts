@@ -1,11 +1,13 @@
 /**
  * Checks whether this host could take over a guest that is running elsewhere. The full check starts several programs, so
- * it is repeated only if the guest's definition has changed or one of its paths has appeared or disappeared.
+ * it is repeated only if the guest's definition has changed, one of its paths has appeared or disappeared, or one of its
+ * block devices has become read-only.
  */
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
+import { isReadOnly } from '#src/preflight/guests/disks-here.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fits-here.ts';
 import type { Finding } from '#src/preflight/guests/guest-types.ts';
 import { inspectPaths, type Observation } from '#src/preflight/paths-here.ts';
@@ -86,7 +88,9 @@ export function createStandbyCheck(config: () => ClusterConfig): StandbyCheck {
       const states = current === undefined ? [] : await observe(context, pathsOf(current));
       if (states === undefined) return last?.findings ?? [];
       const observed = states.join(' ');
-      if (current?.observed === observed && ports.clock.now() - current.at < intervalOf(current, states))
+      const readOnly = await Promise.all((current?.writable ?? []).map((one) => isReadOnly(ports, one)));
+      const isUnchanged = current?.observed === observed && !readOnly.includes(true);
+      if (isUnchanged && ports.clock.now() - current.at < intervalOf(current, states))
         return current.findings;
       const fit = await fullCheck(context, digest);
       if (fit === undefined) return last?.findings ?? [];

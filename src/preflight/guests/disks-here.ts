@@ -15,6 +15,8 @@ export interface HostPorts {
 export interface DisksHere {
   readonly disks: readonly HostDisk[];
   readonly findings: readonly Finding[];
+  /** The device numbers of the block devices that are writable and must remain so. */
+  readonly writable: readonly string[];
 }
 
 /** File systems whose files are the same on every host that mounts them. */
@@ -35,7 +37,7 @@ export async function disksHere(
   volumes: readonly string[] = [],
 ): Promise<DisksHere> {
   const devices = await drbdDevices(ports, drbd);
-  const inspected: (readonly [HostDisk, readonly Finding[]])[] = [];
+  const inspected: Inspection[] = [];
   for (const disk of domain.disks) {
     const comesLater = volumes.some((volume) => isOn(volume, disk.source));
     inspected.push(
@@ -49,7 +51,8 @@ export async function disksHere(
   }
   const disks = inspected.map(([disk]) => disk);
   const findings = inspected.flatMap(([, found]) => found);
-  return { disks, findings: [...findings, ...drbdFindings(disks, drbd, devices)] };
+  const writable = inspected.flatMap(([, , numbers]) => numbers ?? []);
+  return { disks, findings: [...findings, ...drbdFindings(disks, drbd, devices)], writable };
 }
 
 /** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
@@ -60,7 +63,7 @@ export function isOn(volume: string, path: string): boolean {
 }
 
 type GuestDisk = DomainDisk & { readonly guest: string };
-type Inspection = readonly [HostDisk, readonly Finding[]];
+type Inspection = readonly [disk: HostDisk, findings: readonly Finding[], writable?: string];
 
 async function inspectDisk(
   ports: HostPorts,
@@ -141,9 +144,15 @@ async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevice
   // A DRBD device is read-only until it is promoted, and so is any device that is stacked on it.
   const mayBeOnDrbd = isDrbd || (devices.size > 0 && wwn === '');
   const mustBeWritable = !mayBeOnDrbd && !disk.readonly && !isRemovable(disk);
-  if (!mustBeWritable || (await readLine(ports, `/sys/dev/block/${numbers}/ro`)) !== '1') return [found, []];
+  if (!mustBeWritable) return [found, []];
+  if (!(await isReadOnly(ports, numbers))) return [found, [], numbers];
   const fix = `give this host write access to the disk, then run there: blockdev --setrw ${source}`;
   return [found, [error(`disk ${target}: ${source} is read-only`, fix)]];
+}
+
+/** Reads only sysfs, so it is cheap and does not hang on dead storage. Never rejects. */
+export async function isReadOnly(ports: HostPorts, numbers: string): Promise<boolean> {
+  return (await readLine(ports, `/sys/dev/block/${numbers}/ro`)) === '1';
 }
 
 /** Device numbers of each DRBD resource's volumes. `known` is false if the resource is not defined on this host. */

@@ -9,7 +9,7 @@ import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
-import { disksHere, type HostPorts, isOn } from './disks-here.ts';
+import { type DisksHere, disksHere, type HostPorts, isOn } from './disks-here.ts';
 import {
   error,
   type Finding,
@@ -43,7 +43,8 @@ export async function fitsHere(
           return { ...peer, why, timedOut: answer?.kind === 'silent' && answer.late };
         }),
     );
-    fits.push({ ...(await fitOf(ports, virsh, domain, guest)), peers });
+    const { name, findings, disks, cpu } = await fitOf(ports, virsh, domain, guest);
+    fits.push({ name, findings, disks, cpu, peers });
   }
   return { guests: fits };
 }
@@ -56,7 +57,7 @@ export type Provided =
   | { readonly volumes: readonly string[]; readonly directories: readonly string[] }
   | 'anything';
 
-export interface StandbyFit {
+export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly findings: readonly Finding[];
   /** Paths that must exist for the guest to start. */
   readonly required: readonly string[];
@@ -74,7 +75,7 @@ export async function standbyFit(
   const whole = parseDomain(definition);
   if (whole === undefined) return undefined;
   const domain = withoutProvided(whole, provided);
-  const { findings, disks } = await fitOf(ports, virsh, domain, {
+  const { findings, disks, writable } = await fitOf(ports, virsh, domain, {
     definition,
     runningCpu: '',
     drbd: [],
@@ -96,7 +97,7 @@ export async function standbyFit(
     ),
     ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
   ];
-  return { findings, required: required.filter(isPath), indicators };
+  return { findings, required: required.filter(isPath), indicators, writable };
 }
 
 function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDefinition {
@@ -144,8 +145,8 @@ async function fitOf(
   virsh: Virsh,
   domain: DomainDefinition,
   { runningCpu, drbd, volumes = [] }: FitQuestion['guests'][number],
-): Promise<Omit<GuestFit, 'peers'>> {
-  const { disks, findings } = await disksHere(ports, virsh, domain, drbd, volumes);
+): Promise<Omit<GuestFit, 'peers'> & DisksHere> {
+  const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes);
   const capable = await virsh(capabilityArgs(domain));
   const capabilities = capable.kind === 'done' ? readTree(capable.stdout) : undefined;
   const all = [
@@ -170,7 +171,7 @@ async function fitOf(
       ),
     ),
   ];
-  return { name: domain.name, findings: all, disks, cpu: hostCpu(capabilities) };
+  return { name: domain.name, findings: all, disks, cpu: hostCpu(capabilities), writable };
 }
 
 function capabilityArgs({ type, arch, machine, emulator }: DomainDefinition): readonly string[] {

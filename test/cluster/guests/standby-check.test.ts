@@ -20,18 +20,20 @@ const MOUNT = {
 const CONFIG = { services: [{ id: 'service:g', depend: [], resources: [MOUNT] }] };
 const TIED = 'migration: a host usb device is passed through to the guest';
 
-function standby() {
-  const paths: Record<string, 'file' | 'directory'> = {
+function standby(xml = XML) {
+  const paths: Record<string, 'file' | 'directory' | 'other'> = {
+    '/dev/lun': 'other',
     '/iso/tools.iso': 'file',
     '/sys/class/net/br0': 'directory',
   };
-  const state = { now: 0, fullChecks: 0, paths, hangs: [] as string[] };
+  const prints = { lsblk: '8:16 1024 0x5' };
+  const state = { now: 0, fullChecks: 0, paths, prints, readOnly: '0', hangs: [] as string[] };
   const check = createStandbyCheck(() => CONFIG as never);
   const context = {
     guest: 'g',
     service: 'service:g',
     ledger: () => new Map([[guestKey('g'), { value: { digest: 'd' } }]]),
-    store: { read: async () => XML },
+    store: { read: async () => xml },
     async virsh([verb]: readonly string[]) {
       if (verb === 'domcapabilities') state.fullChecks += 1;
       return { kind: 'done', stdout: '' };
@@ -41,7 +43,7 @@ function standby() {
       clock: { now: () => state.now },
       files: {
         stat: async (path: string) => paths[path] && { kind: paths[path], size: 1 },
-        read: async () => undefined,
+        read: async (path: string) => (path.endsWith('/ro') ? Buffer.from(`${state.readOnly}\n`) : undefined),
       },
     },
   };
@@ -75,4 +77,28 @@ test('storage that does not respond is not reported as missing', async () => {
   state.hangs.push('sh');
   Reflect.deleteProperty(state.paths, '/iso/tools.iso');
   expect(await round()).toEqual([TIED]);
+});
+
+const WITH_LUN = XML.replace(
+  '<hostdev',
+  "<disk type='block' device='disk'><source dev='/dev/lun'/><target dev='vdb'/></disk>$&",
+);
+
+test('a block device that becomes read-only is found in the next round, and so is its repair', async () => {
+  const { state, round } = standby(WITH_LUN);
+  for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([TIED]);
+  expect(state.fullChecks).toBe(1);
+  state.readOnly = '1';
+  expect(await round()).toEqual(['start: disk vdb: /dev/lun is read-only', TIED]);
+  state.readOnly = '0';
+  expect(await round()).toEqual([TIED]);
+});
+
+test('a DRBD device that becomes Secondary causes neither a finding nor a full check', async () => {
+  const { state, round } = standby(WITH_LUN);
+  state.prints.lsblk = '147:0 1024';
+  await round();
+  state.readOnly = '1';
+  expect(await round()).toEqual([TIED]);
+  expect(state.fullChecks).toBe(1);
 });
