@@ -31,6 +31,16 @@ export async function answerOf(
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
 }
 
+/** Like `ask`, but also returns the outcome of a failed program. Undefined if the program did not finish. */
+export async function exitOf(
+  ports: AskPorts,
+  file: string,
+  args: readonly string[],
+): Promise<Extract<CommandOutcome, { kind: 'exited' }> | undefined> {
+  const outcome = await run(ports, file, args);
+  return outcome.kind === 'exited' ? outcome : undefined;
+}
+
 /** Like `ask`, but returns undefined unless run as root, because other users may get incomplete output. */
 export function askAsRoot(
   ports: AskPorts,

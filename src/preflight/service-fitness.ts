@@ -9,6 +9,7 @@ import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Commands } from '#src/host/ports.ts';
+import { type Account, inspectAccounts, isAccount } from './accounts-here.ts';
 import type { AskPorts } from './ask-host.ts';
 import type { Provided } from './guests/fits-here.ts';
 import { inspectNetworks, type Network, networkOf } from './networks-here.ts';
@@ -22,7 +23,7 @@ import { broughtBy } from './wanted-here.ts';
 
 export interface Requirement {
   readonly service: string;
-  readonly thing: Thing | Network;
+  readonly thing: Thing | Network | Account;
   /** The path may be a link into storage that the service mounts. Such a link dangles where the service is not running. */
   readonly mayDangle?: boolean;
   /** For a unit: whether the cluster may provide something that the unit needs. */
@@ -155,10 +156,11 @@ export async function checkRequirements(
   const own = await statesOf(ports, configured, UNIT_NEEDS);
   const derived = configured.flatMap((one) => requirementsOfUnit(one, own));
   const requirements = [...configured, ...derived];
-  const pathIn = (thing: Thing | Network) => (thing.kind === 'network' ? undefined : pathOf(thing));
+  const pathIn = (thing: Requirement['thing']) =>
+    thing.kind === 'network' || isAccount(thing) ? undefined : pathOf(thing);
   const paths = requirements.flatMap(({ thing }) => pathIn(thing) ?? []);
   const roots = ROOTS.filter((root) => paths.some((path) => path.startsWith(`${root}/`)));
-  const [seen, others, networkFault, groups] = await Promise.all([
+  const [seen, others, networkFault, groups, accountFault] = await Promise.all([
     inspectPaths(ports, [...paths, ...roots]),
     statesOf(ports, derived),
     inspectNetworks(
@@ -166,6 +168,7 @@ export async function checkRequirements(
       requirements.flatMap(({ thing }) => (thing.kind === 'network' ? [thing] : [])),
     ),
     requirements.some(({ thing }) => thing.kind === 'group') ? volumeGroups(ports) : undefined,
+    inspectAccounts(ports, derived.map(({ thing }) => thing).filter(isAccount)),
   ]);
   const absentRoots = roots.filter((root) => seen.get(root)?.is !== 'directory');
   const unmet = requirements.flatMap(({ service, thing, mayDangle, requiredBy }) => {
@@ -179,7 +182,9 @@ export async function checkRequirements(
           ? unitFault(thing.name, own?.get(thing.name) ?? others?.get(thing.name))
           : thing.kind === 'group'
             ? groupFault(thing.name, groups)
-            : pathFault(thing, path, seen.get(path));
+            : isAccount(thing)
+              ? accountFault(thing)
+              : pathFault(thing, path, seen.get(path));
     if (found === undefined) return [];
     const cause = requiredBy === undefined ? found.cause : `${found.cause} (required by ${requiredBy})`;
     return [{ service, cause, fix: found.fix }];
@@ -198,10 +203,16 @@ function requirementsOfUnit(
   states: ReadonlyMap<string, UnitProperties> | undefined,
 ): readonly Requirement[] {
   if (unit.kind !== 'unit') return [];
-  const { things, mayProvide } = needsOf(states?.get(unit.name));
-  return things
-    .filter((thing) => isProvided?.(thing) !== true && (!mayProvide || belongsToHost(thing)))
-    .map((thing) => ({ service, thing, mayDangle: mayDangle === true || mayProvide, requiredBy: unit.name }));
+  const { things, accounts, mayProvide } = needsOf(states?.get(unit.name));
+  const ofHost = things.filter(
+    (thing) => isProvided?.(thing) !== true && (!mayProvide || belongsToHost(thing)),
+  );
+  return [...ofHost, ...accounts].map((thing) => ({
+    service,
+    thing,
+    mayDangle: mayDangle === true || mayProvide,
+    requiredBy: unit.name,
+  }));
 }
 
 /** Without these directories, as in a container without udev, a missing entry proves nothing. */

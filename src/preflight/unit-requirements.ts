@@ -1,9 +1,18 @@
 /** Derives what a systemd unit needs in order to start from its properties. */
+import type { Account } from './accounts-here.ts';
 import type { UnitProperties } from './unit-states.ts';
 import type { Thing } from './wanted.ts';
 
 /** With one of these settings, the unit's paths differ from those of the host. */
 const REMAPPING = ['RootDirectory', 'RootImage', 'BindPaths', 'BindReadOnlyPaths', 'MountImages'];
+
+/** systemd creates the directories that these settings name, each below its own base directory. */
+const CREATED = {
+  StateDirectory: '/var/lib',
+  CacheDirectory: '/var/cache',
+  LogsDirectory: '/var/log',
+  ConfigurationDirectory: '/etc',
+};
 
 /** The properties that `needsOf` reads. */
 export const UNIT_NEEDS = [
@@ -12,11 +21,17 @@ export const UNIT_NEEDS = [
   'EnvironmentFiles',
   'Requires',
   'BindsTo',
+  'WorkingDirectory',
+  'User',
+  'Group',
+  'DynamicUser',
+  ...Object.keys(CREATED),
   ...REMAPPING,
 ];
 
 export interface UnitNeeds {
   readonly things: readonly Thing[];
+  readonly accounts: readonly Account[];
   /** Starting the unit runs commands or mounts file systems that may provide its files. */
   readonly mayProvide: boolean;
 }
@@ -29,7 +44,20 @@ export function needsOf(unit: UnitProperties = {}): UnitNeeds {
   const isRemapped = REMAPPING.some((name) => (unit[name] ?? '') !== '');
   const programs = matches(/^\{ path=(\/\S+) ; .* ; ignore_errors=no ; /gm, 'ExecStartPre', 'ExecStart');
   const files = matches(/^(\/[^*?[\n]+) \(ignore_errors=no\)$/gm, 'EnvironmentFiles');
+  const created = Object.entries(CREATED).flatMap(([name, base]) =>
+    matches(/([^\s/:]+)\S*/g, name).map((top) => `${base}/${top}/`),
+  );
+  // systemctl shows an optional directory with the prefix "!", and the home directory as "~".
+  const directories = matches(/^(\/.*)$/g, 'WorkingDirectory').filter(
+    (path) => !isRemapped && !created.some((one) => `${path}/`.startsWith(one)),
+  );
+  // A numeric ID does not need an entry in the user database.
+  const accounts = (kind: Account['kind'], setting: string): readonly Account[] =>
+    isRemapped || unit['DynamicUser'] === 'yes'
+      ? []
+      : matches(/^(?!\d+$)(\w\S*)$/g, setting).map((name) => ({ kind, name }));
   const paths = [
+    ...directories.map((path) => ({ kind: 'directory', path }) as const),
     ...(isRemapped ? [] : programs).map((path) => ({ kind: 'program', path }) as const),
     ...files.map((path) => ({ kind: 'file', path }) as const),
   ];
@@ -40,6 +68,7 @@ export function needsOf(unit: UnitProperties = {}): UnitNeeds {
       ...paths.filter(({ path }) => !/^(?:\/var)?\/run\//.test(path)),
       ...units.map((name) => ({ kind: 'unit', name }) as const),
     ],
+    accounts: [...accounts('user', 'User'), ...accounts('user-group', 'Group')],
     mayProvide:
       (unit['ExecStartPre'] ?? '') !== '' ||
       required.some((name) => /\.mount"?$/.test(name) && name !== '-.mount'),

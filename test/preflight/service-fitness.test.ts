@@ -155,3 +155,35 @@ test('a missing volume group is reported, unless a service may attach its disks'
   expect(unmet).toMatchObject([{ service: 'service:1', cause: 'volume group gone does not exist' }]);
   expect((await checkRequirements(pretend({ paths: {}, hangs: ['vgs'] }), groups)).unmet).toEqual([]);
 });
+
+const NO_DIRECTORY = 'directory /srv/app does not exist (required by x.service)';
+
+test.each([
+  [['WorkingDirectory=/srv/app'], UNIT, [NO_DIRECTORY]],
+  [['WorkingDirectory=/srv/app', 'StateDirectory=app'], UNIT, [NO_DIRECTORY]],
+  // systemctl shows the prefix "-" as "!".
+  [['WorkingDirectory=!/srv/app'], UNIT, []],
+  [['WorkingDirectory=~'], UNIT, []],
+  [['WorkingDirectory=/run/app'], UNIT, []],
+  [['WorkingDirectory=/var/lib/app', 'StateDirectory=other app/data'], UNIT, []],
+  [['WorkingDirectory=/srv/app', 'RootDirectory=/srv/jail'], UNIT, []],
+  [['WorkingDirectory=/srv/app'], resource('fs', { device: 'nas:/a', mountpoint: '/srv' }, UNIT), []],
+])('the working directory of a unit with %j', async (lines, tree, expected) => {
+  expect(await causesOn({}, unit(...lines), tree)).toEqual(expected);
+});
+
+test.each([
+  ['User=app Group=staff', 2, '', ['user app', 'group staff']],
+  ['User=app', 0, 'APP@example:x:7:7::/:', []],
+  ['User=app', 1, '', []],
+  ['User=1234 Group=1234', 2, '', []],
+  ['User=app Group=staff DynamicUser=yes', 2, '', []],
+])('a unit with %s, if getent exits with %i', async (settings, code, stdout, missing) => {
+  const host = pretend({ paths: {}, units: { 'x.service': `loaded disabled inactive ${settings}` } });
+  const run: Commands['run'] = async (command) =>
+    command.file === 'getent' ? { kind: 'exited', code, stdout, stderr: '' } : host.commands.run(command);
+  const { unmet } = await checkRequirements({ commands: { run } }, requirementsOf(configOf(UNIT), 1));
+  expect(unmet.map(({ cause }) => cause)).toEqual(
+    missing.map((account) => `${account} does not exist (required by x.service)`),
+  );
+});
