@@ -154,9 +154,10 @@ export class Node implements ClusterControl {
     this.#forwarded.track(command, this.#parts.rpc.forward('service', command));
   readonly explain: ClusterControl['explain'] = async (service) => {
     const { services } = this.#coordinator ?? {};
-    const { config, readiness } = this.#parts;
+    const { config, readiness, membership } = this.#parts;
+    const { ledger } = membership.agreement;
     if (services !== undefined)
-      return explainService({ ...config(), services, readiness: readiness.current() }, service);
+      return explainService({ ...config(), services, ledger, readiness: readiness.current() }, service);
     return { explanations: [], ...(await this.#parts.rpc.forward('explain', { service })) };
   };
 

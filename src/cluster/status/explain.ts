@@ -3,6 +3,7 @@
 import type { ExplainResult } from '#src/api/types/commands.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { Explanation } from '#src/api/types/status.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -10,13 +11,15 @@ import { outcomeText } from '#src/conditions/readiness.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { summaries } from '#src/resources/rules/placement.ts';
 
 export interface ExplainDeps {
   readonly services: Pick<ServiceController, 'index' | 'ranks' | 'unplaced' | 'stopWaits'>;
   readonly domains: readonly FailoverDomain[];
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly ledger: Ledger;
   readonly readiness?: Readiness | undefined;
 }
 
@@ -50,13 +53,28 @@ export function explainService(deps: ExplainDeps, service: string): ExplainResul
       rules: rulesOf(one, domains, nodeName),
       nodes: ranks.map((rank) => {
         const { node, name, eligible, reasons } = rank;
-        return { node: name, eligible, owner: node === owner, reasons, summaries: summaries(rank) };
+        const findings = eligible && node !== owner ? findingsOn(deps.ledger, node, one.id) : [];
+        return {
+          node: name,
+          eligible,
+          owner: node === owner,
+          reasons: [...findings, ...reasons],
+          summaries: [...findings, ...summaries(rank)],
+        };
       }),
     };
   });
   const owners = explanations.flatMap(({ owner }) => owner ?? []);
   const owner = owners.length === 0 ? null : owners.join(', ');
   return { code: 'SUCCESS', message: '', owner, explanations };
+}
+
+/** These findings are advisory, so the node remains eligible. */
+function findingsOn(ledger: Ledger, node: NodeId, service: string): readonly string[] {
+  const findings = fitnessOf(ledger, node, nodeRecord(ledger, node).incarnation?.boot)[service] ?? [];
+  return findings.map(
+    ({ prevents, cause }) => `a ${prevents === 'start' ? 'start' : 'live migration'} would fail (${cause})`,
+  );
 }
 
 function failoverField(id: string, readiness: Readiness | undefined): Pick<Explanation, 'failover'> {

@@ -9,7 +9,7 @@ import { drbdadm } from '#src/sim/drbd-tools.ts';
 import { readLedger } from '#src/sim/ledger-file.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { isWhole } from '#test/cluster/support/cluster.ts';
+import { asked, isWhole } from '#test/cluster/support/cluster.ts';
 
 const A = 'service:a';
 
@@ -121,4 +121,15 @@ test('a disconnected copy is reported on both nodes, and the suggested command r
   for (const device of world.drbd.devices) await drbdadm(world.drbd, standby, device, ['adjust']);
   world.apply({ kind: 'operator', node: 1, verb: 'thaw', service: A });
   await clearedOnBoth(world);
+});
+
+test('explain shows a finding on the line of its node, which remains eligible', async () => {
+  const { world, standby } = await running([{ name: 'a' }]);
+  world.apply({ kind: 'unit', service: A, node: standby, missing: true });
+  await shownOnBoth(world, 'unit a.service does not exist');
+  const { explanations } = await asked(world, world.host(standby).daemon?.explain(A));
+  const [own, other] = explanations[0]?.nodes ?? [];
+  expect(own?.reasons.join()).not.toContain('a.service');
+  expect(other?.eligible).toBe(true);
+  expect(other?.reasons[0]).toBe('a start would fail (unit a.service does not exist)');
 });

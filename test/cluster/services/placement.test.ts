@@ -302,6 +302,7 @@ test('an explanation lists the rules, the ranked nodes, and what the service wai
   });
   const deps = {
     services: made.controller,
+    ledger: new Map(),
     domains: [prefers('first', 2, 1)],
     nodes: [1, 2].map((id) => ({ id, name: `node${id}` })),
   };
