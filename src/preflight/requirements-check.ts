@@ -80,6 +80,7 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     lacking.map(({ path }) => directoryOf(path)),
   );
   const guess = createGuess();
+  const managed = new Set(all.flatMap((one) => (one.kind === 'guest' ? [`${one.name}.xml`] : [])));
   return wanted.flatMap(({ one, path }) => {
     const info = seen.get(path);
     if (info === undefined || info.is === 'unclear') return [];
@@ -87,7 +88,10 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     // The result is inconclusive if the parent directory is missing, for example in a container without udev.
     const root = [INTERFACES, GUESTS, '/dev/disk'].find((directory) => path.startsWith(`${directory}/`));
     if (root !== undefined && seen.get(root)?.is !== 'directory') return [];
-    const names = directories.get(directoryOf(path)) ?? [];
+    // Another managed guest is not a likely correction of a guest's name.
+    const names = (directories.get(directoryOf(path)) ?? []).filter(
+      (name) => one.kind !== 'guest' || !managed.has(name),
+    );
     return missing(one, path, info, { names, near: guess(path.slice(path.lastIndexOf('/') + 1), names) });
   });
 }

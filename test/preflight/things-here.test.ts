@@ -294,3 +294,7 @@ test.each([
   const found = await checkHost(questions, { ports, agents, runDirectory: '/run/picket' }, 60_000);
   expect(found.flatMap(({ prevents }) => prevents ?? [])).toEqual(expected);
 });
+
+test('another managed guest is not suggested for a guest that is not defined on this host yet', async () => {
+  expect(await messagesFor(file('<vm name="web0"/><vm name="web1"/>'))).toEqual([]);
+});

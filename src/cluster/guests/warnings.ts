@@ -31,6 +31,7 @@ export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeNam
 
 /** Installing an update restarts libvirt, which must not cause a warning. */
 const LIBVIRT_GRACE: Millis = 10_000;
+const ENABLED_SOCKETS = '/etc/systemd/system/sockets.target.wants';
 
 export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['polled'] {
   const shown = new Map<string, number>();
@@ -179,12 +180,18 @@ async function libvirtDown(
       fix: 'install it on this host',
       steps: [],
     };
+  const isEnabled = async (socket: string): Promise<boolean> =>
+    (await files.stat(`${ENABLED_SOCKETS}/${socket}`).catch(() => undefined)) !== undefined;
   // Newer distributions enable one daemon per hypervisor instead of libvirtd.
-  const modular = await files
-    .stat('/etc/systemd/system/sockets.target.wants/virtqemud.socket')
-    .catch(() => undefined);
+  const [daemon, listener] = (await isEnabled('virtqemud.socket'))
+    ? ['virtqemud', 'virtproxyd']
+    : ['libvirtd', 'libvirtd'];
+  // The daemon does not start its migration sockets, and systemd refuses to start them once their daemon is running.
+  const sockets: string[] = [];
+  for (const socket of [`${listener}-tcp.socket`, `${listener}-tls.socket`])
+    if (await isEnabled(socket)) sockets.push(socket);
   const { text: fix, steps } =
-    advise`run on this host: ${{ command: ['systemctl', 'start', modular === undefined ? 'libvirtd' : 'virtqemud'] }}`;
+    advise`run on this host: ${{ command: ['systemctl', 'start', ...sockets, daemon] }}`;
   return { prevents: 'start', cause: 'libvirt is not running', fix, steps };
 }
 

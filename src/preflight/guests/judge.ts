@@ -107,6 +107,9 @@ function guestFindings(name: string, known: readonly Known[], definition: HostGu
   return found;
 }
 
+const START_LIBVIRT =
+  'run systemctl start libvirtd on that node, and include libvirtd-tcp.socket or libvirtd-tls.socket if migration uses it';
+
 function nodeFindings(
   name: string,
   reference: string | undefined,
@@ -118,7 +121,7 @@ function nodeFindings(
   const { node } = fit;
   const host = hosts.find((one) => one.node === node);
   const silent = problemOf(fit, hosts);
-  if (silent !== '') return [error(silent, 'run systemctl start libvirtd on that node')];
+  if (silent !== '') return [error(silent, START_LIBVIRT)];
   const own = fit.guests?.find((one) => one.name === name);
   const other = host?.guests.find((one) => one.name === name);
   const twin =
