@@ -53,7 +53,7 @@ import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOnOnce } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-state.ts';
 import { sameJson } from '#src/host/json.ts';
-import type { Files, Kernel, Probes } from '#src/host/ports.ts';
+import { type Files, type Kernel, type Millis, type Probes, pause } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
@@ -99,6 +99,8 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly guestChecked: FitnessWatch['guestChecked'];
   readonly devices: OwnDevices;
+  /** Like DeviceWatch.refresh, but also waits briefly until the results are in the ledger. */
+  readonly refreshDevices: DeviceWatch['refresh'];
   readonly tests: FenceTests;
   readonly unfence: UnfenceController;
   readonly loops: LoopGuard;
@@ -111,6 +113,9 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   /** Checks a node's fence devices in advance when another component has lost contact with it. */
   suspect(node: NodeId): void;
 }
+
+const PUBLISH_MS: Millis = 2_000;
+const PUBLISH_POLL_MS: Millis = 50;
 
 export function createWatches(deps: WatchesDeps): Watches {
   const { self, config, membership, nodeName, emit, ports } = deps;
@@ -472,6 +477,14 @@ export function createWatches(deps: WatchesDeps): Watches {
         return devices.knownFaults();
       },
       wasChecked: devices.wasChecked,
+    },
+    async refreshDevices(limit) {
+      const silent = await devices.refresh(limit);
+      const isStored = (): boolean =>
+        epoch() === undefined || sameJson(devices.faults() ?? [], deviceFaults(ledger(), self));
+      const until = clock.now() + PUBLISH_MS;
+      while (!isStored() && clock.now() < until) await pause(clock, PUBLISH_POLL_MS);
+      return silent;
     },
     tests,
     unfence,

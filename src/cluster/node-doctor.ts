@@ -15,10 +15,11 @@ import type {
 import type { Absence, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { DOCTOR_QUESTION, PORTS_QUESTION } from '#src/cluster/base/member-questions.ts';
+import { DEVICES_QUESTION, DOCTOR_QUESTION, PORTS_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import {
   createPortResponder,
@@ -45,11 +46,18 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly status: () => StatusDocument;
   readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
+  readonly refreshDevices: DeviceWatch['refresh'];
+}
+
+interface DevicesReply {
+  /** The checks that timed out. Absent in the reply of an older release. */
+  readonly silent?: readonly string[];
 }
 
 export interface NodeDoctor extends HandlersOf<'doctor'> {
   /** Answers another member. Never rejects. */
   answer(): Promise<MemberLook>;
+  answerDevices(): Promise<DevicesReply>;
   answerPorts(request: PortRequest): Promise<PortReply>;
 }
 
@@ -62,6 +70,9 @@ const REPLY_TIMEOUT: Millis = 20_000;
 const STRAY_SCAN_MS: Millis = 5_000;
 /** Timeout for one step of a port test. */
 const PORT_STEP_MS: Millis = 7_000;
+/** The time limit for checking the fence devices, and the timeout for a member's reply with the result. */
+const DEVICES_MS: Millis = 8_000;
+const DEVICES_REPLY_MS: Millis = 11_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
@@ -136,6 +147,23 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     return { node: name, problem: '', look: diagnostics, clock: difference(sent, diagnostics, back) };
   }
 
+  async function answerDevices(): Promise<DevicesReply> {
+    const silent = (await deps.refreshDevices(DEVICES_MS)).map(
+      ({ node: target, device }) =>
+        `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
+    );
+    return { silent };
+  }
+
+  /** Makes a member check the fence devices, and returns the checks that timed out. */
+  async function checkDevices(id: NodeId): Promise<readonly string[]> {
+    if (id === node.self.id) return (await answerDevices()).silent ?? [];
+    const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
+    if (member === undefined) return [];
+    const reply = await deps.rpc().ask(member, DEVICES_QUESTION, {}, DEVICES_REPLY_MS);
+    return reply instanceof Error ? [] : ((reply as DevicesReply).silent ?? []);
+  }
+
   const answerPorts = probes ? createPortResponder(probes, clock, portsHere) : async () => ({});
 
   async function portsHere(): Promise<PortReply> {
@@ -171,15 +199,29 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 
   return {
     answer,
+    answerDevices,
     answerPorts,
     async look() {
+      const all = deps.config().nodes;
+      // All members check the fence devices first, so that every member's status includes all results.
+      const silent = await Promise.all(all.map(({ id }) => checkDevices(id)));
       const [nodes, ports] = await Promise.all([
-        Promise.all(deps.config().nodes.map(({ id, name }) => ask(id, name))),
+        Promise.all(
+          all.map(async ({ id, name }, index) => withSilentDevices(await ask(id, name), silent[index])),
+        ),
         portsOfMembers(),
       ]);
       return { nodes, guests: guestsOf(deps.config()).size, ...ports };
     },
   };
+}
+
+function withSilentDevices(member: DoctorNode, devices: readonly string[] = []): DoctorNode {
+  if (member.look === null || devices.length === 0) return member;
+  const { host } = member.look;
+  const silent = [...devices, ...host.silent];
+  const silentAreas = [...devices.map(() => 'fencing' as const), ...(host.silentAreas ?? [])];
+  return { ...member, look: { ...member.look, host: { ...host, silent, silentAreas } } };
 }
 
 /** As in NTP, only the round-trip time is known, so either direction may account for all of it. */

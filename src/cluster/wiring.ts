@@ -3,6 +3,7 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
+  DEVICES_QUESTION,
   DOCTOR_QUESTION,
   LOCKSPACES_QUESTION,
   type MemberQuestion,
@@ -223,6 +224,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     status: hooks.status,
     configManager,
     findStrays: strays.scan,
+    refreshDevices: (limit) => watches.refreshDevices(limit),
   });
   const report = createReportExchange(shared);
   const departure = createDeparture({
@@ -282,6 +284,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
     if (question === DOCTOR_QUESTION) return doctor.answer();
+    if (question === DEVICES_QUESTION) return doctor.answerDevices();
     if (question === PORTS_QUESTION) return doctor.answerPorts(argument as PortRequest);
     return guests.answer(question, argument);
   }

@@ -50,10 +50,11 @@ test('reports a healthy cluster, then a failing fence device and a frozen servic
       ({ nodes }) => nodes[1]?.fencing?.armed === 'no',
     );
   const { code, errors, findings } = await doctor(cluster, 'n2');
-  expect({ code, first: errors[0] }).toMatchObject({
-    code: 1,
-    first: { area: 'fencing', nodes: ['n2'], command: 'picket fence n2 --test' },
-  });
+  expect({ code, first: errors[0] }).toMatchObject({ code: 1, first: { area: 'fencing' } });
+  // The device of n1 fails too, which doctor reports unless it was checked in the last 10 s.
+  expect(errors).toContainEqual(
+    expect.objectContaining({ area: 'fencing', nodes: ['n2'], command: 'picket fence n2 --test' }),
+  );
   const thaw = findings.find(({ text }) => text.includes('service:a is frozen'))?.command ?? '';
   expect(thaw).toBe('picket thaw service:a');
   const [file = '', ...args] = thaw.split(' ');

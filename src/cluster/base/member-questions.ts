@@ -20,6 +20,8 @@ export const USE_DATA_QUESTION = 'drbd-use-data';
 export const LOCKSPACES_QUESTION = 'lockspaces';
 /** Asks for the health of the member and its host; see node-doctor.ts. */
 export const DOCTOR_QUESTION = 'doctor';
+/** Asks a member to check the fence devices now; see node-doctor.ts. */
+export const DEVICES_QUESTION = 'check-devices';
 /** Asks a member to perform a step of a port test; see health/port-tests.ts. */
 export const PORTS_QUESTION = 'ports';
 /** Asks a member to collect its part of a report and return it in chunks; see report/exchange.ts. */
@@ -28,7 +30,7 @@ export const REPORT_QUESTION = 'report';
 const MEMBER_QUESTIONS = [
   ...(['fence-test-from-here', 'who-are-you', 'guests-here', 'guests-fit-here'] as const),
   ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
-  ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
+  ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, DEVICES_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
 ] as const;
 export type MemberQuestion = (typeof MEMBER_QUESTIONS)[number];
 

@@ -22,6 +22,11 @@ export interface DeviceWatch {
    */
   checkNow(node: string, ahead: boolean): void;
   /**
+   * Checks all devices that were not just checked, and waits at most `limit` for the results. Returns the devices that
+   * have not responded for half of that time or longer.
+   */
+  refresh(limit: Millis): Promise<readonly Pick<DeviceFault, 'node' | 'device'>[]>;
+  /**
    * Rechecks the devices of a node that has returned. Failed devices may have gone down with the node, and checks were
    * skipped while it was being fenced.
    */
@@ -79,6 +84,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const failing = new Map<string, DeviceFault>();
   /** When each device's last check started, in monotonic ms. */
   const checked = new Map<string, Millis>();
+  const running = new Map<string, Promise<void>>();
   const concluded = new Set<string>();
   const kept = new Map<string, KeptSessions>();
   let slowest: Millis = 0;
@@ -124,7 +130,19 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     };
   }
 
-  async function check(due: Due): Promise<void> {
+  function check(due: Due): Promise<void> {
+    const done = runCheck(due).finally(() => {
+      if (running.get(due.key) === done) running.delete(due.key);
+    });
+    running.set(due.key, done);
+    return done;
+  }
+
+  function ageOf(key: string): Millis {
+    return clock.now() - (checked.get(key) ?? -Infinity);
+  }
+
+  async function runCheck(due: Due): Promise<void> {
     const { key, device } = due;
     checked.set(key, clock.now());
     await deps.catalog.metadata(device.agent); // Warms the catalog for the failover.
@@ -144,7 +162,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       kept.get(key)?.release();
       kept.set(key, sessions);
     }
-    if (clock.now() - (checked.get(key) ?? -Infinity) >= FRESH_MS) await check(due);
+    if (ageOf(key) >= FRESH_MS) await check(due);
     if (!failing.has(key)) await sessions?.open();
   }
 
@@ -178,6 +196,16 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       if (wait > 0) await pause(clock, wait);
       if (runId !== run) return;
       if (!deps.beingFenced(due.node.id)) await check(due);
+    }
+  }
+
+  async function refreshInTurn(devices: readonly Due[], over: AbortSignal): Promise<void> {
+    for (const due of devices) {
+      const isDue = (): boolean =>
+        !running.has(due.key) && ageOf(due.key) >= FRESH_MS && !deps.beingFenced(due.node.id);
+      if (isDue()) await pause(clock, turnAt(deps.config().nodes, due.node.id, deps.self), over);
+      if (over.aborted) return;
+      await (isDue() ? check(due) : running.get(due.key));
     }
   }
 
@@ -221,6 +249,17 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     },
     checkNow(node, ahead) {
       for (const due of named(node)) void getReady(due, ahead);
+    },
+    async refresh(limit) {
+      const all = deps.config().nodes.flatMap(devicesOf);
+      const over = new AbortController();
+      const queues = [...Map.groupBy(all, ({ device }) => device.name).values()];
+      const done = Promise.all(queues.map((queue) => refreshInTurn(queue, over.signal)));
+      await Promise.race([done, pause(clock, limit, over.signal)]);
+      over.abort();
+      return all
+        .filter(({ key }) => running.has(key) && ageOf(key) >= limit / 2 && !failing.has(key))
+        .map(({ node, label }) => ({ node: node.name, device: label }));
     },
     checkOpen(node) {
       for (const { key } of named(node)) kept.get(key)?.release();

@@ -30,6 +30,7 @@ const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
   disk: 'journalctl -k -p warning -n 20',
   clocks: 'systemctl status systemd-timedated',
   daemon: 'systemctl is-system-running',
+  fencing: 'picket status --all',
 };
 
 export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {

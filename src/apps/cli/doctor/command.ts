@@ -48,17 +48,18 @@ export interface Examination {
 /** Runs the checks on all nodes and evaluates the results. Rejects only on an internal error. */
 export async function examine(
   client: ControlClient,
-  status: StatusDocument,
+  before: StatusDocument,
   now: Millis,
 ): Promise<Examination> {
   const collected = await client.doctor.look().catch(asControlError);
+  const members = collected instanceof ControlError ? [] : collected.nodes;
+  // The daemon has checked the fence devices since `before` was read.
+  const status = members.length === 0 ? before : await client.status().catch(() => before);
+  const isFencingUnknown = members.some(({ look }) => look?.host.silentAreas?.includes('fencing'));
   const guests = await checkGuests(client, status, collected);
   const hosts =
     collected instanceof ControlError ? await unseen(collected, status, now) : nodeFindings(collected, now);
-  const documents =
-    collected instanceof ControlError
-      ? []
-      : collected.nodes.flatMap(({ look: diagnostics }) => diagnostics?.status ?? []);
+  const documents = members.flatMap(({ look: diagnostics }) => diagnostics?.status ?? []);
   const all = documents.some(({ node }) => node === status.node) ? documents : [status, ...documents];
   const ports = collected instanceof ControlError ? undefined : collected.ports;
   const findings = [
@@ -69,7 +70,7 @@ export async function examine(
   ];
   const well = [
     ...(collected instanceof ControlError ? [] : healthyNodeAreas(collected)),
-    ...healthyClusterAreas(status),
+    ...healthyClusterAreas(status).filter(({ area }) => area !== 'fencing' || !isFencingUnknown),
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
