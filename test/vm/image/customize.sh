@@ -18,7 +18,7 @@ for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub
   systemd-journal-flush.service systemd-machine-id-commit.service ldconfig.service \
   systemd-binfmt.service proc-sys-fs-binfmt_misc.automount dev-hugepages.mount dev-mqueue.mount sys-kernel-debug.mount sys-kernel-tracing.mount \
   systemd-user-sessions.service systemd-update-utmp-runlevel.service systemd-sysusers.service \
-  modprobe@efi_pstore.service modprobe@fuse.service \
+  modprobe@efi_pstore.service modprobe@fuse.service mdmonitor.service \
   modprobe@loop.service logd.service lvm2-monitor.service blk-availability.service drbd.service libvirt-guests.service openipmi.service ipmievd.service; do
   ln -sf /dev/null "$root/etc/systemd/system/$unit"
 done

@@ -10,7 +10,7 @@ export const HOST_PACKAGES: readonly string[] = [
 /** Installed on every virtual host. Picket itself comes from the checkout (install.ts). */
 export const NODE_PACKAGES: readonly string[] = [
   ...['systemd', 'systemd-sysv', 'udev', 'kmod', 'iproute2', 'iputils-ping', 'procps', 'psmisc'],
-  ...['openssh-server', 'e2fsprogs', 'util-linux', 'drbd-utils'],
+  ...['openssh-server', 'e2fsprogs', 'util-linux', 'drbd-utils', 'mdadm'],
   ...['resource-agents', 'fence-agents', 'ipmitool', 'python3-minimal'],
   ...['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'systemd-container'],
   // Not dlm-controld, which brings corosync.
@@ -24,6 +24,7 @@ export const KERNEL_MODULES: readonly string[] = [
   ...['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'squashfs', 'overlay', '9pnet_virtio', '9p'],
   ...['ext4', 'crypto-crc32c', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4'],
   ...['configfs', 'dlm', 'gfs2', 'dm_mod'],
+  ...['raid1', 'loop', 'bonding', 'veth'],
   ...['ipmi_si', 'ipmi_devintf', 'ipmi_watchdog'],
   ...['xenfs', 'xen-privcmd', 'xen-evtchn', 'xen-gntdev', 'xen-gntalloc', 'xen-blkback'],
 ];
