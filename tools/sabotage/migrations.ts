@@ -233,6 +233,11 @@ export const MIGRATIONS: readonly Sabotage[] = [
         find: 'return mayRunOn(entry).includes(node) ||',
         replace: 'return mayRunOn(entry)[0] === node ||',
       },
+      {
+        file: 'cluster/services/memory-budget.ts',
+        find: 'if (entry.migration !== undefined) return entry.migration.to;',
+        replace: '',
+      },
     ],
     seeds: 1,
     scenario: 'guests-wait-for-memory',
