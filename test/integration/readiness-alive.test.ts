@@ -1,4 +1,4 @@
-/** Liveness checks with real daemons and libvirt. A listener on the host stands in for the guest's port. */
+/** Liveness checks with real daemons and libvirt. A listener on the host replaces the guest's port. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
