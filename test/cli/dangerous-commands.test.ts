@@ -7,7 +7,12 @@ import { BIN, type Ran, runCli } from './run-cli.ts';
 
 /** Runs picket at a terminal provided by script(1), and enters `typed`. */
 function atTerminal(socket: string, line: string, typed: string): Promise<Ran> {
-  return runCli('/usr/bin/script', ['-qec', `${BIN}/picket ${line}`, '/dev/null'], { socket, input: typed });
+  return runCli('/usr/bin/script', ['-qec', `${BIN}/picket ${line}`, '/dev/null'], {
+    socket,
+    input: typed,
+    // A Ctrl-D that arrives earlier is lost when the terminal switches to raw mode.
+    prompt: 'to continue: ',
+  });
 }
 
 test('confirm-down warns, and continues once the node name is typed', async () => {

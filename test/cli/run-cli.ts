@@ -13,6 +13,8 @@ export interface RunOptions {
   readonly socket?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string;
+  /** Delays `input` until this text has been printed. */
+  readonly prompt?: string;
   readonly uid?: number;
   /** The time in ms after which the command is killed and the promise rejects. The default is 30 s. */
   readonly deadline?: number;
@@ -37,13 +39,14 @@ export function runCli(command: string, args: readonly string[], options: RunOpt
   let stderr = '';
   child.stdout.on('data', (data) => {
     stdout += data;
+    if (child.stdin.writable && stdout.includes(options.prompt ?? '')) child.stdin.end(options.input);
     if (options.enough?.(stdout) === true) child.kill('SIGTERM');
   });
   child.stderr.on('data', (data) => {
     stderr += data;
   });
   child.stdin.on('error', () => {});
-  child.stdin.end(options.input ?? '');
+  if (options.prompt === undefined) child.stdin.end(options.input ?? '');
   return new Promise((resolve, reject) => {
     child.on('error', reject);
     child.on('close', (code, signal) => {
