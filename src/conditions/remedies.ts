@@ -20,6 +20,9 @@ export function toRun(commands: Step | Advice): Ending {
   return { ...advise`run: ${commands}`, manual: true };
 }
 
+/** Follows an instruction that changes cluster.xml. */
+export const APPLY_CHANGE = 'then increase config_version and apply the file with picket config push';
+
 /** The remedy for a mistake in cluster.xml, such as a wrong address or path. `apply` activates the corrected file. */
 export function correctFile(
   { configFile = '/etc/picket/cluster.xml' }: { readonly configFile?: string | undefined },

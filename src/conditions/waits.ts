@@ -2,7 +2,7 @@
 import { type Advice, advise, joined } from './advise.ts';
 import { by, firstOf, times } from './format.ts';
 import { picket } from './picket.ts';
-import { correctFile, freeSpaceAdvice, toRun } from './remedies.ts';
+import { APPLY_CHANGE, correctFile, freeSpaceAdvice, toRun } from './remedies.ts';
 import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
@@ -410,7 +410,7 @@ export const WAITS = {
         facts.lacksMemory === true
           ? [
               manual(
-                advise`to free memory, disable a less important guest; to allow more guests, raise overcommit on <rm> with ${picket('config', 'edit')}`,
+                advise`to free memory, disable a less important guest; to allow more guests, raise overcommit on <rm>, ${APPLY_CHANGE}`,
               ),
             ]
           : [];

@@ -5,7 +5,13 @@ import { type Advice, advise, joined } from './advise.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by } from './format.ts';
 import { picket } from './picket.ts';
-import { correctFile, correctPassword, type FenceDevices, freeSpaceAdvice } from './remedies.ts';
+import {
+  APPLY_CHANGE,
+  correctFile,
+  correctPassword,
+  type FenceDevices,
+  freeSpaceAdvice,
+} from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
 
@@ -495,7 +501,7 @@ export const WARNINGS = {
     render: ({ service }: Named<'service' | 'resource' | 'node' | 'cause'>) => ({
       remedies: [
         advise`check the guest's console, and the service or agent that should respond`,
-        advise`if the alive attribute is wrong, correct it with: ${picket('config', 'edit')}`,
+        advise`if the alive attribute is wrong, correct it in cluster.xml, ${APPLY_CHANGE}`,
         advise`to suspend monitoring while you work on the guest, run: ${picket('freeze', service)}`,
       ],
     }),
@@ -659,7 +665,7 @@ function sensorFault(repair: string) {
 }
 
 function ignoreHardware(node: string, names: readonly string[]): Advice {
-  return advise`if this is intended, add "${names.join(', ')}" to the ignore_hardware attribute of <clusternode name="${node}"> with: ${picket('config', 'edit')}`;
+  return advise`if this is intended, add "${names.join(', ')}" to the ignore_hardware attribute of <clusternode name="${node}">, ${APPLY_CHANGE}`;
 }
 
 function cannotJoin({

@@ -6,6 +6,7 @@ import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { type FencingInput, nodeFencing } from '#src/cluster/status/fencing.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { APPLY_CHANGE } from '#src/conditions/remedies.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -128,7 +129,7 @@ function fencingCauses(input: VerdictInput, target: NodeConfig): readonly Cause[
   if (armed !== 'no') return [];
   const fix =
     target.fence.length === 0
-      ? advise`add a fence method for ${node} with: ${picket('config', 'edit')}`
+      ? advise`add a fence method for ${node} to cluster.xml, ${APPLY_CHANGE}`
       : advise`repair its fencing, then verify it with: ${picket('fence', node, '--test')}`;
   // A node publishes the terms of its watchdog shortly after it has joined.
   const isEarly = input.isEarly && target.fence.some(({ self }) => self === true);

@@ -49,7 +49,7 @@ export function healthyGuests({ guests }: GuestsResult): readonly Well[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
   const unwatched = guests.filter((guest) => guest.unwatched === true).map(({ name }) => name);
-  const note = `note: without a liveness check or a watchdog device, a hang of ${firstOf(unwatched, 5)} is not detected. Set the alive attribute with picket config edit`;
+  const note = `note: without a liveness check or a watchdog device, a hang of ${firstOf(unwatched, 5)} is not detected. Set the alive attribute in cluster.xml`;
   const texts = [`${count} can start on every node`, ...(unwatched.length > 0 ? [note] : [])];
   return texts.map((text) => ({ area: 'guests', text }));
 }
