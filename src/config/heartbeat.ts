@@ -37,11 +37,12 @@ export function readHeartbeat(
     );
   const restartHold = attributes.duration('restart_hold', RESTART_HOLD);
   const fastDeath = attributes.flag('fast_death', false);
+  const fast = attributes.flag('fast_failover', false) && { fastFailover: true as const };
   attributes.accept('addresses');
   attributes.finish();
   const { link, ping } = readChildren(element ?? bare, HEARTBEAT, problems);
   const links = readLinks(link, problems);
-  return { ...timings, restartHold, fastDeath, port, auth, links, ping: readPing(ping, problems) };
+  return { ...timings, restartHold, fastDeath, ...fast, port, auth, links, ping: readPing(ping, problems) };
 }
 
 function readTimings(

@@ -82,7 +82,7 @@ function readCluster(
   reportToken(cluster, problems);
   const heartbeat = readHeartbeat(beat, cluster, problems);
   const fenceDaemon = together(children.fence_daemon, problems);
-  const { fencing, cleanStart } = readFenceDaemon(fenceDaemon, cluster, problems);
+  const { fencing, cleanStart } = readFenceDaemon(fenceDaemon, cluster, heartbeat, problems);
   const devices = readFenceDevices(together(children.fencedevices, problems), problems, dangerous);
   const fence: FenceContext = {
     devices,

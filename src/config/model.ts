@@ -66,6 +66,8 @@ export interface HeartbeatConfig {
   readonly restartHold: Millis;
   /** Declare a peer dead after warntime if its kernel reports that the port is closed. */
   readonly fastDeath: boolean;
+  /** Declare a silent peer dead before deadtime if its BMC shows that it is off or has crashed. */
+  readonly fastFailover?: true;
   /** UDP for heartbeats, TCP for sessions. */
   readonly port: number;
   /** Path of the key file. */

@@ -1,10 +1,11 @@
 /**
- * Executes one attempt with one fence method: precheck, power off, verify and power on. The exit code of the power-off
+ * Executes one attempt with one fence method: precheck, power off and verify. The exit code of the power-off
  * command is not proof. The target is confirmed off when every device that can read the power reports off twice in a
  * row, and the target shows no sign of life afterwards.
  */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentFailure, Answer } from '#src/fencing/drivers/driver.ts';
+import { type AgentFailure, type Answer, isUnreachable } from '#src/fencing/drivers/driver.ts';
+import { rulesOutPassword } from '#src/fencing/drivers/select.ts';
 import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
@@ -17,6 +18,10 @@ export interface AttemptFailure {
   readonly reason: string;
   /** The device did not respond. */
   readonly unreachable?: true;
+  /** See `rulesOutPassword`. */
+  readonly notPassword?: true;
+  /** The device rejected the login, and its driver sends the password again after this time. */
+  readonly retryIn?: Millis;
 }
 
 /** Every device of the method has accepted its command or reads off. Nothing is proven yet. */
@@ -50,10 +55,9 @@ const PRECHECK_INTERVAL: Millis = 1_000;
 const DOUBT_TIMEOUT: Millis = 10_000;
 /** How long packets that the target sent before it lost power may still arrive. */
 export const IN_FLIGHT: Millis = 5_000;
-const ON_TRIES = 2;
 const DOUBTED = 'the device reported off while the node was alive, so it is not trusted until it reports on';
 /** Failures in which no command reached the device, and a reading would fail in the same way. */
-const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent'];
+const NOT_SENT: readonly AgentFailure[] = ['missing', 'cancelled', 'silent', 'login'];
 
 const POSTPONED: Postponed = { kind: 'postponed' };
 
@@ -120,8 +124,8 @@ export async function powerOff(
 }
 
 /**
- * Polls the power state until the target is confirmed off, for at most `pollingTime` plus one reading. A timeout or a
- * missing agent ends the polling immediately.
+ * Polls the power state until the target is confirmed off, for at most `pollingTime` plus one reading. A timeout, a
+ * rejected login or a missing agent ends the polling immediately.
  *
  * If `readOff` is set, the power-off call has already provided the first of the two readings. The second is always a
  * separate call, because two readings in one session could both return a value that the device cached when it received
@@ -175,20 +179,27 @@ export function rejected(ports: AttemptPorts, plan: MethodPlan, sign: string): A
   return failed(powerDevices(plan.off)[0] ?? '', `the device reports off, but the node is alive: ${sign}`);
 }
 
-/** The precheck. Uses the first method that responds, and confirms the target off if all its devices read off twice. */
+/**
+ * The precheck. Uses the first method that responds, and confirms the target off if all its devices read off twice.
+ * Devices that reject the login are added to `refused`, and methods with a device in that set are skipped.
+ */
 export async function checkPower(
   ports: AttemptPorts,
   plans: readonly (MethodPlan | UnusableMethod)[],
   cancel: AbortSignal,
+  refused = new Set<string>(),
 ): Promise<PowerCheck> {
   for (const plan of plans) {
     if (
       plan.kind === 'unusable' ||
-      !plan.off.every(({ cutsPower, doubted }) => cutsPower && doubted !== true)
+      !plan.off.every(
+        ({ device, cutsPower, doubted }) => cutsPower && doubted !== true && !refused.has(device.name),
+      )
     )
       continue;
     const first = await readAll(ports, plan.off, cancel);
     if (cancel.aborted) return { kind: 'nothing' };
+    if (first.kind === 'unreadable' && first.isLoginRefused === true) refused.add(first.device);
     if (first.kind === 'unreadable') continue;
     if (first.kind === 'on') return { kind: 'nothing', device: first.device };
     // The coordinator of an earlier view may just have sent a power-off command, so `power_wait` applies here too.
@@ -214,38 +225,6 @@ export async function checkPower(
   return { kind: 'nothing' };
 }
 
-/** Powers on every device of the plan, and reports any that fails twice. Returns true if all accept the command. */
-export async function powerOn(ports: AttemptPorts, plan: MethodPlan, cancel: AbortSignal): Promise<boolean> {
-  let agentMs = 0;
-  let all = true;
-  for (const device of plan.on) {
-    for (let attempt = 1; attempt <= ON_TRIES; attempt += 1) {
-      if (attempt > 1) await pause(ports.clock, BETWEEN_READINGS, cancel);
-      if (cancel.aborted) return false;
-      ports.report({
-        type: 'shot',
-        method: plan.method,
-        device: device.name,
-        action: 'on',
-      });
-      const answer = await ports.call(device, 'on', cancel);
-      agentMs += answer.ms;
-      if (answer.kind !== 'failed') break;
-      if (cancel.aborted) return false;
-      if (attempt < ON_TRIES) continue;
-      all = false;
-      ports.report({
-        type: 'power-on-failed',
-        method: plan.method,
-        device: device.name,
-        reason: answer.reason,
-      });
-    }
-  }
-  if (all && plan.on.length > 0) ports.report({ type: 'powered-on', method: plan.method, agentMs });
-  return all;
-}
-
 function devicesOf(plan: MethodPlan): readonly FenceDevice[] {
   return plan.off.map(({ device }) => device);
 }
@@ -264,15 +243,15 @@ function evidence(plan: MethodPlan): string {
 }
 
 function failed(device: FenceDevice | string, reason: string, ...answers: readonly Answer[]): AttemptFailure {
-  const isUnreachable = answers.some(
-    (one) =>
-      one.kind === 'failed' &&
-      (one.unreachable === true || one.failure === 'silent' || one.failure === 'timeout'),
-  );
+  const retryIn = answers.find((one) => one.kind === 'failed')?.retryIn;
+  const notPassword =
+    typeof device !== 'string' && answers.some((one) => rulesOutPassword(device.agent, one));
   return {
     kind: 'failed',
     device: typeof device === 'string' ? device : device.name,
     reason,
-    ...(isUnreachable && { unreachable: true }),
+    ...(answers.some(isUnreachable) && { unreachable: true }),
+    ...(notPassword && { notPassword }),
+    ...(retryIn !== undefined && { retryIn }),
   };
 }

@@ -7,6 +7,9 @@
  * long, and has not fed it since it could have detected the loss of contact. Then the peer has no command in flight
  * and will not send one, so this node does not have to wait for the peer's turn in the race.
  *
+ * With fast_failover, a peer can also detect the loss early, but only from a gap in this node's own feedings. This node
+ * therefore draws no conclusion from the peer's timer until a command that such a gap has caused would have taken effect.
+ *
  * In the worst case, a timer that reports a wrong value causes both nodes to be powered off.
  */
 
@@ -36,6 +39,8 @@ export interface PeerSilence {
   readonly silentFor: Millis;
   /** The time since the earliest moment at which the peer could have detected the loss. Negative before then. */
   readonly knowsFor: Millis;
+  /** The limit that the peer has announced, if it runs with fast_failover. */
+  readonly unfedLimit?: Millis | undefined;
 }
 
 export type TimerVerdict =
@@ -46,7 +51,7 @@ export type TimerVerdict =
   /** The peer may be fencing, or the timer is implausible. */
   | { readonly kind: 'no-proof' };
 
-type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime'>;
+type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime' | 'fastFailover'>;
 
 /** The finest resolution of a BMC's timer. */
 const TICK: Millis = 100;
@@ -54,17 +59,29 @@ const TICK: Millis = 100;
 const COARSE_TICK: Millis = 1_000;
 /** The fraction of the BMC's elapsed time that has certainly passed, because its clock may run fast. */
 const SURE_SHARE = 0.9;
+/** A shorter limit would mistake a busy BMC or a long garbage collection for a crash. */
+const SHORTEST_LIMIT: Millis = 1_500;
 
 /** The gap between feeds after which a node is treated as stalled. It normally feeds once per keepalive. */
-export function unfedLimit({ keepalive, deadtime }: Timing): Millis {
-  return Math.max(deadtime / 2, 2 * keepalive);
+export function unfedLimit({ keepalive, deadtime, fastFailover }: Timing): Millis {
+  const limit = Math.max(deadtime / 2, 2 * keepalive);
+  return fastFailover ? Math.min(limit, Math.max(3 * keepalive, SHORTEST_LIMIT)) : limit;
 }
 
-export function judgeTimer(timer: BmcTimer, peer: PeerSilence, timing: Timing): TimerVerdict {
+/** The time since the last feeding as the timer shows it, its resolution, and the time that has certainly passed. */
+export function sinceFeeding(timer: BmcTimer): Readonly<Record<'shown' | 'tick' | 'sure', Millis>> {
   const shown = timer.initialMs - timer.remainingMs;
   const tick = shown % COARSE_TICK === 0 ? COARSE_TICK : TICK;
-  const sure = (shown - tick) * SURE_SHARE;
-  const limit = unfedLimit(timing);
+  return { shown, tick, sure: (shown - tick) * SURE_SHARE };
+}
+
+export function judgeTimer(
+  timer: BmcTimer,
+  peer: PeerSilence,
+  { keepalive, deadtime }: Timing,
+): TimerVerdict {
+  const { shown, tick, sure } = sinceFeeding(timer);
+  const limit = peer.unfedLimit ?? unfedLimit({ keepalive, deadtime });
   // A daemon that sends heartbeats also feeds its timer. If the timer shows no feed around the last heartbeat, it is
   // stuck or belongs to another host.
   const isCredible = shown >= 0 && timer.remainingMs > 0 && sure <= peer.silentFor + limit;

@@ -28,6 +28,6 @@ export function checkFenceDelay(
     { at, path: fenceDaemon.path },
     `fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum ` +
       `is ${formatDuration(least)} (two keepalives plus the assumed power-off time)`,
-    `"auto" waits ${formatDuration(auto)}, and less once a fence has measured the power-off time`,
+    `"auto" waits at most ${formatDuration(auto)}, and less once a fence has measured the power-off time`,
   );
 }

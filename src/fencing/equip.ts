@@ -3,20 +3,13 @@
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import {
-  checkPower,
-  IN_FLIGHT,
-  type PowerCheck,
-  powerOff,
-  powerOn,
-  rejected,
-  verify,
-} from '#src/fencing/attempt.ts';
+import { checkPower, IN_FLIGHT, type PowerCheck, powerOff, rejected, verify } from '#src/fencing/attempt.ts';
 import { createComebackWatch } from '#src/fencing/comeback.ts';
 import { type FenceContext, planned } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
-import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
+import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
+import { powerOn } from '#src/fencing/power-on.ts';
 import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { machineClock } from './machine-clock.ts';
@@ -107,11 +100,7 @@ const machine = fenceMachine.provide({
     verify: actorOf(({ attempt, track }, context, cancel) =>
       track(verify(attempt, planned(context), context.powerOffResult?.readOff === true, cancel)),
     ),
-    powerOn: actorOf(({ attempt, track }, context, cancel) =>
-      context.helped === undefined
-        ? track(powerOn(attempt, planned(context), cancel))
-        : powerOnElsewhere(context, context.helped, attempt.report, cancel),
-    ),
+    powerOn: actorOf((job, context, cancel) => job.track(restorePower(job, context, cancel))),
   },
   actions: {
     report: reporting((progress) => progress),
@@ -148,8 +137,9 @@ async function precheckDuringDelay(
   plan: () => Promise<readonly (MethodPlan | UnusableMethod)[]>,
   cancel: AbortSignal,
 ): Promise<PowerCheck> {
+  const refused = new Set<string>();
   for (;;) {
-    const found = await checkPower(attempt, await plan(), cancel);
+    const found = await checkPower(attempt, await plan(), cancel, refused);
     if (found.kind === 'found' || precheck === 'first' || cancel.aborted) return found;
     await pause(attempt.clock, PRECHECK_INTERVAL, cancel);
   }
@@ -187,17 +177,19 @@ async function askForHelp(
   return sign === undefined || cancel.aborted ? answer : rejected(attempt, planned, sign);
 }
 
-async function powerOnElsewhere(
-  { request }: FenceContext,
-  helped: Helped,
-  report: AttemptPorts['report'],
+/** The node that confirmed the fence also powers the target on. */
+async function restorePower(
+  { attempt, request }: Job,
+  context: FenceContext,
   cancel: AbortSignal,
 ): Promise<boolean> {
-  const reason = await request.help?.powerOn(helped, cancel);
-  const { method } = helped.confirmation;
-  if (reason === undefined) report({ type: 'powered-on', method, agentMs: 0 });
-  else report({ type: 'power-on-failed', method, device: '', reason });
-  return reason === undefined;
+  const result =
+    context.helped === undefined
+      ? await powerOn(attempt, planned(context), cancel, request.powerOnLimits)
+      : await request.help?.powerOn(context.helped);
+  if (result?.kind === 'on') attempt.report({ type: 'powered-on', verified: result.verified });
+  if (result?.kind === 'failed') attempt.report({ type: 'power-on-failed', reason: result.reason });
+  return result?.kind === 'on';
 }
 
 export async function planWith(
@@ -222,6 +214,7 @@ function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProg
     device: context.failure?.device ?? '',
     reason: context.methods.length === 0 ? noMethod : (context.failure?.reason ?? ''),
     unreachable: context.failure?.unreachable === true,
+    ...(context.failure?.notPassword && { notPassword: true }),
     round: context.round,
     retryAt,
   };

@@ -10,6 +10,7 @@ export interface Failure {
   readonly device: string;
   readonly reason: string;
   readonly unreachable?: true;
+  readonly notPassword?: true;
 }
 
 export interface FenceContext {
@@ -31,9 +32,11 @@ export interface FenceContext {
   /** Another member that has confirmed the target off. */
   readonly helped: Helped | undefined;
   readonly failure: Failure | undefined;
+  /** The shortest time after which a device that rejected the login in this round may be tried again. */
+  readonly retryIn: Millis;
   /** Set once the target has been given time to rejoin. If it has not rejoined, it is fenced despite its heartbeats. */
   readonly tolerated: boolean;
-  /** Whether the power-on command was accepted or was not needed. */
+  /** Whether the target was powered on or did not need to be. */
   readonly poweredOn: boolean;
 }
 
@@ -66,6 +69,7 @@ export function initialContext(request: FenceRequest): FenceContext {
     proof: undefined,
     helped: undefined,
     failure: undefined,
+    retryIn: Infinity,
     tolerated: false,
     poweredOn: false,
   };
@@ -74,6 +78,15 @@ export function initialContext(request: FenceRequest): FenceContext {
 /** Returns the delay after a number of failed rounds, which starts at 1 s and doubles up to 60 s. */
 export function backOff(fruitless: number): Millis {
   return Math.min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** Math.max(0, Math.min(fruitless, 30) - 1));
+}
+
+/** The delay before the next round. It is shortened so that a corrected password takes effect as early as possible. */
+export function nextRoundIn({ fruitless, retryIn }: FenceContext): Millis {
+  return Math.min(backOff(fruitless), Math.max(FIRST_PAUSE, Math.ceil(retryIn)));
+}
+
+export function retryInOf(answer: Answer | undefined): Millis {
+  return (answer !== undefined && 'retryIn' in answer ? answer.retryIn : undefined) ?? Infinity;
 }
 
 export function currentMethod(context: FenceContext): FenceMethod {
@@ -133,8 +146,8 @@ export function kept(
 
 export function failureOf(answer: Answer | undefined, error: unknown): Failure {
   if (answer?.kind === 'unusable' || answer?.kind === 'failed') {
-    const { device, reason, unreachable }: Failure = answer;
-    return { device, reason, ...(unreachable && { unreachable }) };
+    const { device, reason, unreachable, notPassword }: Failure = answer;
+    return { device, reason, ...(unreachable && { unreachable }), ...(notPassword && { notPassword }) };
   }
   return { device: '', reason: `internal error: ${error instanceof Error ? error.message : String(error)}` };
 }

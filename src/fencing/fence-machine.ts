@@ -25,7 +25,7 @@
  * | state              | activity                              | next state                                           |
  * | ------------------ | ------------------------------------- | -----------------------------------------------------|
  * | confirmed          | waits until the fence is recorded     | poweringOn or done (power-on); done (cancel)         |
- * | poweringOn         | sends the power-on commands           | done                                                 |
+ * | poweringOn         | powers on until status reads on       | done                                                 |
  * | done, cancelled    | (final)                               |                                                      |
  *
  * Every state in `trying` handles `cancel` and records `replace-methods`. All other events are ignored there. Leaving a
@@ -35,7 +35,6 @@ import { and, assign, fromPromise, not, setup } from 'xstate';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import {
-  backOff,
   confirmation,
   currentMethod,
   errorOf,
@@ -44,8 +43,10 @@ import {
   initialContext,
   kept,
   leadsOn,
+  nextRoundIn,
   outputOf,
   restores,
+  retryInOf,
 } from '#src/fencing/fence-context.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
@@ -114,6 +115,7 @@ export const fenceMachine = setup({
     keep: assign(({ event }) => kept(outputOf(event))),
     noteFailure: assign({
       failure: ({ event }) => failureOf(outputOf(event), errorOf(event)),
+      retryIn: ({ context, event }) => Math.min(context.retryIn, retryInOf(outputOf(event))),
       tolerated: false,
     }),
     noteReplacement: assign({
@@ -126,7 +128,7 @@ export const fenceMachine = setup({
         : { methods: context.replacement, replacement: undefined, fruitless: 0 },
     ),
     nextMethod: assign({ index: ({ context }) => context.index + 1 }),
-    nextRound: assign({ index: 0, round: ({ context }) => context.round + 1 }),
+    nextRound: assign({ index: 0, retryIn: Infinity, round: ({ context }) => context.round + 1 }),
     noteFruitless: assign({ fruitless: ({ context }) => context.fruitless + 1 }),
     beginAttempt: assign({
       attempts: ({ context }) => context.attempts + 1,
@@ -154,7 +156,7 @@ export const fenceMachine = setup({
     delay: ({ context }) => context.request.delay,
     powerCheckTimeout: ({ context: { request } }) =>
       request.precheck === 'first' ? Math.max(PRECHECK_LIMIT, request.delay) : request.delay,
-    backOff: ({ context }) => backOff(context.fruitless),
+    backOff: ({ context }) => nextRoundIn(context),
   },
 }).createMachine({
   id: 'fence',
@@ -347,7 +349,7 @@ export const fenceMachine = setup({
                 'noteFruitless',
                 {
                   type: 'reportFailure',
-                  params: ({ context }) => ({ context, wait: backOff(context.fruitless) }),
+                  params: ({ context }) => ({ context, wait: nextRoundIn(context) }),
                 },
               ],
             },
@@ -373,7 +375,7 @@ export const fenceMachine = setup({
                 'noteFruitless',
                 {
                   type: 'reportUnhelped',
-                  params: ({ context }) => ({ context, wait: backOff(context.fruitless) }),
+                  params: ({ context }) => ({ context, wait: nextRoundIn(context) }),
                 },
               ],
             },

@@ -48,7 +48,24 @@ export interface FenceRequest {
   readonly resumed?: boolean;
   /** The other members, if any, which may try after all methods have failed from this node. */
   readonly help?: FenceHelp;
+  readonly powerOnLimits?: PowerOnLimits;
 }
+
+/** When to stop verifying and repeating a power-on command. */
+export interface PowerOnLimits {
+  readonly stop?: AbortSignal;
+  /** Checked before each repetition. Returns true if the node has been seen alive or is no longer needed. */
+  readonly isOver?: () => boolean;
+  /** Gives up on a device that neither accepts the command nor reports the power, because the caller has other options. */
+  readonly failFast?: boolean;
+}
+
+export type PowerOnResult =
+  /** `verified` is false if the only evidence is that the command was accepted. */
+  | { readonly kind: 'on'; readonly verified: boolean }
+  | { readonly kind: 'failed'; readonly reason: string }
+  /** The limits ended the attempt, so the power state is unknown. */
+  | { readonly kind: 'stopped' };
 
 /** Evidence that the target is alive, which voids a power device's report that it is off. */
 export interface Liveness {
@@ -77,8 +94,8 @@ export interface Comeback {
 export interface FenceHelp {
   /** Asks one member at a time to try all methods once, until one confirms the fence. Must not reject. */
   fence(cancel: AbortSignal): Promise<HelpAnswer>;
-  /** Completes a reboot from the member that confirmed the fence. Returns the reason for a failure. Must not reject. */
-  powerOn(helped: Helped, cancel: AbortSignal): Promise<string | undefined>;
+  /** Completes a reboot from the member that confirmed the fence. Must not reject. */
+  powerOn(helped: Helped): Promise<PowerOnResult>;
 }
 
 /** Another member has confirmed the target off. */
@@ -119,6 +136,8 @@ export type FenceProgress =
       readonly reason: string;
       /** The device did not respond. */
       readonly unreachable: boolean;
+      /** See `rulesOutPassword`. */
+      readonly notPassword?: true;
       /** 1 for the first pass through the methods. */
       readonly round: number;
       /** Null if the next method follows immediately. */
@@ -131,18 +150,9 @@ export type FenceProgress =
       readonly retryAt: Millis | null;
     }
   | ({ readonly type: 'confirmed'; readonly helper?: Helped } & Confirmation)
-  | {
-      readonly type: 'powered-on';
-      readonly method: string;
-      readonly agentMs: Millis;
-    }
+  | { readonly type: 'powered-on'; readonly verified: boolean }
   /** This is only a warning, because the target is still fenced. */
-  | {
-      readonly type: 'power-on-failed';
-      readonly method: string;
-      readonly device: string;
-      readonly reason: string;
-    }
+  | { readonly type: 'power-on-failed'; readonly reason: string }
   | { readonly type: 'cancelled' };
 
 /** Why the target is recorded as off. */
@@ -204,8 +214,7 @@ export interface FenceJob {
   replaceMethods(methods: readonly FenceMethod[]): void;
   /**
    * Completes a reboot by powering the target on. Call this after the fence has been recorded. Resolves with true if
-   * the power-on command was accepted or not needed, and with false if it failed or the fence is not confirmed. Never
-   * rejects.
+   * the target was powered on or did not need to be, and with false otherwise. Never rejects.
    */
   powerOn(): Promise<boolean>;
 }

@@ -4,10 +4,17 @@
  */
 import type { FenceMethod } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { powerOff, powerOn, verify } from '#src/fencing/attempt.ts';
+import { powerOff, verify } from '#src/fencing/attempt.ts';
 import { planWith } from '#src/fencing/equip.ts';
-import type { Confirmation, FenceProgress, FenceRequest } from '#src/fencing/fence-types.ts';
+import type {
+  Confirmation,
+  FenceProgress,
+  FenceRequest,
+  PowerOnLimits,
+  PowerOnResult,
+} from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
+import { powerOn } from '#src/fencing/power-on.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
 import { type AttemptPorts, attemptPorts } from '#src/fencing/readings.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -72,23 +79,25 @@ export async function fenceOnce(
   };
 }
 
-/** Powers on the devices of a method. Returns the reason if any of them fails. Never rejects. */
-export async function powerOnOnce(
+/** Powers on the devices of a method outside a fence job. Never rejects. */
+export async function powerOnWith(
   request: RoundRequest,
   method: string,
   ports: FencerPorts,
-  cancel: AbortSignal,
-): Promise<string | undefined> {
+  limits: PowerOnLimits,
+): Promise<PowerOnResult> {
   const found = request.methods.find(({ name }) => name === method);
-  if (found === undefined) return `fence method ${method} no longer exists`;
+  if (found === undefined) return { kind: 'failed', reason: `fence method ${method} no longer exists` };
   const plan = await planWith(ports.catalog ?? createAgentCatalog(ports), request, found);
-  if (plan.kind === 'unusable') return plan.reason;
-  const reasons: string[] = [];
-  const observer = (progress: FenceProgress): void => {
-    if (progress.type === 'power-on-failed') reasons.push(`${progress.device}: ${progress.reason}`);
-  };
-  const all = await powerOn(portsFor(request, ports, observer), plan, cancel);
-  return all ? undefined : (reasons.at(-1) ?? 'canceled');
+  if (plan.kind === 'unusable') return { kind: 'failed', reason: plan.reason };
+  if (plan.on.length === 0)
+    return { kind: 'failed', reason: `fence method ${method} cannot power a node on` };
+  return powerOn(
+    portsFor(request, ports, () => {}),
+    plan,
+    new AbortController().signal,
+    limits,
+  );
 }
 
 function portsFor(

@@ -25,6 +25,8 @@ export interface MethodPlan {
   readonly off: readonly PlannedPowerOff[];
   /** Devices to power on after the fence has been recorded, in this order. */
   readonly on: readonly FenceDevice[];
+  /** The devices in `on` that cannot read the power, if there are any. */
+  readonly unreadable?: readonly FenceDevice[];
 }
 
 export interface UnusableMethod {
@@ -83,7 +85,8 @@ export function planMethod(
       return unusable(blind.device.name, `${blind.device.agent} can only reboot, not power off`);
   }
   const on = onLines(lines, requested).filter((device) => canRestore(device, abilities(device.agent)));
-  return { kind: 'plan', method: method.name, off, on };
+  const unreadable = on.filter(({ agent }) => abilities(agent)?.actions.has('status') === false);
+  return { kind: 'plan', method: method.name, off, on, ...(unreadable.length > 0 && { unreadable }) };
 }
 
 /** Returns the devices with an explicit `on` action or, if there are none, the devices to reboot. */

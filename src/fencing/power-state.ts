@@ -12,7 +12,7 @@ import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { checkPower } from './attempt.ts';
 import type { Liveness } from './fence-types.ts';
-import { planMethod } from './plan.ts';
+import { type MethodPlan, planMethod, type UnusableMethod } from './plan.ts';
 import { attemptPorts } from './readings.ts';
 
 export type Power =
@@ -20,6 +20,20 @@ export type Power =
   | { readonly is: 'off'; readonly proof: string }
   | { readonly is: 'on'; readonly device: string }
   | { readonly is: 'unknown' };
+
+/** Plans a power-off with each method. */
+export async function planAll(
+  catalog: AgentCatalog,
+  methods: readonly FenceMethod[],
+  doubted: (device: FenceDevice) => boolean,
+): Promise<readonly (MethodPlan | UnusableMethod)[]> {
+  const agents = new Set(methods.flatMap(({ devices }) => devices.map(({ agent }) => agent)));
+  const known = await Promise.all(
+    [...agents].map(async (agent) => [agent, await catalog.metadata(agent)] as const),
+  );
+  const abilities = new Map(known);
+  return methods.map((method) => planMethod(method, 'off', (agent) => abilities.get(agent), doubted));
+}
 
 /** Uses the first method that can read the power. Never rejects, and is bounded by the devices' timeouts. */
 export async function readPower(
@@ -29,14 +43,7 @@ export async function readPower(
   doubted: (device: FenceDevice) => boolean,
   liveness: Liveness,
 ): Promise<Power> {
-  const agents = new Set(node.fence.flatMap(({ devices }) => devices.map(({ agent }) => agent)));
-  const known = await Promise.all(
-    [...agents].map(async (agent) => [agent, await ports.catalog.metadata(agent)] as const),
-  );
-  const abilities = new Map(known);
-  const plans = node.fence.map((method) =>
-    planMethod(method, 'off', (agent) => abilities.get(agent), doubted),
-  );
+  const plans = await planAll(ports.catalog, node.fence, doubted);
   const found = await checkPower(attemptPorts(ports, node.name, liveness), plans, cancel);
   if (found.kind === 'found') return { is: 'off', proof: found.proof.evidence };
   return found.device === undefined ? { is: 'unknown' } : { is: 'on', device: found.device };

@@ -15,18 +15,25 @@ export function powerWait(devices: readonly FenceDevice[]): Millis {
 /** How long after `powerWait` the power is polled before the attempt fails. */
 export function pollingTime(devices: readonly FenceDevice[]): Millis {
   const usual = Math.min(POWER_OFF_TIMEOUT, Math.max(0, ...devices.map(({ timeout }) => timeout)));
-  return Math.max(usual, longest(devices, 'power_timeout'));
+  return Math.max(usual, powerTimeout(devices));
 }
 
 /** How long a power-off command to a device of these methods can still take effect. */
 export function landingTime(methods: readonly FenceMethod[]): Millis {
   const devices = methods.flatMap((method) => method.devices);
-  return Math.max(POWER_OFF_TIMEOUT, powerWait(devices) + longest(devices, 'power_timeout'));
+  return Math.max(POWER_OFF_TIMEOUT, powerWait(devices) + powerTimeout(devices));
 }
 
 /** The longest `power_wait` of any node. */
 export function longestPowerWait(nodes: readonly { readonly fence: readonly FenceMethod[] }[]): Millis {
   return powerWait(nodes.flatMap(({ fence }) => fence.flatMap(({ devices }) => devices)));
+}
+
+/** The longest `power_timeout`. A driver's default applies to each of its devices that does not set the attribute. */
+function powerTimeout(devices: readonly FenceDevice[]): Millis {
+  const of = (device: FenceDevice): Millis =>
+    longest([device], 'power_timeout') || (driverOf(device.agent).powerTimeout ?? 0);
+  return Math.max(0, ...devices.map(of));
 }
 
 /** The largest value of an attribute among the devices, ignoring devices whose driver applies the attribute itself. */

@@ -16,8 +16,9 @@
  * next cycle. The nodes alternate instead, beginning with the unsure turn for the lower node ID and the last turn for
  * the higher one.
  *
- * With short keepalives and fast devices, the first turn is shortened. The second turn then begins earlier but ends at
- * the usual time, so all later turns stay compatible with Picket versions that do not shorten the first turn.
+ * The first turn is shortened with short keepalives and fast devices, and with `fast_failover`, which checks for
+ * isolation before the deadtime. The second turn then begins earlier but ends at the usual time, so all later turns
+ * stay compatible with peers that do not shorten the first turn.
  */
 import { isolationMs } from '#src/fencing/isolation.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -36,7 +37,7 @@ export interface Turn {
   readonly why: string;
 }
 
-/** The values that determine the length of a turn. They are the same on both nodes. */
+/** The values that determine the length of a turn. Those that are required are the same on both nodes. */
 export interface Pace {
   /** `fence_delay` from cluster.xml. */
   readonly configured: Millis | 'auto';
@@ -47,8 +48,12 @@ export interface Pace {
   readonly offMs: Millis;
   /** Whether ping targets are checked before a fence. */
   readonly asksPings: boolean;
-  /** Whether the peer is known to use a short first turn. This is the only value that may differ between the nodes. */
+  /** Whether this node checks for isolation before the deadtime, so that its first turn needs no time for that. */
+  readonly checksAhead?: boolean;
+  /** Whether the peer is known to reduce the margin of its first turn. */
   readonly peerIsQuick?: boolean;
+  /** Whether the peer is known to check for isolation before the deadtime. */
+  readonly peerChecksAhead?: boolean;
 }
 
 /** The assumed power-off time until a fence has measured it. A BMC may hold the button for 4 s after it responds. */
@@ -94,10 +99,13 @@ export function untilTurn(
   // before the turn ends.
   const spare = Math.max(0, second - stepOf(pace));
   const margin = MARGIN + spare - (place === 'first' ? savedMs(pace) : 0);
-  // For the very first turn, the ping targets have already been checked.
-  if (place === 'first' && !cutOff && elapsed >= 0 && elapsed <= margin + isolationCheckMs(pace)) return 0;
+  if (place === 'first' && !cutOff && elapsed >= 0 && elapsed < longer) {
+    // For the very first turn, the ping targets have already been checked.
+    const latest = margin + isolationCheckMs(pace) - aheadMs(pace, pace.checksAhead);
+    return elapsed <= latest ? 0 : cycle - elapsed;
+  }
   if (place === 'second' && !cutOff && pace.peerIsQuick === true && elapsed < second)
-    return Math.max(0, second - savedMs(pace) - elapsed);
+    return Math.max(0, second - savedMs(pace) - aheadMs(pace, pace.peerChecksAhead) - elapsed);
   const missed = Math.max(0, Math.ceil((elapsed - begins - margin - allowance) / cycle));
   return Math.max(0, begins + Math.max(missed, cutOff ? 1 : 0) * cycle - elapsed);
 }
@@ -130,9 +138,26 @@ export function untilCommand(
   return Math.min(alternating, untilTurn(pace, place, false, elapsed, isolationCheckMs(pace)));
 }
 
+/**
+ * Returns the remaining wait while a command could cross with the one that the peer sends in its own first or second
+ * turn, `peerElapsed` ms after the peer detected a loss.
+ */
+export function untilPeerHasActed(pace: Pace, place: Place, peerElapsed: Millis): Millis {
+  const { second, longer } = turnsOf(pace);
+  const begins = place === 'first' ? firstTurnEnds(pace) : 0;
+  if (second === 0 || peerElapsed + pace.offMs <= begins) return 0;
+  if (place !== 'second') return Math.max(0, second + longer - peerElapsed);
+  return peerElapsed < second ? untilTurn(pace, place, false, peerElapsed) : 0;
+}
+
 /** Returns the earliest time after the loss at which the peer of the first node sends a command. */
 export function firstTurnEnds(pace: Pace): Millis {
-  return turnsOf(pace).second - savedMs(pace);
+  return turnsOf(pace).second - savedMs(pace) - aheadMs(pace, pace.checksAhead);
+}
+
+/** Returns how much shorter the first turn is for a node that checks for isolation before the deadtime. */
+function aheadMs(pace: Pace, checksAhead: boolean | undefined): Millis {
+  return checksAhead === true && pace.configured === 'auto' ? Math.floor(isolationCheckMs(pace)) : 0;
 }
 
 /** Returns how much the first turn is shortened. The margin is reduced if detection and power-off are both fast. */

@@ -63,6 +63,8 @@ export type Reading =
       readonly reason: string;
       /** An immediate retry would have the same result. */
       readonly hopeless: boolean;
+      /** The device rejected the login. */
+      readonly isLoginRefused?: boolean;
     };
 
 /** Reads the devices in order, and stops at the first one that does not read off. */
@@ -80,8 +82,9 @@ export async function readAll(
       if (leavesHostUp !== true && ports.trust(device) !== 'trusted') unstable ??= device.name;
       continue;
     }
-    const hopeless =
-      answer.kind === 'failed' && (answer.failure === 'timeout' || answer.failure === 'missing');
+    const failure = answer.kind === 'failed' ? answer.failure : undefined;
+    const isLoginRefused = failure === 'login';
+    const hopeless = isLoginRefused || failure === 'timeout' || failure === 'missing';
     const kind = answer.kind === 'power' ? 'on' : 'unreadable';
     return {
       kind,
@@ -89,6 +92,7 @@ export async function readAll(
       device: device.name,
       reason: agentMessage(answer, ''),
       hopeless,
+      isLoginRefused,
     };
   }
   if (unstable === undefined) return { kind: 'off', ms };

@@ -24,6 +24,8 @@ export interface Output {
   begin(): void;
   /** Call when the command has finished or failed to start. */
   close(): void;
+  /** Closes the files immediately. Call this only if no process can still have them open. */
+  discard(): void;
 }
 
 const keeper = createOutputKeeper(10_000);
@@ -44,8 +46,11 @@ export function openOutput(): Output {
   const begin = (): void => {
     for (const file of files) keeper.add(file);
   };
+  const discard = (): void => {
+    for (const file of files) keeper.discard(file);
+  };
   try {
-    return { stdout: capture(), stderr: capture(), begin, close };
+    return { stdout: capture(), stderr: capture(), begin, close, discard };
   } catch (error) {
     close();
     throw error;

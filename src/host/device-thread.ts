@@ -20,7 +20,10 @@ interface Reply {
   readonly error?: { readonly code: string; readonly message: string };
 }
 
-/** The code is inline, because a package upgrade may have replaced the files by the time the thread starts. */
+/**
+ * The code is inline, because a package upgrade may have replaced the files by the time the thread starts. The thread
+ * allocates little, so it compacts its heap only once, before the first call.
+ */
 const PROGRAM = `
 const fs = require('node:fs');
 const { parentPort } = require('node:worker_threads');
@@ -31,6 +34,7 @@ const calls = {
   write: (fd, text, deadline) => Number(process.hrtime.bigint()) / 1e6 <= deadline && fs.writeSync(fd, text) > 0,
   close: fs.closeSync,
 };
+globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 parentPort.on('message', ([name, ...args]) => {
   try {
     parentPort.postMessage({ value: calls[name](...args) });

@@ -10,7 +10,7 @@ export interface Drbd {
   promote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
   /** Makes this node Secondary. */
   demote(resource: string): Promise<DrbdFailure | undefined>;
-  /** The resource's host names in DRBD's configuration. Empty if they cannot be determined. */
+  /** The resource's host names in DRBD's configuration, including diskless hosts. Empty if they cannot be determined. */
   hosts(resource: string): Promise<readonly string[]>;
 }
 

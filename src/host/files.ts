@@ -141,7 +141,7 @@ async function syncDirectory(path: string): Promise<void> {
 
 export function asFileStat(found: Stats): FileStat {
   const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
-  return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind };
+  return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind, changed: found.ctimeMs };
 }
 
 /** The maximum file size that is read, in bytes. */

@@ -13,6 +13,11 @@ export function programFile(path: string): string {
   return fileURLToPath(new URL(file, HERE));
 }
 
+/** Path of a native addon. Only the bundle contains addons. */
+export function addonFile(name: string): string {
+  return fileURLToPath(new URL(`${BUNDLE}${name}.node`, HERE));
+}
+
 /** Path of a command in bin/, for a shell. */
 export function commandFile(name: string): string {
   return fileURLToPath(new URL(`${HAS_SOURCES ? '../../' : `${BUNDLE}../`}bin/${name}`, HERE));

@@ -77,6 +77,14 @@ export function readNetwork(previous?: Network): Network {
   return { interfaceOf, routes, states };
 }
 
+/** Updates only the carrier states of a snapshot. Blocks like {@link readNetwork}. */
+export function withCurrentCarriers(network: Network): Network {
+  const states = [...network.states].map(
+    ([name, { mtu }]) => [name, { carrier: readCarrier(name), mtu }] as const,
+  );
+  return { ...network, states: new Map(states) };
+}
+
 /** Returns no interfaces if the query fails for lack of memory, file descriptors or permission. */
 function interfaces(): ReturnType<typeof networkInterfaces> {
   try {
@@ -98,7 +106,7 @@ function routedOver(routes: readonly Route[], address: string): string | undefin
 function readRoutes(): readonly Route[] {
   let text: string;
   try {
-    text = readFileSync('/proc/net/route', 'latin1');
+    text = readFileSync('/proc/net/route', 'utf8');
   } catch {
     return [];
   }
@@ -150,7 +158,7 @@ function readCarrier(name: string): boolean | undefined {
 
 function readOwnCarrier(name: string): boolean | undefined {
   try {
-    return readFileSync(`/sys/class/net/${name}/carrier`, 'latin1').trim() === '1';
+    return readFileSync(`/sys/class/net/${name}/carrier`, 'utf8').trim() === '1';
   } catch (error) {
     // EINVAL means that the interface is down. After any other error, such as a removed interface, the state is
     // unknown.
@@ -160,7 +168,7 @@ function readOwnCarrier(name: string): boolean | undefined {
 
 function readMtu(name: string): number | undefined {
   try {
-    return Number(readFileSync(`/sys/class/net/${name}/mtu`, 'latin1')) || undefined;
+    return Number(readFileSync(`/sys/class/net/${name}/mtu`, 'utf8')) || undefined;
   } catch {
     return undefined;
   }

@@ -36,6 +36,7 @@ export function createNotify(options: NotifyOptions): Notify {
       args: [...flags, ...assignments],
       env: { NOTIFY_SOCKET: socket ?? '', PATH: env['PATH'] ?? USUAL_PATH },
       timeout: CALL_TIMEOUT_MS,
+      childless: true,
     });
   const send = async (assignments: readonly string[], tries: number): Promise<void> => {
     if (socket === undefined || socket === '') return;

@@ -25,6 +25,8 @@ export interface OutputKeeper {
   add(file: OutputFile): void;
   /** Marks the file's command as finished. The file is closed once no other process has it open. */
   release(file: OutputFile): void;
+  /** Closes a file that no other process can have open. */
+  discard(file: OutputFile): void;
   /** Whether the file is still open here although its command has finished. */
   holds(name: string): boolean;
 }
@@ -142,6 +144,9 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
       if (left.size === 0 && !scanning) scanAt = performance.now() + scanInterval;
       left.set(file.name, file);
       more += 1;
+    },
+    discard: (file) => {
+      if (running.delete(file)) closeSync(file.fd);
     },
     holds: (name) => left.has(name),
   };

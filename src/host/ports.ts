@@ -5,6 +5,7 @@
  * (src/host/*.ts) and in the simulator. Each module receives only the ports that it needs.
  */
 
+import type { Https } from './https-port.ts';
 import type { LockManager } from './lock-port.ts';
 
 /** Milliseconds: monotonic from `Clock.now`, or since 1970 from `Clock.wall`. */
@@ -20,6 +21,16 @@ export type {
   DrbdResource,
   DrbdResync,
 } from './drbd-port.ts';
+export type {
+  CertificateTrust,
+  HttpRequest,
+  HttpResponse,
+  Https,
+  HttpsConnection,
+  HttpsFailure,
+  HttpsTarget,
+  Untrusted,
+} from './https-port.ts';
 export { type LockManager, type LockspaceEvent, MANAGED_BY_CONTROLD } from './lock-port.ts';
 
 export interface Clock {
@@ -149,6 +160,8 @@ export interface Command {
   readonly input?: string;
   /** After this many ms the whole process group is killed (TERM, then KILL). */
   readonly timeout: Millis;
+  /** Set if the program never leaves a process behind, so that its output need not be watched after it exits. */
+  readonly childless?: true;
   /** Called with the process group as soon as the command starts, so that it can be recorded on disk. */
   readonly started?: (process: ProcessId) => void;
 }
@@ -276,6 +289,8 @@ export interface FileStat {
   readonly mode: number;
   readonly uid: number;
   readonly kind: 'file' | 'directory' | 'other';
+  /** The wall-clock time of the last change, if the file system records it. */
+  readonly changed?: Millis;
 }
 
 /** Information about this host from the kernel. */
@@ -365,6 +380,7 @@ export interface Host {
   readonly lockManager: LockManager;
   readonly notify: Notify;
   readonly webhooks: Webhooks;
+  readonly https: Https;
 }
 
 /** Structured log. Fields named like a secret (password, passwd, key, secret ...) are redacted. */

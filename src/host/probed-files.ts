@@ -21,7 +21,13 @@ export function probedFiles(
   async function probe(operation: keyof typeof PROBES, path: string): Promise<void> {
     if (isOwnStorage(path)) return;
     const args = ['-c', PROBES[operation], path];
-    const { kind } = await commands.run({ file: '/bin/sh', args, env: ENV, timeout: probeTimeout });
+    const { kind } = await commands.run({
+      file: '/bin/sh',
+      args,
+      env: ENV,
+      timeout: probeTimeout,
+      childless: true,
+    });
     if (kind === 'timed-out') throw new HostError('ETIMEDOUT', `${path}: the storage does not respond`);
   }
 

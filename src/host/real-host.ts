@@ -4,6 +4,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
+import { createHttps } from '#src/host/https.ts';
 import { createKernel, type KernelOptions } from '#src/host/kernel.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
@@ -44,6 +45,7 @@ export function createHost(options: HostOptions): Host {
     files: options.runDirectory === undefined ? files : memoryFiles(files, options.runDirectory),
     log,
     kernel: createKernel(options),
+    https: createHttps(files),
     webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
     watchdogs: createWatchdogs(commands, options.watchdog),

@@ -163,6 +163,11 @@ describe('a complete file', () => {
 });
 
 describe('a minimal file', () => {
+  it('checks the fence devices more often with fast_failover', () => {
+    const { fencing } = config(least(['10.0.0.1', '10.0.0.2'], '<heartbeat fast_failover="yes"/>'));
+    expect(fencing.checkInterval).toBe(45_000);
+  });
+
   it('takes a node name that is an address, one link, and the defaults', () => {
     const { heartbeat, nodes, fencing, quorum } = config(least(['10.0.0.1', '10.0.0.2']));
     expect(heartbeat).toEqual({

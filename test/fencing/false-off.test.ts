@@ -153,3 +153,26 @@ describe('after an outage of the device', () => {
     expect(outages.trust()).toBe(trust);
   });
 });
+
+test('a device that rejects the login is called once per step', async () => {
+  const { timeline, life } = testDisk();
+  const calls: string[] = [];
+  const ports: AttemptPorts = {
+    clock: createClock(timeline, 0, life),
+    report: () => {},
+    trust: () => 'trusted',
+    async call(_, action) {
+      calls.push(action);
+      return { kind: 'failed', failure: 'login', reason: 'wrong password', ms: 0 };
+    },
+  };
+  const plan = planOf(BMC, POWER);
+  expect(await powerOff(ports, plan, never)).toMatchObject({ kind: 'failed', reason: 'wrong password' });
+  expect(calls.splice(0)).toEqual(['off']);
+  expect(await verify(ports, plan, false, never)).toMatchObject({ kind: 'failed' });
+  expect(calls.splice(0)).toEqual(['status']);
+  const refused = new Set<string>();
+  await checkPower(ports, [plan], never, refused);
+  await checkPower(ports, [plan], never, refused);
+  expect(calls).toEqual(['status']);
+});

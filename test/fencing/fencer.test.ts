@@ -47,7 +47,7 @@ test('both power supplies of a node are powered off, confirmed off, recorded, an
   expect(job.state).toMatchObject({ what: 'confirmed', method: 'pdu', attempts: 1, lastError: '' });
   expect(await agents.journal()).toEqual(['off 1', 'off 2', 'status 1', 'status 2', 'status 1', 'status 2']);
   expect(await job.powerOn()).toBe(true);
-  expect((await agents.journal()).slice(6)).toEqual(['on 1', 'on 2']);
+  expect((await agents.journal()).slice(6)).toEqual(['on 1', 'on 2', 'status 1', 'status 2']);
   expect(
     seen.map((progress) =>
       progress.type === 'shot' ? `${progress.action} ${progress.device}` : progress.type,
@@ -202,17 +202,17 @@ test('a failed power-on is a warning, and the fence remains confirmed', async ()
   const halfway = await agents.script(
     'halfway',
     `while IFS='=' read -r key value; do [ "$key" = action ] && action=$value; done
-     case $action in status) exit 2 ;; on) echo 'ERROR: Failed: fuse blown' >&2; exit 1 ;; metadata) exit 1 ;; esac`,
+     case $action in status) [ -e "$0.on" ] && exit 1; exit 2 ;; on) : > "$0.on"; echo 'ERROR: Failed: fuse blown' >&2; exit 1 ;; metadata) exit 1 ;; esac`,
   );
   const { first, job, seen } = watchFence(
-    request({ methods: [method('m', outlet('1', { agent: halfway }))] }),
+    request({ methods: [method('m', outlet('1', { agent: halfway }))], powerOnLimits: { failFast: true } }),
     realPorts(),
   );
   await first('confirmed');
   expect(await job.powerOn()).toBe(false);
   expect(await job.powerOn()).toBe(false);
   expect(seen.filter(({ type }) => type === 'power-on-failed')).toEqual([
-    { type: 'power-on-failed', method: 'm', device: 'outlet1', reason: 'fuse blown [exit code 1]' },
+    { type: 'power-on-failed', reason: 'outlet1: fuse blown [exit code 1]' },
   ]);
   expect(job.state.what).toBe('done');
 });

@@ -1,7 +1,7 @@
 /** When the coordinator cannot fence a node, a member tries each method once and requires the same proof. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
-import { fenceOnce, longestRound, powerOnOnce } from '#src/fencing/one-round.ts';
+import { fenceOnce, longestRound, powerOnWith } from '#src/fencing/one-round.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, method, realPorts, request, skippingClock } from '#test/fencing/support/world.ts';
 
@@ -63,12 +63,15 @@ test('a canceled round sends no command to further devices', async () => {
 
 test('the method that confirmed the fence also powers the node on', async () => {
   const methods = [method('a', outlet('1')), method('b', outlet('2'))];
-  const signal = new AbortController().signal;
-  expect(await powerOnOnce(request({ methods }), 'b', realPorts(), signal)).toBeUndefined();
-  expect(await agents.journal()).toEqual(['on 2']);
-  expect(await powerOnOnce(request({ methods }), 'c', realPorts(), signal)).toBe(
-    'fence method c no longer exists',
-  );
+  expect(await powerOnWith(request({ methods }), 'b', realPorts(), {})).toEqual({
+    kind: 'on',
+    verified: true,
+  });
+  expect(await agents.journal()).toEqual(['on 2', 'status 2']);
+  expect(await powerOnWith(request({ methods }), 'c', realPorts(), {})).toEqual({
+    kind: 'failed',
+    reason: 'fence method c no longer exists',
+  });
 });
 
 test('a round is bounded by the deadlines of all its devices', () => {

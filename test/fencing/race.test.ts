@@ -1,6 +1,14 @@
 /** Two nodes that have lost contact never both power each other off, whatever each of them assumes. */
 import { describe, expect, test } from 'vitest';
-import { type Pace, type Place, safeDelays, turnOf, untilCommand, untilTurn } from '#src/fencing/race.ts';
+import {
+  firstTurnEnds,
+  type Pace,
+  type Place,
+  safeDelays,
+  turnOf,
+  untilCommand,
+  untilTurn,
+} from '#src/fencing/race.ts';
 
 const PACE: Pace = {
   configured: 'auto',
@@ -11,6 +19,9 @@ const PACE: Pace = {
 };
 /** Keepalives of 200 ms, and a BMC that is accessed without starting a process. */
 const QUICK: Partial<Pace> = { skew: 400, deadtime: 1_000, offMs: 30, peerIsQuick: true };
+/** A cluster as `picket init` creates it, before any fence has been measured. */
+const FRESH: Partial<Pace> = { skew: 1_000, offMs: 5_000, asksPings: true, peerIsQuick: true };
+const AHEAD: Partial<Pace> = { ...FRESH, checksAhead: true, peerChecksAhead: true };
 const PLACES: readonly Place[] = ['first', 'second', 'unsure', 'last'];
 
 describe('of two nodes', () => {
@@ -60,6 +71,24 @@ describe('a node waits', () => {
       0,
       1_430,
     ],
+    ['for no isolation check if the peer checks ahead', AHEAD, 'second', false, 0, 7_001],
+    [
+      'for the check of a peer without fast_failover',
+      { ...FRESH, checksAhead: true },
+      'second',
+      false,
+      0,
+      9_667,
+    ],
+    [
+      'for all of a configured delay with fast_failover',
+      { ...AHEAD, configured: 12_000 },
+      'second',
+      false,
+      0,
+      12_000,
+    ],
+    ['for the usual later turns with fast_failover', AHEAD, 'unsure', false, 0, 2 * 9_667],
     ['for its next turn sooner where all is quick', QUICK, 'first', false, 600, 4 * 1_430 + 1_000 - 600],
     ['not at all when it comes late to a long turn', { configured: 30_000 }, 'first', false, 27_000, 0],
     [
@@ -90,7 +119,7 @@ test.each<[string, Partial<Pace>, number, number]>([
   expect(untilCommand({ ...PACE, ...pace }, sender, elapsed)).toBe(wait);
 });
 
-test.each<Partial<Pace>>([{}, { offMs: 5_000, asksPings: true }, { configured: 30_000 }, QUICK])(
+test.each<Partial<Pace>>([{}, { offMs: 5_000, asksPings: true }, { configured: 30_000 }, QUICK, AHEAD])(
   'commands of the two nodes never cross, whenever they become ready: %j',
   (more) => {
     const pace = { ...PACE, ...more };
@@ -109,6 +138,25 @@ test.each<Partial<Pace>>([{}, { offMs: 5_000, asksPings: true }, { configured: 3
         const gaps = mine.map((at) => Math.min(...its.map((peerAt) => Math.abs(at - peerAt))));
         expect(Math.min(...gaps), `${one}, ${other}`).toBeGreaterThanOrEqual(pace.offMs + pace.skew);
       }
+  },
+);
+
+test.each([
+  [true, true],
+  [true, false],
+  [false, false],
+])(
+  'the first turn ends before the second begins (checks ahead: %s, known to the peer: %s)',
+  (checksAhead, isKnown) => {
+    const first = { ...PACE, ...FRESH, checksAhead };
+    const second = { ...PACE, ...FRESH, checksAhead: true, peerChecksAhead: isKnown };
+    const sender = { place: 'first', hasLowerId: true, permittedAt: 0 } as const;
+    const begins = untilTurn(second, 'second', false, 0);
+    const times = Array.from({ length: 1_500 }, (_, index) => 10 * index);
+    const latest = Math.max(...times.filter((elapsed) => untilCommand(first, sender, elapsed) === 0));
+    expect(latest).toBeGreaterThanOrEqual(1_000);
+    expect(latest + first.offMs + first.skew).toBeLessThanOrEqual(begins);
+    expect(firstTurnEnds(first)).toBeLessThanOrEqual(begins);
   },
 );
 
@@ -139,6 +187,8 @@ test('for any positions and timing, one command takes effect before the other is
     { ...PACE, configured: 30_000 },
     { ...PACE, ...QUICK },
     { ...PACE, ...QUICK, offMs: 700 },
+    { ...PACE, ...AHEAD },
+    { ...PACE, ...AHEAD, ...QUICK },
   ];
   const late = [0, 400, 500, 700, 1_000, 3_000, 8_000, 12_000, 25_000, 27_500, 55_000, 60_000];
   // Both could only assume the same position with two different ledgers; see cluster/fencing/race-weights.ts.

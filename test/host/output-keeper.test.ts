@@ -81,3 +81,13 @@ it('files from a previous daemon are adopted, and a similar unrelated file is no
   first.kill('SIGKILL');
   await until('it is closed', () => !keeper.holds(theirs.name));
 });
+
+it('a discarded file is closed immediately, and not a second time on release', () => {
+  const keeper = createOutputKeeper(60_000);
+  const file = unnamed();
+  keeper.add(file);
+  keeper.discard(file);
+  expect(() => fstatSync(file.fd)).toThrow('EBADF');
+  keeper.release(file);
+  expect(keeper.holds(file.name)).toBe(false);
+});

@@ -13,7 +13,7 @@ import {
   FENCEDEVICES,
   OLD_FENCE_ACTIONS,
 } from '../grammar/nodes.ts';
-import { FENCE_LOOP_LIMIT, type FencingConfig } from '../model.ts';
+import { FENCE_LOOP_LIMIT, type FencingConfig, type HeartbeatConfig } from '../model.ts';
 import type { Problems } from '../problems.ts';
 import { idleAgent } from './idle-agents.ts';
 import { leavesRunning } from './storage-agents.ts';
@@ -145,6 +145,7 @@ export function readAgentAttributes(attributes: Attributes): Readonly<Record<str
 export function readFenceDaemon(
   element: XmlElement | undefined,
   cluster: XmlElement,
+  { fastFailover }: HeartbeatConfig,
   problems: Problems,
 ): { readonly fencing: FencingConfig; readonly cleanStart: boolean } {
   const bare: XmlElement = { ...cluster, name: 'fence_daemon', attributes: new Map(), children: [] };
@@ -157,7 +158,8 @@ export function readFenceDaemon(
     postFailDelay,
     fenceDelay: readFenceDelay(attributes),
     allowNone: attributes.flag('allow_none', false),
-    checkInterval: attributes.duration('fence_check_interval', 300 * SECOND),
+    // An early fence relies on a reading of off, so a restart of the BMC must not fit between two checks.
+    checkInterval: attributes.duration('fence_check_interval', (fastFailover ? 45 : 300) * SECOND),
     ...(postJoinDelay > 0 && { postJoinDelay }),
     ...(loopLimit !== FENCE_LOOP_LIMIT && { loopLimit }),
   };

@@ -30,7 +30,7 @@ export interface FenceContext {
 }
 
 /** Agents for BMCs. A BMC can control only the host that it is built into. */
-export const CONTROLLER = /^fence_(ipmi|ipmilan(plus)?|ilo\w*|idrac|drac\w*|imm|rsa|rsb|redfish)$/;
+export const CONTROLLER = /^fence_(ipmi|ipmilan(plus)?|ilo\w*|idrac|drac\w*|imm|rsa|rsb|redfish(_builtin)?)$/;
 
 /** `elements`: the `<fence>` elements of the node. */
 export function readFence(

@@ -69,6 +69,11 @@ export const HEARTBEAT = element(
       'Declare a node dead after warntime instead of deadtime if its kernel reports that the heartbeat port is closed.',
       'no',
     ),
+    fast_failover: may(
+      FLAG,
+      'Fence a silent node before deadtime if its host does not respond and its BMC reports that the power is off or that the watchdog is no longer fed.',
+      'no',
+    ),
     udpport: may(
       integer(1, 65_535),
       'The UDP port for heartbeats, and the TCP port for sessions between the daemons.',

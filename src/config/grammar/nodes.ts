@@ -138,7 +138,7 @@ export const FENCEDEVICE = element(
     name: must(LABEL, 'The name that `<device>` uses to refer to this device.'),
     agent: must(
       TEXT,
-      'The fence agent: the built-in `fence_ipmi`, a fence-agents program such as `fence_apc`, or an absolute path.',
+      'The fence agent: the built-in `fence_ipmi` or `fence_redfish_builtin`, a fence-agents program such as `fence_apc`, or an absolute path.',
     ),
     action: may(ACTION, 'The default action for each `<device>` that refers to this device.', '`reboot`'),
     option: may(ACTION, 'The legacy name for `action`.'),
@@ -164,7 +164,7 @@ export const FENCE_DAEMON = element({
   fence_check_interval: may(
     time(10 * SECOND, 24 * HOUR),
     'The interval between `status` checks of the fence devices.',
-    '5min',
+    '5min, or 45s with `fast_failover`',
   ),
   fence_loop_limit: may(
     integer(0, 50),

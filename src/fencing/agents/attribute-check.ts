@@ -120,35 +120,20 @@ function checkElement({ element, label, agent, read, names }: ElementCheck, prob
 
 function checkValue(
   { name, value, at }: XmlAttribute,
-  { type, choices }: AgentParameter,
+  parameter: AgentParameter,
   { element, label, agent }: { readonly element: XmlElement; readonly label: string; readonly agent: string },
   problems: Problems,
 ): void {
   const place: Place = { at, path: element.path };
-  const shown = isSecretName(name) ? '' : `, not "${value}"`;
+  const { type } = parameter;
   // The fence-agents library rejects an invalid value, but a custom script may accept it, so that is only a warning.
   const refused = agent.startsWith('/') ? problems.warning : problems.error;
   const normalized = value.trim().toLowerCase();
   const whenEmpty = normalized === '' ? 'remove it' : undefined;
-  switch (type) {
-    case 'boolean':
-      if (/^(1|yes|on|true|0|no|off|false)$/.test(normalized)) break;
-      problems.warning(place, `${label}: ${name} must be 1 or 0${shown}`, `${agent} ignores other values`);
-      break;
-    case 'integer':
-    case 'second':
-      if (/^[+-]?\d+$/.test(normalized)) break;
-      refused(
-        place,
-        `${label}: ${name} must be a whole number${type === 'second' ? ' of seconds' : ''}${shown}`,
-        whenEmpty,
-      );
-      break;
-    case 'select':
-      if (choices.some((choice) => choice.toLowerCase() === normalized)) break;
-      refused(place, `${label}: ${name} must be ${oneOf(choices)}${shown}`, whenEmpty);
-      break;
-  }
+  const invalid = invalidValue(name, value, parameter);
+  if (invalid !== undefined && type === 'boolean')
+    problems.warning(place, `${label}: ${invalid}`, `${agent} ignores other values`);
+  else if (invalid !== undefined) refused(place, `${label}: ${invalid}`, whenEmpty);
   if (type === 'string' && !isBuiltIn(agent) && readsByLibrary(agent)) {
     const lost = strippedPart(name, value);
     if (lost !== undefined)
@@ -157,6 +142,31 @@ function checkValue(
   if (name === 'delay' && Number(normalized) > 0) {
     const hint = 'remove it; fence_delay in <fence_daemon> controls the fence race between two nodes';
     problems.warning(place, `${label}: delay="${normalized}" delays every fence by ${normalized} s`, hint);
+  }
+}
+
+/** Describes why the value does not match the parameter's type, if it does not. */
+export function invalidValue(
+  name: string,
+  value: string,
+  { type, choices }: AgentParameter,
+): string | undefined {
+  const normalized = value.trim().toLowerCase();
+  const unless = (isValid: boolean, expected: string): string | undefined =>
+    isValid ? undefined : `${name} must be ${expected}${isSecretName(name) ? '' : `, not "${value}"`}`;
+  switch (type) {
+    case 'boolean':
+      return unless(/^(1|yes|on|true|0|no|off|false)$/.test(normalized), '1 or 0');
+    case 'integer':
+    case 'second':
+      return unless(/^[+-]?\d+$/.test(normalized), `a whole number${type === 'second' ? ' of seconds' : ''}`);
+    case 'select':
+      return unless(
+        choices.some((choice) => choice.toLowerCase() === normalized),
+        oneOf(choices),
+      );
+    default:
+      return undefined;
   }
 }
 
@@ -180,7 +190,7 @@ function strippedPart(
   };
 }
 
-function hintFor(name: string, names: ParameterNames): string | undefined {
+export function hintFor(name: string, names: ParameterNames): string | undefined {
   if (name.startsWith('pcmk_')) return 'this attribute is specific to Pacemaker; remove it';
   const former = FORMER[name.toLowerCase()];
   if (former !== undefined && names.parameter(former) !== undefined) return `did you mean "${former}"?`;

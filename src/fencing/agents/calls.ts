@@ -8,7 +8,7 @@ import {
   type DeviceDetails,
   logAnswer,
 } from '#src/fencing/drivers/driver.ts';
-import { compatibleDriver, driverOf } from '#src/fencing/drivers/select.ts';
+import { compatibleDriver, driverOf, rulesOutPassword } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { AgentCatalog } from './catalog.ts';
 import type { ListedDevice } from './device-list.ts';
@@ -23,10 +23,12 @@ export async function callAgent(
   cancel?: AbortSignal,
 ): Promise<AgentAnswer> {
   const began = ports.clock.now();
+  const outages = outagesOf(ports.clock, device, nodeName);
+  outages.begin();
   const result = await driverOf(device.agent).call(ports, device, action, nodeName, cancel);
   const answer = { ...result, ms: Math.max(0, Math.round(ports.clock.now() - began)) };
   logAnswer(ports.log, device, action, nodeName, answer);
-  outagesOf(ports.clock, device, nodeName).record(action, answer);
+  outages.record(action, answer);
   return answer;
 }
 
@@ -35,10 +37,11 @@ export type DeviceCheck =
       readonly ok: true;
       /** Undefined if the agent cannot read the power state. */
       readonly power: 'on' | 'off' | undefined;
+      /** The response time, without one-time discovery. The fence delay is estimated from it. */
       readonly ms: Millis;
     }
   /** `reason` is one line for an administrator, without secrets. */
-  | { readonly ok: false; readonly reason: string; readonly ms: Millis };
+  | { readonly ok: false; readonly reason: string; readonly ms: Millis; readonly notPassword?: true };
 
 /**
  * Checks the device with `status`, or with `monitor` if the agent does not support `status`. Changes nothing on the
@@ -58,9 +61,18 @@ export async function checkDevice(
     case 'ok':
       return { ok: true, power: undefined, ms: answer.ms };
     case 'power':
-      return { ok: true, power: answer.on ? 'on' : 'off', ms: answer.ms };
+      return {
+        ok: true,
+        power: answer.on ? 'on' : 'off',
+        ms: Math.max(0, answer.ms - (answer.discoveryMs ?? 0)),
+      };
     case 'failed':
-      return { ok: false, reason: answer.reason, ms: answer.ms };
+      return {
+        ok: false,
+        reason: answer.reason,
+        ms: answer.ms,
+        ...(rulesOutPassword(device.agent, answer) && { notPassword: true }),
+      };
   }
 }
 
@@ -72,6 +84,8 @@ export interface DeviceTest extends DeviceDetails {
   readonly ok: boolean;
   /** The reason for a failure; otherwise empty. */
   readonly why: string;
+  /** See `rulesOutPassword`. */
+  readonly notPassword?: true;
   /** Undefined if the device cannot read the power state. */
   readonly power: 'on' | 'off' | undefined;
   /** How long the `status` call took. */
@@ -87,7 +101,10 @@ export async function testDevice(
   const unseen = { right: 'unseen', privilege: undefined, identity: undefined } as const;
   const about = { device: label, method };
   const check = await checkDevice(ports, device, nodeName);
-  if (!check.ok) return { ...about, ...unseen, ok: false, why: check.reason, power: undefined, ms: check.ms };
+  if (!check.ok) {
+    const { reason: why, ...failure } = check;
+    return { ...about, ...unseen, ...failure, why, power: undefined };
+  }
   const found = { ...about, ok: true, why: '', power: check.power, ms: check.ms };
   return { ...found, ...((await compatibleDriver(device.agent)?.inspect?.(ports, device)) ?? unseen) };
 }

@@ -7,7 +7,7 @@ import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import type { Place, Problems } from '#src/config/problems.ts';
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
-import { driverOf } from '#src/fencing/drivers/select.ts';
+import { driverOf, isBuiltIn } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
@@ -183,8 +183,9 @@ function reportRefusal(
   problems: Problems,
 ): void {
   const { agent, name } = use.device;
-  // A program that is missing here may exist on another host, but a missing password is missing everywhere.
-  const report = /You have to/.test(reason) ? problems.error : problems.warning;
+  // A program that is missing here may exist on another host, but a missing password is missing everywhere. A
+  // built-in driver validates only the attributes themselves.
+  const report = isBuiltIn(agent) || /You have to/.test(reason) ? problems.error : problems.warning;
   report(use.element, `device "${name}" of node "${use.node}": ${agent} rejected its attributes (${reason})`);
 }
 

@@ -1,5 +1,9 @@
 /** Lists the distinct fence devices of a node, with labels that distinguish the outlets of a power switch. */
+import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
+import { programOf } from '#src/config/fencing/idle-agents.ts';
+import { powerSource } from '#src/config/fencing/power-sources.ts';
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
+import { driverOf } from '#src/fencing/drivers/select.ts';
 
 export interface ListedDevice {
   /** For example `ipmi_n02`, or `pdu (port 7)` if the node uses several outlets of the device. */
@@ -20,8 +24,21 @@ export function fenceDevices({ fence }: Pick<NodeConfig, 'fence'>): readonly Lis
   });
 }
 
+/** Whether a device of the node can read the watchdog timer of its BMC, which is not possible through ipmitool. */
+export function canReadTimer(node: Pick<NodeConfig, 'fence'>): boolean {
+  const { device } = fenceDevices(node).find((one) => driverOf(one.device.agent).readWatchdog) ?? {};
+  return device !== undefined && !driverOf(device.agent).needsPrograms?.(device);
+}
+
 export function sameDevice(a: FenceDevice, b: FenceDevice): boolean {
   return a.name === b.name && JSON.stringify(a.attributes) === JSON.stringify(b.attributes);
+}
+
+/** Whether two devices of one node reach its BMC with different agents, such as IPMI and Redfish. */
+export function sharesBmc(a: FenceDevice, b: FenceDevice): boolean {
+  const isBmc = (one: FenceDevice): boolean =>
+    CONTROLLER.test(programOf(one.agent)) && powerSource(one) === 'host';
+  return a.agent !== b.agent && isBmc(a) && isBmc(b);
 }
 
 /** The current and old names of the attribute that selects an outlet, guest or blade. */

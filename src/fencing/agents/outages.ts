@@ -3,8 +3,9 @@
  * for a running host and discard power commands, so its "off" is trusted only once it has been stable for some time.
  */
 import type { FenceDevice } from '#src/config/model.ts';
-import type { AgentAction, AgentAnswer } from '#src/fencing/drivers/driver.ts';
+import { type AgentAction, type AgentAnswer, isUnreachable } from '#src/fencing/drivers/driver.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
+import { sharesBmc } from './device-list.ts';
 
 /** How long a device must keep reporting "off" after an outage. */
 export const STABLE_FOR: Millis = 30_000;
@@ -19,48 +20,103 @@ const CAUSED_WITHIN: Millis = 60_000;
  */
 const PROMPT: Millis = 2_000;
 
+/** A device that has left a query unanswered for this long is treated as silent before its agent times out. */
+const OVERDUE: Millis = 5_000;
+
 /**
  * Whether an "off" from the device is accepted. It is accepted if the device is `trusted`. After an outage, the device
  * is `failed` until it reports "off", and then `settling` until it has done so for STABLE_FOR.
  */
 export type Trust = 'trusted' | 'failed' | 'settling';
 
+type CallResult = 'ok' | 'silent' | 'failed';
+
 export interface Outages {
+  /** Records the start of a call. */
+  begin(): void;
   /** Records the result of a call. */
   record(action: AgentAction, answer: AgentAnswer): void;
   trust(): Trust;
+  /** The result of the last call. It is also `silent` if the response to a call in progress is overdue. */
+  lastResult(): CallResult;
+}
+
+interface NodeOutages {
+  readonly devices: Map<string, Outages>;
+  /** When the last outage of each of the node's devices began. */
+  readonly began: Map<string, { readonly device: FenceDevice; readonly at: Millis }>;
 }
 
 /** Outages per daemon. The key is the daemon's clock, because the simulator runs many daemons in one process. */
-const daemons = new WeakMap<Clock, Map<string, Outages>>();
+const daemons = new WeakMap<Clock, Map<string, NodeOutages>>();
 
-export function outagesOf(clock: Clock, { agent, attributes }: FenceDevice, node: string): Outages {
-  const devices = daemons.get(clock) ?? new Map<string, Outages>();
-  const key = JSON.stringify([node, agent, attributes]);
-  const outages = devices.get(key) ?? createOutages(clock);
-  daemons.set(clock, devices.set(key, outages));
+export function outagesOf(clock: Clock, device: FenceDevice, node: string): Outages {
+  const nodes = daemons.get(clock) ?? new Map<string, NodeOutages>();
+  const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map() };
+  daemons.set(clock, nodes.set(node, known));
+  const key = JSON.stringify([device.agent, device.attributes]);
+  const outages = known.devices.get(key) ?? createOutages(clock, device, known.began);
+  known.devices.set(key, outages);
   return outages;
 }
 
-function createOutages(clock: Clock): Outages {
+function createOutages(clock: Clock, device: FenceDevice, began: NodeOutages['began']): Outages {
   let hasFailed = false;
   /** Times of the first and the last reading in the current unbroken series of "off". */
   let off: { readonly first: Millis; readonly last: Millis } | undefined;
   /** When the device, while still trusted, accepted a power-off command. Reset once the device reports "off". */
   let acceptedAt: Millis = -Infinity;
+  let lastResult: CallResult = 'ok';
+  /** When the first call since the last result began. */
+  let askedAt: Millis | undefined;
+  /** Whether the device has not responded since its last outage began. */
+  let isDown = false;
+  const applied = new WeakSet<object>();
   const isTrusted = (): boolean => !hasFailed || (off !== undefined && off.last - off.first >= STABLE_FOR);
 
+  /** Returns true if the failure is an outage. */
+  function fail(at: Millis): boolean {
+    const isOutage = at - acceptedAt >= CAUSED_WITHIN;
+    hasFailed ||= isOutage;
+    off = undefined;
+    return isOutage;
+  }
+
+  /**
+   * The protocols of a restarting BMC return at different times, so only one of them may have been seen to fail. Only
+   * the start of its outage applies here, because a protocol that stays disabled must not block the other one.
+   */
+  function applySharedOutages(): void {
+    for (const outage of began.values()) {
+      if (!applied.has(outage) && sharesBmc(outage.device, device)) fail(outage.at);
+      applied.add(outage);
+    }
+  }
+
   return {
-    trust: () => (isTrusted() ? 'trusted' : off === undefined ? 'failed' : 'settling'),
+    trust() {
+      applySharedOutages();
+      return isTrusted() ? 'trusted' : off === undefined ? 'failed' : 'settling';
+    },
+    lastResult: () => (clock.now() - (askedAt ?? Infinity) >= OVERDUE ? 'silent' : lastResult),
+    begin() {
+      askedAt ??= clock.now();
+    },
     record(action, answer) {
       const now = clock.now();
+      applySharedOutages();
+      askedAt = undefined;
+      if (answer.kind !== 'failed') lastResult = 'ok';
+      else if (answer.failure !== 'cancelled') lastResult = isUnreachable(answer) ? 'silent' : 'failed';
       if (answer.kind === 'failed') {
         if (['cancelled', 'missing', 'postponed'].includes(answer.failure)) return;
         if (action === 'off' && answer.failure === 'refused' && answer.ms < PROMPT) return;
-        hasFailed ||= now - acceptedAt >= CAUSED_WITHIN;
-        off = undefined;
+        if (!fail(now) || isDown) return;
+        isDown = true;
+        began.set(device.name, { device, at: now });
         return;
       }
+      isDown = false;
       if (answer.kind === 'power') {
         hasFailed &&= !answer.on;
         off = answer.on ? undefined : { first: off?.first ?? now, last: now - answer.ms };

@@ -8,6 +8,7 @@ import type {
   Commands,
   Datagrams,
   Files,
+  Https,
   Log,
   Millis,
   ProcessId,
@@ -28,6 +29,8 @@ export interface FenceDriver {
   ask(ports: ProgramPorts, device: FenceDevice, question: AgentQuestion, node: string): Promise<Answer>;
   /** Whether `call` applies `power_wait` and `power_timeout`. If it does not, the fence job applies them. */
   readonly waitsForPower: boolean;
+  /** The default `power_timeout`, for devices that may need longer than the usual 20 s to read off. */
+  readonly powerTimeout?: Millis;
   /** Whether the device needs the programs that the agent's metadata lists. The default is true. */
   readonly needsPrograms?: (device: FenceDevice) => boolean;
   /** Keeps sessions open for at most `duration`, so that a fence needs no login. */
@@ -57,6 +60,18 @@ export interface BuiltInDriver extends FenceDriver {
   /** Attributes that `picket init` adds to a device with this agent. */
   readonly setupAttributes?: (agent: string) => FenceDevice['attributes'];
   readonly localBmc?: LocalBmc;
+  /** Tests without credentials whether the address responds to this protocol. Never rejects. */
+  readonly detect?: (
+    ports: AgentPorts,
+    address: { readonly ip: string; readonly port?: number },
+  ) => Promise<Detected | undefined>;
+}
+
+export interface Detected {
+  /** Attributes that the device needs in addition to its address and credentials. */
+  readonly attributes: FenceDevice['attributes'];
+  /** The vendor and product, for display. It may be empty. */
+  readonly description: string;
 }
 
 export interface KeptSessions {
@@ -122,6 +137,7 @@ export interface ProgramPorts {
 
 export interface AgentPorts extends ProgramPorts {
   readonly datagrams: Datagrams;
+  readonly https: Https;
   readonly random: Random;
   /** A built-in driver must await this before it sends a power command or returns a result; see StallCheck. */
   readonly confirmed?: () => Promise<void> | undefined;
@@ -138,6 +154,11 @@ export type AgentFailure =
   | 'silent'
   /** The agent refused the action, or its attributes cannot be passed to it. */
   | 'refused'
+  /**
+   * The device rejected the user name or password, so no command was sent. The device is not called again in the same
+   * round, because repeated attempts may lock the account.
+   */
+  | 'login'
   /** The response is inconsistent or violates the protocol. */
   | 'garbage'
   /** The node's turn in the fence race ended during the call. */
@@ -148,8 +169,8 @@ export type AgentFailure =
 export type Answer =
   /** An action other than status succeeded. `text` is its output. `readOff` is set if the device then read "off". */
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
-  /** The power state that status returned. */
-  | { readonly kind: 'power'; readonly on: boolean }
+  /** The power state that status returned. `discoveryMs` is the part of the call that later calls do not repeat. */
+  | { readonly kind: 'power'; readonly on: boolean; readonly discoveryMs?: Millis }
   /**
    * `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach
    * the device.
@@ -159,6 +180,10 @@ export type Answer =
       readonly failure: AgentFailure;
       readonly reason: string;
       readonly unreachable?: true;
+      /** After a refused login, the time until the driver sends the same credentials again. */
+      readonly retryIn?: Millis;
+      /** The login failed for another reason than the password, such as a certificate or a privilege. */
+      readonly notPassword?: true;
     };
 
 /** An answer with the duration of its call. */
@@ -195,4 +220,12 @@ export function logAnswer(
 ): void {
   const shown = answer.kind === 'ok' ? { ...answer, text: '' } : answer;
   log.debug({ device: device.name, agent: device.agent, action, node, ...shown }, 'fence agent result');
+}
+
+/** Whether the call failed because the device did not respond. */
+export function isUnreachable(answer: Answer): boolean {
+  return (
+    answer.kind === 'failed' &&
+    (answer.unreachable === true || answer.failure === 'silent' || answer.failure === 'timeout')
+  );
 }

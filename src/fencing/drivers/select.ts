@@ -2,9 +2,10 @@
 
 import { ipmiDriver } from '#src/fencing/drivers/ipmi/index.ts';
 import { programDriver } from '#src/fencing/drivers/program/index.ts';
-import type { BuiltInDriver, FenceDriver } from './driver.ts';
+import { redfishDriver } from '#src/fencing/drivers/redfish/index.ts';
+import type { Answer, BuiltInDriver, FenceDriver } from './driver.ts';
 
-export const BUILT_IN: readonly BuiltInDriver[] = [ipmiDriver];
+export const BUILT_IN: readonly BuiltInDriver[] = [ipmiDriver, redfishDriver];
 
 export const LOCAL_BMCS = BUILT_IN.flatMap(({ localBmc }) => localBmc ?? []);
 
@@ -15,6 +16,15 @@ export function driverOf(agent: string): FenceDriver {
 
 export function isBuiltIn(agent: string): boolean {
   return driverOf(agent) !== programDriver;
+}
+
+/** Whether the call failed for another reason than the password. An external agent does not report that reliably. */
+export function rulesOutPassword(agent: string, answer: Answer): boolean {
+  return (
+    isBuiltIn(agent) &&
+    answer.kind === 'failed' &&
+    (answer.failure !== 'login' || answer.notPassword === true)
+  );
 }
 
 /** Returns the built-in driver that uses the same protocol as the agent, which may be an external program. */

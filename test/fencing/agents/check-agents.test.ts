@@ -136,6 +136,11 @@ test.each([
     'error: device "d" of node "10.0.0.1": fence_apc rejected its attributes (You have to enter password, password script or identity file [exit code 1])',
   ],
   [
+    'a malformed fingerprint',
+    cluster('agent="fence_redfish_builtin" ip="10.9.0.1" username="u" password="p" ssl_fingerprint="3A:7F"'),
+    'error: device "d" of node "10.0.0.1": fence_redfish_builtin rejected its attributes (ssl_fingerprint must be a SHA-256 fingerprint, which has 64 hexadecimal digits)',
+  ],
+  [
     'a key that is not on this host',
     cluster(
       'agent="fence_virsh" ip="10.9.0.1" username="u" ssh="1" identity_file="/nowhere/key"',
@@ -272,7 +277,7 @@ function delayMessages(daemon: string, rest = (text: string): string => text): r
 
 test('a fence_delay that is too short is reported, with the delay that auto would use', () => {
   const message = (given: string): string =>
-    `warning: fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum is 7s (two keepalives plus the assumed power-off time) ("auto" waits 8s, and less once a fence has measured the power-off time)`;
+    `warning: fence_delay="${given}" is too short, so the nodes may power each other off if they lose contact. The minimum is 7s (two keepalives plus the assumed power-off time) ("auto" waits at most 8s, and less once a fence has measured the power-off time)`;
   expect(delayMessages('fence_delay="0"')).toEqual([message('0')]);
   expect(delayMessages('fence_delay="6.9s"')).toEqual([message('6.9s')]);
   expect(delayMessages('fence_delay="7s"')).toEqual([]);

@@ -1,8 +1,10 @@
 /** The real fence_redfish and fence_ilo, run by the fencer against simulated management controllers. */
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { ProcessId } from '#src/host/ports.ts';
 import { type Certificate, type Controller, selfSigned } from '#test/fencing/support/management.ts';
+import { cycleWithDebianAgent } from '#test/fencing/support/redfish/debian-agent.ts';
+import { smallTree } from '#test/fencing/support/redfish/trees.ts';
 import { startRedfish } from '#test/fencing/support/redfish.ts';
 import { startRibcl } from '#test/fencing/support/ribcl.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
@@ -137,4 +139,21 @@ describe.each([
       expect(machine.orders).toEqual([]);
     }),
   );
+});
+
+test('fence_redfish works with another layout of the Redfish test server, and with its HTTP quirks', async () => {
+  const bmc = await startRedfish(tls, {
+    tree: smallTree({ id: 'System.Embedded.1', actionInfo: true }),
+    quirks: {
+      basic: 'unadvertised',
+      hostCheck: true,
+      strictHeaders: true,
+      framing: 'close',
+      redirect: { status: 307, method: 'POST' },
+      trailingSlash: 'redirected',
+    },
+  });
+  onTestFinished(bmc.stop);
+  await cycleWithDebianAgent(bmc);
+  expect(bmc.requests.map(({ path }) => path)).toContain(`/moved${bmc.system}/Actions/ComputerSystem.Reset/`);
 });

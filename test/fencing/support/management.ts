@@ -36,15 +36,18 @@ export interface Controller {
   readonly stop: () => Promise<void>;
 }
 
-/** Listens on a free loopback port. Stopping closes all remaining connections. */
-export async function listen(server: Server): Promise<Pick<Controller, 'port' | 'connections' | 'stop'>> {
+/** Listens on a free loopback port by default. Stopping closes all remaining connections. */
+export async function listen(
+  server: Server,
+  address = { host: '127.0.0.1', port: 0 },
+): Promise<Pick<Controller, 'port' | 'connections' | 'stop'>> {
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => {});
   });
-  await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
+  await new Promise<void>((listening) => server.listen(address, listening));
   return {
     port: (server.address() as AddressInfo).port,
     connections: () => sockets.size,

@@ -1,4 +1,5 @@
 /** Intercepts the datagrams of the built-in agent, so that a test can drop, delay or modify them. */
+import { setTimeout } from 'node:timers/promises';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { Datagrams } from '#src/host/ports.ts';
 import { NO_PROGRAMS, realPorts } from './world.ts';
@@ -54,3 +55,24 @@ export function only(number: number, filter: Filter): Filter {
 }
 
 export const LOSE: Filter = () => {};
+
+export const DUPLICATE: Filter = (packet, pass) => {
+  pass(packet);
+  pass(packet);
+};
+
+/** The payload types of the IPMI 2.0 handshake. The type of each response is one higher. */
+export const [OPEN_SESSION, RAKP_1, RAKP_3] = [0x10, 0x12, 0x14];
+
+export function hasType(packet: Buffer, type: number): boolean {
+  return packet[4] === 6 && packet[5] === type;
+}
+
+/** Simulates a BMC that handles one datagram at a time, and needs `ms` for each one, or for each one of `type`. */
+export function slow(ms: number, type?: number): Filter {
+  let queue: Promise<unknown> = Promise.resolve();
+  return (packet, pass) => {
+    const isSlow = type === undefined || hasType(packet, type);
+    queue = queue.then(() => (isSlow ? setTimeout(ms) : undefined)).then(() => pass(packet));
+  };
+}

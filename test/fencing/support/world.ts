@@ -5,6 +5,8 @@ import { type FencerPorts, startFence } from '#src/fencing/fencer.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
+import { createFiles } from '#src/host/files.ts';
+import { createHttps } from '#src/host/https.ts';
 import type { Clock, Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { missedDeadline } from '#test/deadline.ts';
@@ -82,6 +84,7 @@ export function realPorts(): FencerPorts & { readonly log: ReadableLog } {
     commands: createCommands(),
     clock: stallTolerantClock(),
     datagrams: createDatagrams(),
+    https: createHttps(createFiles()),
     random: createRandom(),
     log: readableLog(),
   };
@@ -102,7 +105,11 @@ export const NO_PROGRAMS: Commands = {
 };
 
 /** Ports that only the built-in agent uses, for tests whose agents are all programs. */
-export const UNUSED_BY_PROGRAMS = { datagrams: createDatagrams(), random: createRandom() };
+export const UNUSED_BY_PROGRAMS = {
+  datagrams: createDatagrams(),
+  https: createHttps(createFiles()),
+  random: createRandom(),
+};
 
 type ProgressOf<T extends FenceProgress['type']> = Extract<FenceProgress, { type: T }>;
 

@@ -15,21 +15,19 @@ import {
   type AgentQuestion,
   type Answer,
   CALLED_OFF,
-  type Failed,
   failed,
-  OUT_OF_TURN,
-  runTool,
 } from '#src/fencing/drivers/driver.ts';
-import type { CommandOutcome, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
-import { type IpmiCommand, ipmitoolCall } from './ipmitool-call.ts';
-import { suitesFor } from './memory.ts';
-import { noSession, noSuite, refusal, silence, stalled } from './messages.ts';
+import type { IpmiCommand } from './ipmitool-call.ts';
+import { silence, stalled } from './messages.ts';
 import { IPMI_METADATA } from './metadata.ts';
+import { type Candidate, negotiate } from './negotiate.ts';
+import { runIpmitool } from './run-ipmitool.ts';
 import { runLan } from './run-lan.ts';
-import { openedBefore, readSession, type Session } from './session.ts';
-import { fitsEnvironment, type IpmiSettings, readSettings } from './settings.ts';
-import { ATTENTIVE, firstResponseTimeout, type Listening, LONG_WAIT, quick, UNHURRIED } from './timeouts.ts';
+import type { Session } from './session.ts';
+import { fitsEnvironment, readSettings } from './settings.ts';
+import { ATTENTIVE, firstResponseTimeout, initialTimeout, type Listening, LONG_WAIT } from './timeouts.ts';
 
 const RETRY_WINDOW: Millis = 60_000;
 const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiCommand>> = {
@@ -43,8 +41,6 @@ const COMMANDS: Readonly<Record<Exclude<AgentAction, AgentQuestion>, IpmiCommand
 interface Task extends Call {
   readonly order: IpmiCommand;
 }
-
-const NO_SHELL = /shell is disabled/i;
 
 /** Handles the actions that do not contact the BMC. */
 export function askIpmi({ attributes }: FenceDevice, question: AgentQuestion): Answer {
@@ -69,16 +65,12 @@ export async function callIpmi(
 }
 
 async function execute(call: Task): Promise<Answer> {
-  const { learned, settings, ports, left } = call;
+  const { learned, settings, ports } = call;
   if (call.cancel?.aborted === true) return CALLED_OFF;
   // The run time of a password_script must not be attributed to the BMC.
   if (call.keeper.next === undefined) await call.password();
-  const suites = suitesFor(settings, learned);
   const again = ports.clock.now() - (learned.silentAt[kindOf(call)] ?? -Infinity) < RETRY_WINDOW;
-  const first = await throughSuites(call, suites, learned.slow || again ? ATTENTIVE : quick(settings));
-  if (first.kind !== 'unopened') return first;
-  const second = left() > 0 ? await throughSuites(call, first.suites, UNHURRIED) : first;
-  return second.kind === 'unopened' ? failed('refused', noSession(settings, first.suites)) : second;
+  return logInAndRun(call, again ? ATTENTIVE : initialTimeout(settings, learned));
 }
 
 function kindOf({ order }: Task): 'reading' | 'order' {
@@ -86,75 +78,43 @@ function kindOf({ order }: Task): 'reading' | 'order' {
 }
 
 /** Runs one session with the built-in client, or with ipmitool if the settings or the BMC require it. */
-async function inSession(call: Call, suite: string, listening: Listening, order: IpmiCommand): Promise<Run> {
-  if (usesIpmitool(call)) return runIpmitool(call, suite, listening, order);
+async function inSession(candidate: Candidate, order: IpmiCommand): Promise<Run> {
+  const { call, suite, listening } = candidate;
+  if (usesIpmitool(call)) return runIpmitool(candidate, order);
   const own = await runLan(call, suite, listening, order);
   if (own.kind !== 'foreign') return own;
   if (!fitsEnvironment(call.settings.kg)) return failed('refused', own.reason);
-  const run = await runIpmitool(call, suite, listening, order);
+  const run = await runIpmitool(candidate, order);
   if (run.kind === 'failed' && run.failure === 'missing')
     return failed('missing', `${own.reason}; ${run.reason}`);
   call.learned.foreign = run.kind === 'ran' && run.session.kind !== 'hindered';
   return run;
 }
 
-/** The BMC responds, but did not open a session with these cipher suites. */
-interface Unopened {
-  readonly kind: 'unopened';
-  readonly suites: readonly string[];
-}
-
-/**
- * Tries each cipher suite until one opens a session. `reportedV15` is set on the retry after the BMC has claimed to
- * support only IPMI 1.5.
- */
-async function throughSuites(
-  call: Task,
-  suites: readonly string[],
-  listening: Listening,
-  reportedV15 = false,
-): Promise<Answer | Unopened> {
+/** `reportedV15` is set on the retry after the BMC has claimed to support only IPMI 1.5. */
+async function logInAndRun(call: Task, listening: Listening, reportedV15 = false): Promise<Answer> {
   const { learned, settings, ports, left } = call;
-  const unopened: string[] = [];
-  for (const suite of suites) {
-    const startedAt = ports.clock.now();
-    const run = await inSession(call, suite, listening, call.order);
-    if (run.kind === 'failed') return run;
-    const { session } = run;
-    if (session.kind !== 'hindered') {
-      learned.suite = suite;
-      learned.silentAt = {};
-      learned.slow = ports.clock.now() - startedAt > 2 * settings.replyTimeout;
-      return meaning(session);
-    }
-    switch (session.by) {
-      case 'suite':
-        break;
-      case 'no-session':
-        unopened.push(suite);
-        break;
-      case 'silent':
-        // A recorded timeout makes the next call wait longer. Clear the record once that longer wait has also timed
-        // out, so that a dead BMC does not delay the next fence method every time.
-        if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
-        else learned.silentAt[kindOf(call)] = startedAt;
-        learned.slow = false;
-        return failed('silent', silence(settings, firstResponseTimeout(listening)));
-      case 'stalled':
-        learned.suite = suite;
-        return retryAfterStall(call, suite, startedAt);
-      case 'only-old':
-        // A BMC that was restarting may have missed the IPMI 2.0 request and answered only the next one, so retry once.
-        if (!reportedV15 && left() > 0) return throughSuites(call, suites, listening, true);
-        return failed('refused', run.refusal);
-      case 'refused':
-      case 'denied':
-        return failed('refused', run.refusal);
-    }
+  const found = await negotiate(call, listening, (candidate) => inSession(candidate, call.order));
+  if (found.kind === 'failed') return found;
+  const { run, startedAt } = found;
+  const { session } = run;
+  if (session.kind !== 'hindered') {
+    learned.silentAt = {};
+    learned.slow = ports.clock.now() - startedAt > 2 * settings.replyTimeout;
+    return meaning(session);
   }
-  return unopened.length > 0
-    ? { kind: 'unopened', suites: unopened }
-    : failed('refused', noSuite(settings, suites));
+  if (session.by === 'silent') {
+    // A recorded timeout makes the next call wait longer. Clear the record once that longer wait has also timed out,
+    // so that a dead BMC does not delay the next fence method every time.
+    if (listening === ATTENTIVE) delete learned.silentAt[kindOf(call)];
+    else learned.silentAt[kindOf(call)] = startedAt;
+    learned.slow = false;
+    return failed('silent', silence(settings, firstResponseTimeout(found.listening)));
+  }
+  if (session.by === 'stalled') return retryAfterStall(found.call, found.suite, startedAt);
+  // A BMC that was restarting may have missed the IPMI 2.0 request and answered only the next one, so retry once.
+  if (session.by === 'only-old' && !reportedV15 && left() > 0) return logInAndRun(call, listening, true);
+  return failed('refused', run.refusal);
 }
 
 /**
@@ -168,7 +128,7 @@ async function retryAfterStall(call: Task, suite: string, startedAt: Millis): Pr
   if (order === 'cycle') return gaveUp();
   for (const next of orders) {
     if (left() <= 0) return gaveUp();
-    const run = await inSession(call, suite, LONG_WAIT, next);
+    const run = await inSession({ call, suite, listening: LONG_WAIT }, next);
     if (run.kind === 'failed') return run.failure === 'timeout' ? gaveUp() : run;
     const { session } = run;
     if (session.kind === 'hindered') {
@@ -184,56 +144,4 @@ async function retryAfterStall(call: Task, suite: string, startedAt: Millis): Pr
 function meaning(session: Exclude<Session, { kind: 'hindered' }>): Answer {
   if (session.kind === 'power') return { kind: 'power', on: session.on };
   return { kind: 'ok', text: '', readOff: session.on === false };
-}
-
-/** Runs ipmitool once, within the remainder of the device's timeout. */
-async function runIpmitool(
-  call: Call,
-  suite: string,
-  listening: Listening,
-  order: IpmiCommand,
-): Promise<Run> {
-  const { ports, settings, learned, left, cancel } = call;
-  const given = await call.password();
-  if (given.kind === 'failed') return given;
-  if (order !== 'status' && ports.isInTurn?.() === false) return OUT_OF_TURN;
-  const password = given.text;
-  const { args, env, input } = ipmitoolCall(settings, password, suite, listening, order, !learned.noShell);
-  const timeout = left();
-  const command = { file: settings.program, args, env, timeout, ...(input !== undefined && { input }) };
-  const outcome = await runTool(ports, command, cancel);
-  if (outcome.kind !== 'exited') return abnormalExit(outcome, settings, timeout);
-  if (input !== undefined && NO_SHELL.test(outcome.stderr)) {
-    learned.noShell = true;
-    return runIpmitool(call, suite, listening, order);
-  }
-  const secrets = { ...call.device.attributes, password, kg_secret: settings.kg ?? '' };
-  return {
-    kind: 'ran',
-    session: readSession(outcome, order),
-    refusal: refusal(outcome.stderr, settings, secrets),
-  };
-}
-
-function abnormalExit(
-  outcome: Exclude<CommandOutcome, { kind: 'exited' }>,
-  settings: IpmiSettings,
-  timeout: Millis,
-): Failed {
-  switch (outcome.kind) {
-    case 'not-started':
-      return failed(
-        'missing',
-        `cannot run ${settings.program}: ${outcome.reason} (is the ipmitool package installed?)`,
-      );
-    case 'timed-out':
-      return failed(
-        'timeout',
-        openedBefore(outcome.stderr) ? stalled(settings, timeout) : silence(settings, timeout),
-      );
-    case 'cancelled':
-      return CALLED_OFF;
-    case 'signalled':
-      return failed('signal', `${settings.program} was killed by ${outcome.signal}`);
-  }
 }

@@ -1,11 +1,12 @@
 /** The context of one fence_ipmi call: the known properties of the BMC, and the deadline. */
 
 import type { FenceDevice } from '#src/config/model.ts';
-import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from '#src/fencing/drivers/driver.ts';
-import { lastOutput, seconds } from '#src/fencing/drivers/output.ts';
+import { type AgentPorts, type Failed, failed } from '#src/fencing/drivers/driver.ts';
+import { passwordOf } from '#src/fencing/drivers/password.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Keeper, keeperOf } from './keeper.ts';
 import { activityOf, type Learned, recall } from './memory.ts';
+import type { Refusal } from './messages.ts';
 import type { Session } from './session.ts';
 import { type IpmiSettings, readSettings } from './settings.ts';
 
@@ -27,7 +28,14 @@ export interface Call {
 }
 
 /** The outcome of a session or a login attempt. `refusal` is the message to show if the BMC refused. */
-export type Run = { readonly kind: 'ran'; readonly session: Session; readonly refusal: string } | Failed;
+export type Run =
+  | {
+      readonly kind: 'ran';
+      readonly session: Session;
+      readonly refusal: string;
+      readonly cause?: Refusal | undefined;
+    }
+  | Failed;
 
 export async function withCall<T>(
   ports: AgentPorts,
@@ -67,24 +75,4 @@ export async function withCall<T>(
 /** Whether the call goes through ipmitool from the start. */
 export function usesIpmitool({ settings, learned }: Pick<Call, 'settings' | 'learned'>): boolean {
   return settings.ipmitoolFor !== undefined || learned.foreign;
-}
-
-/** Runs password_script as fence-agents does: in a shell, with trailing whitespace removed from its output. */
-export async function passwordOf(
-  ports: AgentPorts,
-  { passwordScript, password }: IpmiSettings,
-  attributes: Readonly<Record<string, string>>,
-  timeout: Millis,
-  cancel: AbortSignal | undefined,
-): Promise<{ readonly kind: 'password'; readonly text: string } | Failed> {
-  if (passwordScript === undefined) return { kind: 'password', text: password };
-  const outcome = await runTool(ports, { file: '/bin/sh', args: ['-c', passwordScript], timeout }, cancel);
-  if (outcome.kind === 'cancelled') return CALLED_OFF;
-  if (outcome.kind === 'timed-out')
-    return failed('timeout', `password_script timed out after ${seconds(timeout)}`);
-  const text = outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trimEnd() : '';
-  if (text !== '') return { kind: 'password', text };
-  const output =
-    outcome.kind === 'exited' ? lastOutput({ stdout: '', stderr: outcome.stderr }, attributes) : '';
-  return failed('refused', `password_script printed no password${output === '' ? '' : `: ${output}`}`);
 }

@@ -1,15 +1,17 @@
 /** The built-in IPMI driver, fence_ipmi. */
 
+import { canonicalIp } from '#src/config/address.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, type BuiltInDriver, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
 import { askIpmi, callIpmi } from './call-ipmi.ts';
 import { inspectBmc, localGuid } from './inspect.ts';
 import { GET_WATCHDOG_TIMER, readWatchdogTimer, type WatchdogTimer } from './lan/commands.ts';
+import { respondsToIpmi } from './lan/login.ts';
 import { denial, stalled } from './messages.ts';
 import { anySession, keepSessions, stopped } from './obtain.ts';
 import { sensorReader } from './sensor-reader.ts';
-import { needsIpmitool } from './settings.ts';
+import { IPMI_PORT, needsIpmitool } from './settings.ts';
 
 /** Agents for which setup selects IPMI 2.0 explicitly. The built-in driver negotiates the version. */
 const NEEDS_LANPLUS = /^fence_(ipmilan|idrac|ilo[345]|imm)$/;
@@ -41,6 +43,12 @@ export const ipmiDriver: BuiltInDriver = {
   },
   sensors: sensorReader,
   inspect: inspectBmc,
+  async detect(ports, { ip, port = IPMI_PORT }) {
+    const host = canonicalIp(ip);
+    if (host === undefined || !(await respondsToIpmi(ports, { host, port }))) return undefined;
+    // IPMI reveals the vendor only within a session.
+    return { attributes: port === IPMI_PORT ? {} : { ipport: String(port) }, description: '' };
+  },
   setupAttributes: (agent) => (NEEDS_LANPLUS.test(agent) ? { lanplus: '1' } : {}),
   localBmc: {
     address: {

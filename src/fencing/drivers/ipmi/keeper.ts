@@ -1,7 +1,8 @@
 /** Keeps BMC sessions open while a node may have to be fenced. Otherwise, each session is closed after its call. */
+
+import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
 import type { Cancel, Datagrams, Millis } from '#src/host/ports.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
-import { perDaemon } from './memory.ts';
 import type { IpmiSettings } from './settings.ts';
 
 export interface Live {
@@ -9,6 +10,7 @@ export interface Live {
   readonly session: BmcSession;
   /** The duration of the login. */
   readonly loginMs: Millis;
+  readonly privilege: string;
 }
 
 export interface Keeper {

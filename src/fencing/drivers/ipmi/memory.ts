@@ -1,11 +1,16 @@
 /** Remembers, per daemon, the fastest way to reach each BMC and which BMCs need longer timeouts. */
 
+import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
 import type { Datagrams, Millis } from '#src/host/ports.ts';
 import { type IpmiSettings, SUITES } from './settings.ts';
 
 export interface Learned {
   /** The cipher suite that opened a session. */
   suite: string | undefined;
+  /** The privilege level that the BMC granted to a device without privlvl. */
+  privilege: string | undefined;
+  /** The delay before a request is repeated, as measured during the last login. */
+  repeatAfter: Millis;
   /**
    * When a reading and a command last timed out (monotonic ms), unless the BMC has responded since. They are separate
    * because the device of a late node is checked first, and a timeout in that check must not delay the fence.
@@ -21,24 +26,11 @@ export interface Learned {
   foreign: boolean;
 }
 
-/**
- * Creates a store with separate entries for each daemon, which is identified by its Datagrams port. Tests and the
- * simulator run several daemons in one process.
- */
-export function perDaemon<T>(fresh: () => T): (datagrams: Datagrams, key: string) => T {
-  const stores = new WeakMap<Datagrams, Map<string, T>>();
-  return (datagrams, key) => {
-    const all = stores.get(datagrams) ?? new Map<string, T>();
-    stores.set(datagrams, all);
-    const one = all.get(key) ?? fresh();
-    all.set(key, one);
-    return one;
-  };
-}
-
 const learned = perDaemon(
   (): Learned => ({
     suite: undefined,
+    privilege: undefined,
+    repeatAfter: 0,
     silentAt: {},
     slow: false,
     noShell: false,
@@ -70,4 +62,10 @@ export function suitesFor({ suite, protocol }: IpmiSettings, known: Learned): re
   if (suite !== undefined) return [suite];
   if (protocol === 'lan') return SUITES.slice(0, 1); // IPMI 1.5 has no cipher suites.
   return known.suite === undefined ? SUITES : [known.suite, ...SUITES.filter((one) => one !== known.suite)];
+}
+
+/** Returns only the configured privilege level if there is one. Otherwise, the level that last worked comes first. */
+export function privilegesFor({ privilege, mayStepDown }: IpmiSettings, known: Learned): readonly string[] {
+  if (!mayStepDown) return [privilege];
+  return known.privilege === 'OPERATOR' ? ['OPERATOR', privilege] : [privilege, 'OPERATOR'];
 }

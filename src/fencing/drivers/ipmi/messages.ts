@@ -2,7 +2,7 @@
 import { meaningfulLines, redact, seconds } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
-import type { IpmiSettings } from './settings.ts';
+import { type IpmiSettings, SUITES } from './settings.ts';
 
 const LONGEST_LINE = 300;
 
@@ -32,8 +32,14 @@ const REFUSALS = {
     kg === undefined
       ? `${bmc} requires a K_g key; set it in hexadecimal_kg`
       : `${bmc} has a K_g key that does not match hexadecimal_kg`,
-  role: (bmc, { user, privilege }) =>
-    `${bmc} denied ${privilege.toLowerCase()} privilege to user "${user}"; privlvl="operator" is sufficient for fencing`,
+  role: (bmc, { user, privilege, mayStepDown }) =>
+    `${bmc} denied ${privilege.toLowerCase()} privilege to user "${user}"; ${
+      privilege === 'ADMINISTRATOR' && !mayStepDown
+        ? 'privlvl="operator" is sufficient for fencing'
+        : 'grant that user at least operator privilege in the BMC'
+    }`,
+  handshake: (bmc, { suite }) =>
+    `${bmc} refused the login with cipher suite ${suite ?? SUITES.join(' or ')}; set cipher to a suite that is enabled in the BMC`,
   privilege: (bmc, { user, privilege }) =>
     `${bmc} does not allow user "${user}" to switch the power with ${privilege.toLowerCase()} privilege; operator privilege is required`,
   full: (bmc) =>
@@ -52,12 +58,20 @@ const SIGNS: readonly (readonly [RegExp, Refusal])[] = [
     'user',
   ],
   [/RAKP 4 message has invalid integrity check value/, 'key'],
-  [/(unauthorized role|invalid role)|Set Session Privilege Level to \w+ failed: /, 'role'],
+  [
+    /(unauthorized role|invalid role)|Requested privilege level exceeds limit|Set Session Privilege Level to \w+ failed: /,
+    'role',
+  ],
   [/Insufficient privilege level/, 'privilege'],
   [/insufficient resources/, 'full'],
   [/does not support IPMI v2/, 'only-old'],
   [/Address lookup for .* failed/, 'name'],
+  [/Error in open session response message/, 'handshake'],
 ];
+
+export function refusalIn(stderr: string): Refusal | undefined {
+  return SIGNS.find(([pattern]) => pattern.test(stderr))?.[1];
+}
 
 export function explain(what: Refusal, settings: IpmiSettings): string {
   return REFUSALS[what](`the BMC ${settings.host}`, settings);
@@ -70,7 +84,7 @@ export function refusal(
   secrets: Readonly<Record<string, string>>,
 ): string {
   const bmc = `the BMC ${settings.host}`;
-  const known = SIGNS.find(([pattern]) => pattern.test(stderr))?.[1];
+  const known = refusalIn(stderr);
   if (known !== undefined) return explain(known, settings);
   const last = meaningfulLines(stderr).findLast((line) => !NOISE.test(line));
   return `ipmitool could not use ${bmc}: ${redact(last ?? 'no error message', secrets).slice(0, LONGEST_LINE)}`;
@@ -93,7 +107,7 @@ export function denial({ host }: IpmiSettings, command: string, code: number): s
 }
 
 export function noSession({ host, user }: IpmiSettings, suites: readonly string[]): string {
-  return `the BMC ${host} responds, but did not open a session for user "${user}" with cipher suite ${suites.join(' or ')}`;
+  return `the BMC ${host} responds, but did not open a session for user "${user}" with cipher suite ${suites.join(' or ')}; check the user name`;
 }
 
 export function noSuite({ host }: IpmiSettings, suites: readonly string[]): string {

@@ -1,27 +1,11 @@
 /** The static metadata of the built-in fence_ipmi, in the format of the fence agent API. */
 
-interface Parameter {
-  readonly name: string;
-  /** The name in old configuration files. */
-  readonly old?: string;
-  readonly required?: true;
-  readonly type: 'string' | 'boolean' | 'integer' | 'select';
-  readonly options?: readonly string[];
-  readonly fallback?: string;
-  readonly text: string;
-}
+import { ignored, LOGIN_PARAMETERS, type Parameter, renderMetadata } from '#src/fencing/drivers/metadata.ts';
 
 const PARAMETERS: readonly Parameter[] = [
   { name: 'ip', old: 'ipaddr', required: true, type: 'string', text: 'Address of the BMC' },
   { name: 'ipport', type: 'integer', fallback: '623', text: 'UDP port of the BMC' },
-  { name: 'username', old: 'login', type: 'string', text: 'BMC user name' },
-  { name: 'password', old: 'passwd', type: 'string', text: 'BMC password' },
-  {
-    name: 'password_script',
-    old: 'passwd_script',
-    type: 'string',
-    text: 'Command that prints the password',
-  },
+  ...LOGIN_PARAMETERS,
   {
     name: 'lanplus',
     type: 'boolean',
@@ -38,7 +22,7 @@ const PARAMETERS: readonly Parameter[] = [
     type: 'select',
     options: ['callback', 'user', 'operator', 'administrator'],
     fallback: 'administrator',
-    text: 'Privilege level to request; operator is sufficient to switch the power',
+    text: 'Privilege level to request; if unset, operator is used where administrator is refused',
   },
   {
     name: 'auth',
@@ -82,34 +66,11 @@ const PARAMETERS: readonly Parameter[] = [
 /** `reboot` is a power cycle. Picket itself uses off, status and on. */
 const ACTIONS = ['on', 'off', 'reboot', 'status', 'monitor', 'metadata', 'validate-all'] as const;
 
-function ignored(name: string, why: string): readonly Parameter[] {
-  return [{ name, type: 'string', text: `Ignored: ${why}` }];
-}
-
-/** As in fence-agents, an old name gets a second element with the same option, which marks it as an alias. */
-function parameter(one: Parameter): readonly string[] {
-  const { name, old, required, type, options, fallback, text } = one;
-  const preset = fallback === undefined ? '' : ` default="${fallback}"`;
-  const choices = (options ?? []).map((option) => `<option value="${option}"/>`).join('');
-  const element = (called: string, more: string): string =>
-    `  <parameter name="${called}" unique="0" required="${required === true ? 1 : 0}"${more}>
-    <getopt mixed="--${name.replaceAll('_', '-')}=[${name}]"/>
-    <content type="${type}"${preset}>${choices}</content>
-    <shortdesc lang="en">${text}</shortdesc>
-  </parameter>`;
-  return old === undefined
-    ? [element(name, '')]
-    : [element(name, ` obsoletes="${old}"`), element(old, ' deprecated="1"')];
-}
-
-export const IPMI_METADATA = `<?xml version="1.0" ?>
-<resource-agent name="fence_ipmi" shortdesc="Built-in Picket fence agent for IPMI">
-<longdesc>Powers a host off and on through its management controller (iDRAC, iLO, IMM or BMC), using IPMI over LAN.</longdesc>
-<parameters>
-${PARAMETERS.flatMap(parameter).join('\n')}
-</parameters>
-<actions>
-${ACTIONS.map((action) => `  <action name="${action}"/>`).join('\n')}
-</actions>
-</resource-agent>
-`;
+export const IPMI_METADATA = renderMetadata({
+  agent: 'fence_ipmi',
+  summary: 'Built-in Picket fence agent for IPMI',
+  description:
+    'Powers a host off and on through its management controller (iDRAC, iLO, IMM or BMC), using IPMI over LAN.',
+  parameters: PARAMETERS,
+  actions: ACTIONS,
+});

@@ -12,15 +12,15 @@ import {
   type KeptSessions,
 } from '#src/fencing/drivers/driver.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { type Call, usesIpmitool, withCall } from './call.ts';
+import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
 import { keeperOf, type Live } from './keeper.ts';
 import { LEVELS, setSessionPrivilege } from './lan/commands.ts';
-import { logIn } from './lan/login.ts';
+import { type Guard, logIn } from './lan/login.ts';
 import type { NotOpened } from './lan/login-result.ts';
-import { suitesFor } from './memory.ts';
-import { explain, noSession, noSuite, silence, unsent } from './messages.ts';
+import { explain, silence, unsent } from './messages.ts';
+import { limitOf, maxLoginWait, negotiate, type Ran } from './negotiate.ts';
 import { readSettings } from './settings.ts';
-import { ATTENTIVE, firstResponseTimeout, quick, responseTimeout } from './timeouts.ts';
+import { firstResponseTimeout, initialTimeout, responseTimeout, UNHURRIED } from './timeouts.ts';
 
 export type Obtained = Live | NotOpened | Failed;
 
@@ -59,11 +59,11 @@ export async function obtain(call: Call, suite: string, within: Millis): Promise
 }
 
 async function keptAlive(call: Call, within: Millis, cancel: AbortSignal): Promise<Live | undefined> {
-  const { keeper, ports, settings, stop } = call;
+  const { keeper, ports, stop } = call;
   if (keeper.next === undefined) await Promise.race([keeper.opening, pause(ports.clock, within, cancel)]);
   const live = cancel.aborted ? undefined : keeper.take();
   if (live === undefined) return undefined;
-  const probe = setSessionPrivilege(LEVELS.indexOf(settings.privilege));
+  const probe = setSessionPrivilege(LEVELS.indexOf(live.privilege));
   if ((await live.session.ask(probe, { within, cancel })) !== undefined) return live;
   live.session.close();
   // If the BMC has discarded one session, it has also discarded the other.
@@ -76,45 +76,70 @@ export async function openSession(call: Call, suite: string, within: Millis): Pr
   const password = await call.password();
   if (password.kind === 'failed') return password;
   const began = ports.clock.now();
-  const credentials = { settings, password: password.text, suite, spoken: learned.spoken };
-  const opened = await logIn(ports, credentials, { within, cancel: stop });
+  const limit = limitOf(call, password.text);
+  const attempt = (isRetry: boolean) => {
+    const guard: Guard = (handshake) =>
+      limit.attempt(
+        async () => {
+          // After a refusal, the limit leaves no room for a second handshake to confirm the result.
+          const result = await handshake(isRetry || limit.wasRefused);
+          if (result.kind === 'opened') limit.accepted();
+          if (result.kind === 'confused') limit.inconclusive();
+          const isWrong = result.kind === 'refused' && result.refusal === 'password';
+          return isWrong ? limit.refused(explain('password', settings)) : result;
+        },
+        maxLoginWait(call),
+        stop,
+      );
+    const wait = { within: isRetry ? Math.max(within, responseTimeout(UNHURRIED)) : within, cancel: stop };
+    return logIn(ports, { settings, password: password.text, suite, learned, guard }, wait);
+  };
+  const first = await attempt(false);
+  const opened = first.kind === 'confused' ? await attempt(true) : first;
+  if (opened.kind === 'confused') return { kind: 'no-session' };
+  // The limit cannot distinguish a timeout from a cancellation.
+  if (opened === CALLED_OFF) return stopped(call, silence);
   if (opened.kind !== 'opened') return opened;
   learned.spoken = opened.protocol;
-  learned.suite = suite;
-  return { kind: 'live', session: opened.session, loginMs: ports.clock.now() - began };
+  const { privilege } = settings;
+  return { kind: 'live', session: opened.session, loginMs: ports.clock.now() - began, privilege };
 }
 
-/** Obtains a session with the first supported suite, without retries, for calls that no fence depends on. */
+/** Obtains a session for a call that no fence depends on. Never falls back to ipmitool. */
 export async function anySession(call: Call, get: typeof obtain = obtain): Promise<Live | Failed> {
   const { settings, learned, stop } = call;
-  const listening = learned.slow ? ATTENTIVE : quick(settings);
-  const suites = suitesFor(settings, learned);
-  let reason = noSuite(settings, suites);
-  for (const suite of suites) {
-    const got = await get(call, suite, responseTimeout(listening));
-    if (got.kind === 'live' || got.kind === 'failed') return got;
-    if (stop.aborted) return stopped(call, silence);
-    if (got.kind === 'silent') return failed('silent', silence(settings, firstResponseTimeout(listening)));
-    if (got.kind === 'no-session') reason = noSession(settings, [suite]);
-    else if (got.kind !== 'suite') return failed('refused', whyNot(call, got));
-  }
-  return failed('refused', reason);
+  const found = await negotiate<Call, Ran & { readonly live?: Live }>(
+    call,
+    initialTimeout(settings, learned),
+    async (candidate) => {
+      const got = await get(candidate.call, candidate.suite, responseTimeout(candidate.listening));
+      if (got.kind === 'failed') return got;
+      if (got.kind === 'live')
+        return { kind: 'ran', session: { kind: 'taken', on: undefined }, refusal: '', live: got };
+      return stop.aborted ? stopped(call, silence) : notOpened(candidate.call, got);
+    },
+  );
+  if (found.kind === 'failed') return found;
+  const { live, session, refusal } = found.run;
+  if (live !== undefined) return live;
+  return session.kind === 'hindered' && session.by === 'silent'
+    ? failed('silent', silence(settings, firstResponseTimeout(found.listening)))
+    : failed('refused', refusal);
 }
 
-/** Describes a refusal. Returns an empty string for results that the caller describes by their kind. */
-export function whyNot({ settings }: Call, result: NotOpened): string {
-  switch (result.kind) {
-    case 'refused':
-      return explain(result.refusal, settings);
-    case 'only-old':
-      return explain('only-old', settings);
-    case 'foreign':
-      return `the BMC ${settings.host} ${result.what}`;
-    case 'unsent':
-      return unsent(settings, result.why);
-    default:
-      return '';
-  }
+/** Describes a failed login. The message is empty for results that the caller describes by their kind. */
+export function notOpened({ settings }: Call, result: NotOpened): Run {
+  if (result.kind === 'unsent') return failed('silent', unsent(settings, result.why));
+  if (result.kind === 'foreign')
+    return {
+      kind: 'ran',
+      session: { kind: 'hindered', by: 'refused' },
+      refusal: `the BMC ${settings.host} ${result.what}`,
+    };
+  const cause =
+    result.kind === 'refused' ? result.refusal : result.kind === 'only-old' ? result.kind : undefined;
+  const refusal = cause === undefined ? '' : explain(cause, settings);
+  return { kind: 'ran', session: { kind: 'hindered', by: result.kind }, refusal, cause };
 }
 
 /** Returns the result of a call that was canceled or timed out. */

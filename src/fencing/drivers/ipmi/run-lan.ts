@@ -1,6 +1,6 @@
 /** Sends one power command or takes one reading with the built-in IPMI client. */
 
-import { CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
+import { CALLED_OFF, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
@@ -14,7 +14,7 @@ import {
 import type { NotOpened } from './lan/login-result.ts';
 import type { Response } from './lan/message.ts';
 import { denial, explain, silence, stalled } from './messages.ts';
-import { obtain, stopped, whyNot } from './obtain.ts';
+import { notOpened, obtain, stopped } from './obtain.ts';
 import type { Session, SessionFailure } from './session.ts';
 import { type Listening, responseTimeout } from './timeouts.ts';
 
@@ -53,12 +53,13 @@ export async function runLan(
 }
 
 function withoutSession(call: Call, result: NotOpened): Run | Foreign {
-  const reason = whyNot(call, result);
-  if (result.kind === 'unsent') return failed('silent', reason);
-  if (result.kind !== 'foreign') return hindered(result.kind, reason);
+  const run = notOpened(call, result);
+  if (result.kind !== 'foreign' || run.kind === 'failed') return run;
   // ipmitool verifies responses less strictly. Once the built-in client has worked with this BMC, an unexpected
   // (possibly forged) datagram must not cause a fallback to ipmitool.
-  return call.learned.spoken === undefined ? { kind: 'foreign', reason } : hindered('no-session');
+  return call.learned.spoken === undefined
+    ? { kind: 'foreign', reason: run.refusal }
+    : hindered('no-session');
 }
 
 async function read(call: Call, session: BmcSession, listening: Listening): Promise<Run> {

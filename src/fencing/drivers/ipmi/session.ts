@@ -85,7 +85,7 @@ const PATTERNS: readonly (readonly [RegExp, SessionFailure])[] = [
   [/^Get Auth Capabilities (error|command failed)$/m, 'silent'],
 ];
 
-function hindrance({ stderr }: SessionOutput): SessionFailure {
+export function hindrance({ stderr }: SessionOutput): SessionFailure {
   return PATTERNS.find(([pattern]) => pattern.test(stderr))?.[1] ?? 'refused';
 }
 

@@ -1,5 +1,13 @@
 /** Parses the settings of the built-in fence_ipmi, which accepts fence_ipmilan's old and new attribute names. */
 import { canonicalIp } from '#src/config/address.ts';
+import {
+  type AttributeReader,
+  flag,
+  InvalidSetting,
+  type Parsed,
+  parseSettings,
+  whole,
+} from '#src/fencing/drivers/settings.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface IpmiSettings {
@@ -18,6 +26,8 @@ export interface IpmiSettings {
   readonly passwordScript: string | undefined;
   /** The privilege to request, in the format of ipmitool's -L. */
   readonly privilege: string;
+  /** Whether operator privilege may be used instead, because privlvl is not set. */
+  readonly mayStepDown: boolean;
   /** The cipher suite. If undefined, 17 is tried first and then 3. */
   readonly suite: string | undefined;
   /** The BMC's own key (K_g), if one is set there. */
@@ -33,31 +43,16 @@ export interface IpmiSettings {
   readonly ipmitoolFor: string | undefined;
 }
 
-export type IpmiReading =
-  | ({ readonly kind: 'settings' } & IpmiSettings)
-  /** The reason names the attribute and contains no secrets. */
-  | { readonly kind: 'unfit'; readonly reason: string };
-
 /** Current BMCs use 17, and old ones refuse it immediately. IPMI 2.0 requires every BMC to support 3. */
 export const SUITES: readonly string[] = ['17', '3'];
-const IPMI_PORT = 623;
+export const IPMI_PORT = 623;
 const PRIVILEGES: readonly string[] = ['callback', 'user', 'operator', 'administrator'];
 const AUTHS: readonly string[] = ['none', 'password', 'md2', 'md5'];
-const YES: readonly string[] = ['1', 'yes', 'on', 'true'];
-const NO: readonly string[] = ['0', 'no', 'off', 'false'];
 const KG_BYTES = 20;
 
-class InvalidSetting extends Error {}
-
 /** Never throws. As in fence-agents, `-` is equivalent to `_`, and unknown attributes are ignored. */
-export function readSettings(attributes: Readonly<Record<string, string>>): IpmiReading {
-  const spelled = Object.entries(attributes).map(([name, value]) => [name.replaceAll('-', '_'), value]);
-  try {
-    return { kind: 'settings', ...settings(Object.fromEntries(spelled)) };
-  } catch (error) {
-    if (error instanceof InvalidSetting) return { kind: 'unfit', reason: error.message };
-    throw error;
-  }
+export function readSettings(attributes: Readonly<Record<string, string>>): Parsed<IpmiSettings> {
+  return parseSettings(attributes, settings);
 }
 
 /** Whether a device with these attributes always uses ipmitool, regardless of its BMC. */
@@ -66,11 +61,7 @@ export function needsIpmitool(attributes: Readonly<Record<string, string>>): boo
   return reading.kind === 'settings' && reading.ipmitoolFor !== undefined;
 }
 
-function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
-  /** Returns the value under any of these names. As in fence-agents, the last one applies. */
-  const given = (...names: readonly string[]): string | undefined =>
-    Object.entries(attributes).findLast(([name, value]) => names.includes(name) && value.trim() !== '')?.[1];
-  const text = (...names: readonly string[]): string | undefined => given(...names)?.trim();
+function settings({ given, text }: AttributeReader): IpmiSettings {
   const host = text('ip', 'ipaddr');
   if (host === undefined) throw new InvalidSetting('fence_ipmi requires ip="...", the address of the BMC');
   const lanplus = flag('lanplus', text('lanplus'), true);
@@ -85,6 +76,7 @@ function settings(attributes: Readonly<Record<string, string>>): IpmiSettings {
     password: given('password', 'passwd') ?? '',
     passwordScript: text('password_script', 'passwd_script'),
     privilege: choice('privlvl', text('privlvl'), PRIVILEGES, 'administrator').toUpperCase(),
+    mayStepDown: text('privlvl') === undefined,
     suite: suite(text('cipher')),
     kg: key(text('hexadecimal_kg')),
     auth: text('auth') === undefined ? undefined : choice('auth', text('auth'), AUTHS, '').toUpperCase(),
@@ -113,22 +105,6 @@ function beyondOwnClient(read: Omit<IpmiSettings, 'mayFallBack' | 'ipmitoolFor'>
 /** Whether the key can be passed to ipmitool, which only reads text from its environment. */
 export function fitsEnvironment(kg: string | undefined): boolean {
   return /^[ -~]*$/.test(kg ?? '');
-}
-
-function flag(name: string, value: string | undefined, fallback: boolean): boolean {
-  const given = value?.toLowerCase();
-  if (given === undefined) return fallback;
-  if (YES.includes(given)) return true;
-  if (NO.includes(given)) return false;
-  throw new InvalidSetting(`${name} must be 1 or 0, not "${value}"`);
-}
-
-function whole(name: string, value: string | undefined, fallback: number, max: number): number {
-  if (value === undefined) return fallback;
-  const number = /^\d{1,6}$/.test(value) ? Number(value) : 0;
-  if (number < 1 || number > max)
-    throw new InvalidSetting(`${name} must be a number from 1 to ${max}, not "${value}"`);
-  return number;
 }
 
 function choice(

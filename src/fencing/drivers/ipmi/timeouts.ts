@@ -1,5 +1,6 @@
 /** The response timeouts of fence_ipmi. */
 import type { Millis } from '#src/host/ports.ts';
+import type { Learned } from './memory.ts';
 import type { IpmiSettings } from './settings.ts';
 
 /** A response timeout in ipmitool's terms. The first try waits `seconds`, and each further try one second longer. */
@@ -15,7 +16,9 @@ export const UNHURRIED: Listening = { seconds: 4, tries: 1 };
 /** For a BMC that has opened a session: 25 s per response. */
 export const LONG_WAIT: Listening = { seconds: 12, tries: 2 };
 
-export function quick({ replyTimeout }: IpmiSettings): Listening {
+/** Returns the timeout for the first attempt of a call. */
+export function initialTimeout({ replyTimeout }: IpmiSettings, { slow, repeatAfter }: Learned): Listening {
+  if (slow || repeatAfter > 2 * replyTimeout) return ATTENTIVE;
   return { seconds: replyTimeout / 1_000, tries: 1 };
 }
 

@@ -1,7 +1,8 @@
 /** Direct BMC queries log in like the fence agent, with the same defaults and the same parsing of values. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
-import { ipmiAccess } from '#src/fencing/drivers/ipmi/inspect.ts';
+import { directAttributes } from '#src/fencing/drivers/ipmi/inspect.ts';
+import { readSettings } from '#src/fencing/drivers/ipmi/settings.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 
@@ -32,8 +33,7 @@ test.each([
     'n',
   );
   expect(await directory.read('protocol')).toBe(protocol);
-  const access = await ipmiAccess(realPorts(), device({ agent, attributes: bmc }));
-  expect(access?.settings.protocol).toBe(protocol);
+  expect(readSettings(directAttributes(device({ agent, attributes: bmc })))).toMatchObject({ protocol });
 });
 
 test.each([
@@ -55,6 +55,6 @@ test.each([
     'n',
   );
   expect(await directory.read('password')).toBe(`<${read}>`);
-  const access = await ipmiAccess(realPorts(), device({ agent: 'fence_ipmilan', attributes: bmc }));
-  expect(access?.password).toBe(read);
+  const direct = directAttributes(device({ agent: 'fence_ipmilan', attributes: bmc }));
+  expect(readSettings(direct)).toMatchObject({ password: read });
 });

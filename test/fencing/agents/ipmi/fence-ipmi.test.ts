@@ -169,11 +169,12 @@ test.each([
     const ports = realPorts();
     const answer = await callAgent({ ...ports, commands: NO_PROGRAMS }, bmc.ipmi(attributes), 'off', 'node2');
     const throughIpmitool = bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' });
-    expect(await callAgent(realPorts(), throughIpmitool, 'off', 'node2')).toEqual({
-      ...answer,
-      ms: expect.any(Number),
+    const failure = /user/.test(expected) ? 'login' : 'refused';
+    expect(answer).toMatchObject({ kind: 'failed', failure });
+    expect(await callAgent(realPorts(), throughIpmitool, 'off', 'node2')).toMatchObject({
+      failure,
+      reason: answer.kind === 'failed' ? answer.reason : '',
     });
-    expect(answer).toMatchObject({ kind: 'failed', failure: 'refused' });
     expect(answer).toMatchObject({ reason: expect.stringContaining(`the BMC 127.0.0.1 ${expected}`) });
     expect(await bmc.orders()).toEqual([]);
     expect(JSON.stringify(answer) + ports.log.lines.join('\n')).not.toContain('wr0ng');

@@ -167,7 +167,7 @@ test('a login with a different password does not reuse sessions', async () => {
   const { bmc, ports, device } = await stage();
   await keepSessions(ports, device, KEPT)?.open();
   expect(await callAgent(ports, bmc.ipmi({ password: 'wr0ng' }), 'off', 'node2')).toMatchObject({
-    failure: 'refused',
+    failure: 'login',
   });
 });
 

@@ -54,15 +54,21 @@ test.each([
   ['does not support cipher suite 3', { suites: [17] }, { cipher: '3' }],
   ['does not support cipher suite 17 or 3', { suites: [] }, {}],
   ['requires a K_g key', { kg: Buffer.from('abc') }, {}],
-  ['denied administrator privilege', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
+  ['denied operator privilege', {}, { username: BMC_ONLOOKER, password: BMC_ONLOOKER }],
+  ['denied administrator privilege', {}, { username: BMC_ONLOOKER, privlvl: 'administrator' }],
   ['operator privilege is required', {}, { privlvl: 'user' }],
   ['has no free session', { slots: 0 }, {}],
 ] as const)('"%s" is reported as it is through ipmitool', async (message, options, attributes) => {
   const { bmc, call } = await stage(options);
   const own = await call('off', attributes);
-  expect(own).toMatchObject({ failure: 'refused', reason: expect.stringContaining(message) });
+  const failure = /password|no user|denied/.test(message) ? 'login' : 'refused';
+  expect(own).toMatchObject({ failure, reason: expect.stringContaining(message) });
   const device = bmc.ipmi({ ...attributes, ipmitool_path: '/usr/bin/ipmitool' });
-  expect(await callAgent(realPorts(), device, 'off', 'node2')).toEqual({ ...own, ms: expect.any(Number) });
+  expect(await callAgent(realPorts(), device, 'off', 'node2')).toEqual({
+    ...own,
+    ms: expect.any(Number),
+    ...(failure === 'login' && { retryIn: expect.any(Number) }),
+  });
   expect(bmc.chassis.orders).toEqual([]);
 });
 

@@ -18,6 +18,7 @@ test('only the address is required', () => {
     address: '10.0.0.5',
     port: 623,
     mayFallBack: true,
+    mayStepDown: true,
     ipmitoolFor: undefined,
     protocol: 'lanplus',
     user: '',

@@ -11,7 +11,7 @@ export interface Login {
   readonly user: Buffer;
   readonly password: Buffer;
   readonly level: number;
-  /** Applies to each response. */
+  /** Applies to each response. With `once`, nothing is repeated, so a refusal cannot be caused by a repetition. */
   readonly wait: Wait;
 }
 
@@ -23,6 +23,11 @@ export type NotOpened =
   | { readonly kind: 'foreign'; readonly what: string }
   /** This host cannot send to the BMC. */
   | { readonly kind: 'unsent'; readonly why: string };
+
+/** The handshake failed, possibly because a datagram was repeated, duplicated or lost. It must be retried with `once`. */
+export const CONFUSED = { kind: 'confused' } as const;
+
+export type Handshake = Opened | NotOpened | typeof CONFUSED;
 
 export interface Opened {
   readonly kind: 'opened';

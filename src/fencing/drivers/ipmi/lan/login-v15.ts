@@ -3,10 +3,11 @@ import type { Refusal } from '../messages.ts';
 import { startSession } from './bmc-session.ts';
 import { APP } from './commands.ts';
 import {
+  CONFUSED,
   foreign,
+  type Handshake,
   type Login,
   type NotOpened,
-  type Opened,
   randomNumber,
   refused,
   unanswered,
@@ -34,19 +35,24 @@ const NOT_ACTIVATED: Readonly<Record<number, Refusal>> = {
   134: 'role',
 };
 
-export async function loginV15(login: Login, authType: number): Promise<Opened | NotOpened> {
+export async function loginV15(login: Login, authType: number): Promise<Handshake> {
   const { link, random, user, password, level, wait } = login;
   if (password.length > PASSWORD_BYTES)
     return foreign(`does not accept passwords longer than ${PASSWORD_BYTES} bytes with IPMI 1.5`);
   /** `framings` returns the framings in which the response may arrive. */
-  const ask = (request: Request, own: Framing, framings: (packet: Buffer) => readonly Framing[]) =>
+  const ask = (
+    request: Request,
+    own: Framing,
+    framings: (packet: Buffer) => readonly Framing[],
+    timeout = wait,
+  ) =>
     link.ask(
       () => link.send(own.wrap({ sequence: 0, message: encodeRequest(request, 0) })),
       (packet): Response | undefined => {
         const received = framings(packet).flatMap((framing) => framing.unwrap(packet) ?? [])[0];
         return received && decodeResponse(received.message, request, 0);
       },
-      wait,
+      timeout,
     );
 
   const named = { netFn: APP, command: 0x39, data: [authType, ...padded(user, USER_BYTES)] };
@@ -59,12 +65,16 @@ export async function loginV15(login: Login, authType: number): Promise<Opened |
   const firstHeard = randomNumber(random);
   const data = [authType, level, ...challenge.data.subarray(4, 4 + CHALLENGE_BYTES), ...uint32(firstHeard)];
   const temporary = framingV15(authType, challenge.data.readUInt32LE(0), password);
-  // Some BMCs respond with the temporary id, and others with the final one.
-  const activated = await ask({ netFn: APP, command: 0x3a, data }, temporary, (packet) =>
-    packet.length < 13 ? [] : [framingV15(authType, packet.readUInt32LE(9), password)],
+  const activated = await ask(
+    { netFn: APP, command: 0x3a, data },
+    temporary,
+    // Some BMCs respond with the temporary id, and others with the final one.
+    (packet) => (packet.length < 13 ? [] : [framingV15(authType, packet.readUInt32LE(9), password)]),
+    // Each copy would be a failed login if the password is wrong.
+    { within: wait.within, once: true },
   );
-  // A BMC silently drops messages that are signed with the wrong password.
-  if (activated === undefined) return unanswered(link, refused('password'));
+  // A BMC silently drops messages that are signed with the wrong password, which looks like a lost datagram.
+  if (activated === undefined) return wait.once === true ? unanswered(link, refused('password')) : CONFUSED;
   if (activated.code !== 0 || activated.data.length < 9) return notOpened(NOT_ACTIVATED, activated);
 
   const id = activated.data.readUInt32LE(1);

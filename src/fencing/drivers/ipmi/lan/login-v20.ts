@@ -2,10 +2,11 @@
 import type { Refusal } from '../messages.ts';
 import { startSession } from './bmc-session.ts';
 import {
+  CONFUSED,
   foreign,
+  type Handshake,
   type Login,
   type NotOpened,
-  type Opened,
   randomNumber,
   refused,
   unanswered,
@@ -15,6 +16,7 @@ import {
   abandonment,
   agreedSession,
   type HandshakeReply,
+  lacksCode,
   NONCE_BYTES,
   type Offer,
   OPEN_SESSION_RESPONSE,
@@ -43,71 +45,97 @@ const REFUSALS: Readonly<Record<number, Refusal>> = {
   18: 'user',
 };
 
-export async function loginV20(
-  login: Login,
-  suite: CipherSuite,
-  kg: Buffer | undefined,
-): Promise<Opened | NotOpened> {
+export async function loginV20(login: Login, suite: CipherSuite, kg: Buffer | undefined): Promise<Handshake> {
   const { link, random, user, password, level, wait } = login;
   if (password.length > LONGEST_PASSWORD)
     return foreign(`does not accept passwords longer than ${LONGEST_PASSWORD} bytes`);
   const consoleId = randomNumber(random);
   const offer: Offer = { suite, user, password, kg, level, consoleId, nonce: random.bytes(NONCE_BYTES) };
-  const ask = (packet: Buffer, type: number): Promise<HandshakeReply | undefined> =>
-    link.ask(
-      () => link.send(packet),
-      (reply) => readReply(reply, type, consoleId),
-      wait,
-    );
-
-  const opening = await ask(openSessionRequest(offer), OPEN_SESSION_RESPONSE);
-  if (opening?.status !== 0) return notOpened(login, opening);
+  const opening = await exchange(
+    login,
+    (tag) => openSessionRequest(offer, tag),
+    (packet) => readReply(packet, OPEN_SESSION_RESPONSE, consoleId),
+  );
+  if (opening === undefined) return unanswered(link);
+  if (opening.status !== 0) return refusedSuite(opening);
   const bmcId = agreedSession(offer, opening);
   if (bmcId === undefined) return { kind: 'suite' };
 
-  const rakp2 = await challenge(login, offer, bmcId);
+  // The handshake is now completed even if the call is canceled, because a half-open session would occupy a slot.
+  const committed = { ...wait, cancel: undefined };
+  const inconclusive: Handshake = wait.once === true ? { kind: 'no-session' } : CONFUSED;
+  const seen = { otherSession: false };
+  const rakp2 = await exchange(
+    { link, wait: committed },
+    (tag) => rakp1(offer, bmcId, tag),
+    (packet) => {
+      // The network has duplicated Open Session, and the BMC may have replaced this session with the second one.
+      const late = readReply(packet, OPEN_SESSION_RESPONSE, consoleId);
+      seen.otherSession ||= late?.status === 0 && agreedSession(offer, late) !== bmcId;
+      return readReply(packet, RAKP_2, consoleId);
+    },
+  );
   const proven = rakp2?.status === 0 ? readRakp2(offer, bmcId, rakp2) : undefined;
   if (proven === undefined) {
-    link.send(abandonment(bmcId));
-    return rakp2?.status === 0 ? refused('password') : notOpened(login, rakp2);
+    if (rakp2?.status === 0) link.send(abandonment(bmcId));
+    if (seen.otherSession) return inconclusive;
+    if (rakp2 === undefined) return unanswered(link);
+    if (rakp2.status === 0) return refused(lacksCode(rakp2) ? 'handshake' : 'password');
+    return SESSION_GONE.includes(rakp2.status) ? inconclusive : notOpened(rakp2);
   }
 
-  const rakp4 = await ask(proven.rakp3, RAKP_4);
+  const rakp4 = await link.ask(
+    () => link.send(proven.rakp3),
+    (packet) => readReply(packet, RAKP_4, consoleId),
+    committed,
+  );
   const session = startSession(link, { framing: framingV20(proven.keys, random), id: bmcId, firstSent: 1 });
   if (rakp4?.status === 0 && proven.confirms(rakp4)) return { kind: 'opened', session, protocol: 'lanplus' };
   // The BMC may have opened the session anyway, or may still be waiting for RAKP 3.
   session.close();
-  if (rakp4 === undefined) link.send(abandonment(bmcId));
-  if (rakp4?.status === 0) return refused('key');
+  if (rakp4 === undefined) {
+    link.send(abandonment(bmcId));
+    return wait.once === true ? unanswered(link) : CONFUSED;
+  }
+  if (rakp4.status === 0) return refused('key');
   // The password has already been verified, so a BMC that rejects it has confused repeated messages.
-  return rakp4 !== undefined && REFUSALS[rakp4.status] === 'password'
-    ? { kind: 'no-session' }
-    : notOpened(login, rakp4);
+  const isMixedUp = REFUSALS[rakp4.status] === 'password' || SESSION_GONE.includes(rakp4.status);
+  return isMixedUp ? inconclusive : notOpened(rakp4);
 }
 
-/** Sends RAKP 1. The BMC generates a new nonce for each copy, so after a retry only the last response is valid. */
-async function challenge(
-  { link, wait }: Login,
-  offer: Offer,
-  bmcId: number,
+/**
+ * Sends Open Session or RAKP 1. The BMC generates a new session id or nonce for each copy, so only its last response is
+ * valid. Tags identify the response to the last repetition. With `once`, a short wait also catches duplicates.
+ */
+async function exchange(
+  { link, wait }: Pick<Login, 'link' | 'wait'>,
+  request: (tag: number) => Buffer,
+  read: (packet: Buffer) => HandshakeReply | undefined,
 ): Promise<HandshakeReply | undefined> {
   let tag = -1;
-  const read = (packet: Buffer): HandshakeReply | undefined => readReply(packet, RAKP_2, offer.consoleId);
-  let reply = await link.ask(() => link.send(rakp1(offer, bmcId, ++tag)), read, wait);
-  for (let due = tag; due > 0 && reply?.status === 0 && reply.tag !== tag; due -= 1) {
-    const later = await link.listen(read, wait);
-    if (later?.status !== 0) break;
-    reply = later;
-  }
-  return reply;
+  let latest: HandshakeReply | undefined;
+  const collect = (packet: Buffer): HandshakeReply | undefined => {
+    const reply = read(packet);
+    if (reply?.status === 0) latest = reply;
+    return reply;
+  };
+  const first = await link.ask(() => link.send(request(++tag)), collect, wait);
+  if (first?.status !== 0) return first;
+  if (wait.once === true) await link.listen(collect, { ...wait, within: link.repeatAfter, exact: true });
+  for (let due = tag; due > 0 && latest?.tag !== tag; due -= 1)
+    if ((await link.listen(collect, wait))?.status !== 0) break;
+  return latest;
 }
 
-function notOpened({ link }: Login, reply: HandshakeReply | undefined): NotOpened {
-  if (reply === undefined) return unanswered(link);
-  if (NO_SUCH_SUITE.includes(reply.status)) return { kind: 'suite' };
-  if (SESSION_GONE.includes(reply.status)) return { kind: 'no-session' };
-  const refusal = REFUSALS[reply.status];
-  return refusal === undefined
-    ? foreign(`refused the login with status ${hex(reply.status)}`)
-    : refused(refusal);
+/** Open Session names no user, so every refusal may be specific to the suite. */
+function refusedSuite({ status }: HandshakeReply): NotOpened {
+  if (NO_SUCH_SUITE.includes(status)) return { kind: 'suite' };
+  const refusal = REFUSALS[status];
+  return refused(refusal === 'full' || refusal === 'role' ? refusal : 'handshake');
+}
+
+function notOpened({ status }: HandshakeReply): NotOpened {
+  if (NO_SUCH_SUITE.includes(status)) return { kind: 'suite' };
+  const refusal = REFUSALS[status];
+  return refusal === undefined ? foreign(`refused the login with status ${hex(status)}`) : refused(refusal);
 }

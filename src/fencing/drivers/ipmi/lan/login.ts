@@ -1,10 +1,21 @@
 /** Logs in to a BMC, from opening a socket to raising the session to the configured privilege. */
 
-import { type Host, HostError } from '#src/host/ports.ts';
+import { CALLED_OFF, type Failed } from '#src/fencing/drivers/driver.ts';
+import { type Address, type Host, HostError, type Millis } from '#src/host/ports.ts';
+import type { Learned } from '../memory.ts';
 import type { IpmiSettings } from '../settings.ts';
 import { APP, LEVELS, setSessionPrivilege, THIS_CHANNEL, USER_LEVEL } from './commands.ts';
-import { type Link, openLink, type Wait } from './link.ts';
-import { foreign, type Login, type NotOpened, type Opened, refused, unanswered } from './login-result.ts';
+import { type Link, LONGEST_PAUSE, openLink, type Wait } from './link.ts';
+import {
+  CONFUSED,
+  foreign,
+  type Handshake,
+  type Login,
+  type NotOpened,
+  type Opened,
+  refused,
+  unanswered,
+} from './login-result.ts';
 import { loginV15, USER_BYTES } from './login-v15.ts';
 import { loginV20 } from './login-v20.ts';
 import { decodeResponse, encodeRequest, hex, type Request, type Response } from './message.ts';
@@ -17,47 +28,106 @@ export interface Credentials {
   readonly settings: IpmiSettings;
   readonly password: string;
   readonly suite: string;
-  /** The protocol of earlier sessions with this BMC. */
-  readonly spoken: IpmiSettings['protocol'] | undefined;
+  /** `repeatAfter` is updated by each login. */
+  readonly learned: Pick<Learned, 'spoken' | 'repeatAfter'>;
+  readonly guard: Guard;
 }
+
+/**
+ * Decides whether and when the handshake runs, after the BMC has reported its capabilities. A `careful` handshake
+ * repeats nothing and waits longer.
+ */
+export type Guard = (handshake: (careful: boolean) => Promise<Handshake>) => Promise<Handshake | Failed>;
+
+const CAREFUL_TIMEOUT: Millis = 4_000;
+const DETECTION_TIMEOUT: Millis = 1_500;
 
 /** The IPMI 1.5 authentication types, strongest first. */
 const BY_STRENGTH = ['MD5', 'MD2', 'PASSWORD', 'NONE'] as const;
 
-/** Never rejects. A failed login leaves nothing open. */
+/** Never rejects. A canceled login returns immediately, and a handshake in progress ends in the background. */
 export async function logIn(
   ports: LanPorts,
   credentials: Credentials,
   wait: Wait,
-): Promise<Opened | NotOpened> {
-  const { settings, password } = credentials;
-  const user = Buffer.from(settings.user);
-  if (user.length > USER_BYTES) return foreign(`does not accept user names longer than ${USER_BYTES} bytes`);
-  let link: Link;
+): Promise<Handshake | Failed> {
+  const { promise: canceled, resolve } = Promise.withResolvers<Failed>();
+  const onCancel = (): void => resolve(CALLED_OFF);
+  wait.cancel?.addEventListener('abort', onCancel);
+  const running = connect(ports, credentials, wait);
+  const result = await Promise.race([running, canceled]);
+  wait.cancel?.removeEventListener('abort', onCancel);
+  if (result === CALLED_OFF) void running.then((late) => late.kind === 'opened' && late.session.close());
+  return result;
+}
+
+/** Queries the capabilities, which needs no credentials. Never rejects. */
+export async function respondsToIpmi(ports: LanPorts, bmc: Address): Promise<boolean> {
+  const link = await tryLink(ports, bmc, 0);
+  if (link instanceof HostError) return false;
+  const level = LEVELS.indexOf('ADMINISTRATOR');
+  const capabilities = await askCapabilities({ link, level, wait: { within: DETECTION_TIMEOUT } }, true);
+  link.close();
+  // A BMC whose response this client cannot use may still work through ipmitool.
+  return capabilities.kind !== 'silent';
+}
+
+async function tryLink(ports: LanPorts, bmc: Address, repeatAfter: Millis): Promise<Link | HostError> {
   try {
-    link = await openLink(ports, { host: settings.address ?? settings.host, port: settings.port });
+    return await openLink(ports, bmc, repeatAfter);
   } catch (error) {
-    if (error instanceof HostError) return { kind: 'unsent', why: error.message };
+    if (error instanceof HostError) return error;
     throw error;
   }
+}
+
+async function connect(ports: LanPorts, credentials: Credentials, wait: Wait): Promise<Handshake | Failed> {
+  const { settings, password, learned } = credentials;
+  const user = Buffer.from(settings.user);
+  if (user.length > USER_BYTES) return foreign(`does not accept user names longer than ${USER_BYTES} bytes`);
+  const bmc = { host: settings.address ?? settings.host, port: settings.port };
+  const link = await tryLink(ports, bmc, learned.repeatAfter);
+  if (link instanceof HostError) return { kind: 'unsent', why: link.message };
   const level = LEVELS.indexOf(settings.privilege);
   const login: Login = { link, random: ports.random, user, password: Buffer.from(password), level, wait };
   const opened = await authenticate(login, credentials);
-  if (opened.kind === 'opened') return raise(login, opened);
-  link.close();
-  return link.unroutable ? { kind: 'unsent', why: 'no route to host' } : opened;
+  if (opened.kind !== 'opened') link.close();
+  const result = opened.kind === 'opened' ? await raise(login, opened) : opened;
+  // A step that timed out yields no measurement, but the BMC may still be working on its copies.
+  const mayBeBusy = result.kind === 'no-session' || result.kind === 'confused';
+  // A login that stopped before the handshake has not measured the slow steps.
+  if (result.kind !== 'failed' || link.repeatAfter > learned.repeatAfter)
+    learned.repeatAfter = Math.max(link.repeatAfter, mayBeBusy ? LONGEST_PAUSE : 0);
+  return link.unroutable && result.kind !== 'opened' ? { kind: 'unsent', why: 'no route to host' } : result;
 }
 
-async function authenticate(login: Login, credentials: Credentials): Promise<Opened | NotOpened> {
-  const { settings, suite, spoken } = credentials;
-  const wantsV20 = settings.protocol === 'lanplus';
-  const capabilities = await askCapabilities(login, wantsV20);
+async function authenticate(login: Login, credentials: Credentials): Promise<Handshake | Failed> {
+  const { link, wait } = login;
+  const capabilities = await askCapabilities(login, credentials.settings.protocol === 'lanplus');
   if (capabilities.kind !== 'capabilities') return capabilities;
-  if (!wantsV20) return loginOld(login, capabilities, settings.auth);
+  return credentials.guard(async (careful) => {
+    if (careful) {
+      const single = { ...wait, within: Math.max(wait.within, CAREFUL_TIMEOUT), once: true };
+      return handshake({ ...login, wait: single }, credentials, capabilities);
+    }
+    const before = link.repeats;
+    const result = await handshake(login, credentials, capabilities);
+    const blamesCredentials =
+      result.kind === 'refused' && ['password', 'user', 'key'].includes(result.refusal);
+    return blamesCredentials && link.repeats > before ? CONFUSED : result;
+  });
+}
+
+async function handshake(
+  login: Login,
+  { settings, suite, learned }: Credentials,
+  capabilities: Capabilities,
+): Promise<Handshake> {
+  if (settings.protocol === 'lan') return loginOld(login, capabilities, settings.auth);
   const cipherSuite = CIPHER_SUITES.get(suite);
   if (cipherSuite === undefined) return { kind: 'suite' };
   // The capabilities are not authenticated, so never fall back to IPMI 1.5 for a BMC that has already used IPMI 2.0.
-  if (capabilities.v20 || spoken === 'lanplus')
+  if (capabilities.v20 || learned.spoken === 'lanplus')
     return loginV20(
       login,
       cipherSuite,
@@ -72,7 +142,7 @@ async function loginOld(
   login: Login,
   capabilities: Capabilities,
   auth: string | undefined,
-): Promise<Opened | NotOpened> {
+): Promise<Handshake> {
   const type = BY_STRENGTH.find((one) => offers(capabilities, one) && (auth ?? one) === one);
   if (type === undefined)
     return foreign(
@@ -113,7 +183,10 @@ const UNSIGNED = 0x18;
  * Makes at most two attempts, each with its own timeout. With `aboutV20`, the first also requests the IPMI 2.0
  * capabilities, which an older BMC refuses or ignores.
  */
-async function askCapabilities(login: Login, aboutV20: boolean): Promise<Capabilities | NotOpened> {
+async function askCapabilities(
+  login: Pick<Login, 'link' | 'level' | 'wait'>,
+  aboutV20: boolean,
+): Promise<Capabilities | NotOpened> {
   const { link, level, wait } = login;
   const question = (channel: number): Request => ({ netFn: APP, command: 0x38, data: [channel, level] });
   const plain = question(THIS_CHANNEL);

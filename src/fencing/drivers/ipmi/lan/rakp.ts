@@ -45,13 +45,13 @@ export function readReply(packet: Buffer, type: number, consoleId: number): Hand
   return { tag: payload.readUInt8(0), status, body: payload.subarray(8) };
 }
 
-export function openSessionRequest({ suite, level, consoleId }: Offer): Buffer {
+export function openSessionRequest({ suite, level, consoleId }: Offer, tag = 0): Buffer {
   // 0 requests the highest level that the suite allows.
   const wanted = LEVELS[level] === 'ADMINISTRATOR' ? 0 : level;
   const algorithms = suite.algorithms.map((one, kind) =>
     Buffer.of(kind, 0, 0, ALGORITHM_BYTES, one, 0, 0, 0),
   );
-  const payload = Buffer.concat([Buffer.of(0, wanted, 0, 0), uint32(consoleId), ...algorithms]);
+  const payload = Buffer.concat([Buffer.of(tag, wanted, 0, 0), uint32(consoleId), ...algorithms]);
   return wrapPayload(OPEN_SESSION_RESPONSE - 1, payload);
 }
 
@@ -91,7 +91,15 @@ export function readRakp2(offer: Offer, bmcId: number, { body }: HandshakeReply)
   };
 }
 
-/** Builds a RAKP 3 that aborts the handshake, so that the BMC frees the session immediately. */
+/** Whether RAKP 2 has no authentication code or only zeros, which is how some BMCs respond to a broken suite. */
+export function lacksCode({ body }: HandshakeReply): boolean {
+  return body.subarray(NONCE_BYTES + GUID_BYTES).every((byte) => byte === 0);
+}
+
+/**
+ * Builds a RAKP 3 that aborts the handshake, so that the BMC frees the session immediately. It is only valid after a
+ * successful RAKP 2, and crashes pyghmi otherwise.
+ */
 export function abandonment(bmcId: number): Buffer {
   return rakp3(INVALID_INTEGRITY_CHECK, bmcId, Buffer.alloc(0));
 }

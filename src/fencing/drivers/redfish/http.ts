@@ -1,0 +1,132 @@
+/** Sends single requests to a BMC. Redirects and links are followed only on the same host and port. */
+
+import { type AgentPorts, CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
+import { parseJson } from '#src/host/json.ts';
+import type { HttpRequest, HttpsConnection, HttpsFailure } from '#src/host/ports.ts';
+import type { Held, Learned } from './memory.ts';
+import { bmc, CallFailure, invalid, type Reply, showPath, untrusted } from './messages.ts';
+import type { RedfishSettings } from './settings.ts';
+
+export interface Channel {
+  readonly ports: AgentPorts;
+  readonly settings: RedfishSettings;
+  readonly learned: Learned;
+  readonly held: Held;
+  readonly stop: AbortSignal | undefined;
+}
+
+export interface Request extends Pick<HttpRequest, 'method' | 'path'> {
+  readonly body?: object;
+  /** A power command is subject to the fence race. */
+  readonly isCommand?: true;
+}
+
+const HEADERS = { Accept: 'application/json', 'OData-Version': '4.0', 'User-Agent': 'picket' };
+const MAX_REDIRECTS = 3;
+
+/** Ensures that the channel holds a verified connection for its next request. */
+export async function connect({ ports, settings, learned, held, stop }: Channel): Promise<HttpsConnection> {
+  if (held.connection?.isOpen() === true) return held.connection;
+  held.connection?.close();
+  const began = ports.clock.now();
+  const result = await ports.https.connect(settings, stop);
+  if (result.kind === 'untrusted') throw new CallFailure(untrusted(settings, result));
+  if (result.kind !== 'connected') throw notConnected(settings, result);
+  learned.handshakeMs = ports.clock.now() - began;
+  learned.address = result.address;
+  held.connection = result;
+  return result;
+}
+
+function notConnected(settings: RedfishSettings, { kind, reason }: HttpsFailure): CallFailure {
+  if (kind === 'cancelled') return new CallFailure(CALLED_OFF);
+  if (kind === 'unusable')
+    return new CallFailure(failed('refused', `cannot load the CA certificates: ${reason}`));
+  const remedy = {
+    unreachable: 'check the address, the port and the cable from this node',
+    stalled: 'reset the BMC or, if it is only slow, increase login_timeout',
+    broken: 'check that ipport is its HTTPS port and that it supports TLS 1.2',
+  }[kind];
+  return new CallFailure(failed('silent', `${bmc(settings)} is unreachable: ${reason}; ${remedy}`));
+}
+
+/** Sends the request, and repeats it with a trailing slash after a 404. */
+export async function send(
+  channel: Channel,
+  request: Request,
+  credentials: HttpRequest['headers'] = {},
+): Promise<Reply> {
+  const { slashed } = channel.learned;
+  const { path } = request;
+  const withSlash = `${path}/`;
+  let reply = await follow(channel, { ...request, path: slashed.has(path) ? withSlash : path }, credentials);
+  if (reply.status === 404 && !/\/$|\?/.test(path) && !slashed.delete(path))
+    reply = await follow(channel, { ...request, path: withSlash }, credentials);
+  // Each session has a new path, which is not worth remembering.
+  if (reply.path === withSlash && reply.status !== 404 && request.method !== 'DELETE') slashed.add(path);
+  return reply;
+}
+
+async function follow(
+  channel: Channel,
+  request: Request,
+  credentials: HttpRequest['headers'],
+): Promise<Reply> {
+  const redirects = request.method === 'GET' ? [301, 302, 303, 307, 308] : [307, 308];
+  let { path } = request;
+  for (let count = 0; count <= MAX_REDIRECTS; count += 1) {
+    const reply = await exchange(channel, { ...request, path }, credentials);
+    const { location } = reply.headers;
+    if (location === undefined || !redirects.includes(reply.status)) return reply;
+    path = localPath(channel, location, path);
+  }
+  throw invalid(channel.settings, `redirects ${showPath(request.path)} more than ${MAX_REDIRECTS} times`);
+}
+
+async function exchange(
+  channel: Channel,
+  request: Request,
+  credentials: HttpRequest['headers'],
+): Promise<Reply> {
+  const { ports, settings, held, stop } = channel;
+  const { method, path, body, isCommand } = request;
+  const connection = await connect(channel);
+  if (isCommand) {
+    await ports.confirmed?.();
+    if (ports.isInTurn?.() === false) throw new CallFailure(OUT_OF_TURN);
+  }
+  held.connection = undefined;
+  const headers = { ...HEADERS, ...credentials, ...(body && { 'Content-Type': 'application/json' }) };
+  const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
+  const result = await connection.request(sent, settings.responseTimeout, stop);
+  if (result.kind === 'response') return { ...result, path, body: parseJson(result.body) };
+  if (result.kind === 'cancelled') throw new CallFailure(CALLED_OFF);
+  const what = `did not complete ${method} ${showPath(path)}: ${result.reason}`;
+  if (result.kind !== 'stalled') throw invalid(settings, what);
+  const remedy = 'reset the BMC or, if it is only slow, increase shell_timeout';
+  throw new CallFailure(failed(isCommand ? 'timeout' : 'silent', `${bmc(settings)} ${what}; ${remedy}`));
+}
+
+/** Resolves a link or a redirect to a path on the BMC. Returns undefined if it leads elsewhere. */
+export function resolveLink(
+  { settings, learned }: Pick<Channel, 'settings' | 'learned'>,
+  reference: string,
+  base = '/',
+): string | undefined {
+  const origins = [settings.host, learned.address ?? settings.host].map((host) => {
+    const name = host.includes(':') ? `[${host.replace(/%.*/, '')}]` : host;
+    return URL.parse(`https://${name}:${settings.port}`)?.origin;
+  });
+  const url = URL.parse(reference, `${origins[0]}${base}`);
+  return url !== null && origins.includes(url.origin) ? `${url.pathname}${url.search}` : undefined;
+}
+
+export function localPath(channel: Channel, reference: string, base?: string): string {
+  const path = resolveLink(channel, reference, base);
+  if (path !== undefined) return path;
+  const target = showPath(URL.parse(reference, 'https://invalid')?.origin ?? 'an invalid URL');
+  throw invalid(
+    channel.settings,
+    `refers to another host or port (${target}), which is not followed; check ip and ipport`,
+  );
+}

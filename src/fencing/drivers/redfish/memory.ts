@@ -1,0 +1,52 @@
+/** Remembers, per daemon, the resources of each BMC and the state of each account. */
+
+import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
+import type { Datagrams, HttpsConnection, Millis } from '#src/host/ports.ts';
+import type { RedfishSettings } from './settings.ts';
+
+/** What a call has opened on the BMC and not yet used or closed. */
+export interface Held {
+  connection?: HttpsConnection | undefined;
+  session?: { readonly token: string; readonly location: string | undefined } | undefined;
+}
+
+export interface Learned {
+  system?: { readonly path: string; readonly reset: string } | undefined;
+  /** The last system that was discovered. It is kept after a 404, so that no other machine takes its place. */
+  machine?: { readonly path: string; readonly uuid: string | undefined };
+  /** The chassis that contains only this system, or null. `hasPowerState` is set once it has reported one. */
+  chassis?: { readonly path: string; hasPowerState: boolean } | null;
+  sessionsPath?: string | undefined;
+  /** The IP address of the last connection. */
+  address?: string;
+  /** The paths that the BMC serves only with a trailing slash. */
+  readonly slashed: Set<string>;
+  /** The duration of the last TLS handshake. */
+  handshakeMs: Millis;
+  /** Present while a fence is expected. It holds what was opened in advance for the power-off command. */
+  prepared?: Held | undefined;
+}
+
+export interface Account {
+  scheme: 'basic' | 'session';
+  /** The password that the BMC has accepted and has not rejected since. */
+  accepted?: string | undefined;
+  /** Whether a login was rejected, so that Basic has to be tried again after the next successful session. */
+  wasRejected: boolean;
+  /** The number of calls in progress. */
+  calls: number;
+  /** Stops the reading of sensors. */
+  interrupt?: () => void;
+}
+
+const learned = perDaemon((): Learned => ({ slashed: new Set(), handshakeMs: 0 }));
+const accounts = perDaemon((): Account => ({ scheme: 'basic', wasRejected: false, calls: 0 }));
+
+/** The key includes all settings, so that a connection is never used under a different certificate or account. */
+export function recall(datagrams: Datagrams, settings: RedfishSettings): Learned {
+  return learned(datagrams, JSON.stringify(settings));
+}
+
+export function accountOf(datagrams: Datagrams, { host, port, user }: RedfishSettings): Account {
+  return accounts(datagrams, JSON.stringify([host, port, user]));
+}

@@ -1,0 +1,83 @@
+/**
+ * Asks the fence devices of a silent node whether it is off or has crashed. Such evidence only shortens the wait before
+ * a fence. It is never the proof of one.
+ */
+import type { FenceDevice, HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
+import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { judgeTimer, type PeerSilence, type ReadBmcTimer, sinceFeeding } from './bmc-watchdog.ts';
+import { responsiveFirst } from './method-order.ts';
+import { planAll } from './power-state.ts';
+import { attemptPorts, readAll } from './readings.ts';
+
+/** `askedAt` is when the device was queried, monotonic ms. */
+export type Evidence =
+  | { readonly kind: 'off'; readonly askedAt: Millis; readonly devices: readonly FenceDevice[] }
+  | { readonly kind: 'unfed'; readonly askedAt: Millis; readonly unfedFor: Millis };
+
+/** `wait` is the time after which the watchdog may provide evidence, or Infinity. */
+export interface NoEvidence {
+  readonly kind: 'none';
+  readonly wait: Millis;
+}
+
+export interface EvidenceQuery {
+  readonly ports: AgentPorts & { readonly catalog: AgentCatalog };
+  readonly readTimer: ReadBmcTimer;
+  readonly node: NodeConfig;
+  readonly timing: HeartbeatConfig;
+  readonly doubted: (device: FenceDevice) => boolean;
+  /** Undefined unless the node feeds its BMC's watchdog. */
+  readonly silence: () => PeerSilence | undefined;
+}
+
+const NONE: NoEvidence = { kind: 'none', wait: Infinity };
+
+/** Never rejects, and is bounded by the devices' timeouts. */
+export async function findEvidence(
+  query: EvidenceQuery,
+  cancel: AbortSignal,
+): Promise<Evidence | NoEvidence> {
+  const { ports, node, doubted } = query;
+  const fence = responsiveFirst(ports.clock, deviceMethods(node), node.name);
+  const plan = (await planAll(ports.catalog, fence, doubted))
+    .filter((one) => one.kind === 'plan')
+    .find(({ off }) => off.every((step) => step.cutsPower && step.doubted !== true));
+  if (plan !== undefined) {
+    const askedAt = ports.clock.now();
+    const reading = await readAll(attemptPorts(ports, node.name, undefined), plan.off, cancel);
+    const devices = plan.off.map(({ device }) => device);
+    if (reading.kind === 'off')
+      return (await findFeeding(query, cancel)) ?? { kind: 'off', askedAt, devices };
+    if (reading.kind === 'unreadable') return NONE;
+  }
+  return readWatchdog(query, cancel);
+}
+
+/**
+ * A BMC that has just restarted can report off for a running host, and would then also confirm a fence that had no
+ * effect. A watchdog that is still fed contradicts such a reading. Some timers keep running after a real power loss, so
+ * the wait ends when the next feeding is overdue.
+ */
+async function findFeeding(query: EvidenceQuery, cancel: AbortSignal): Promise<NoEvidence | undefined> {
+  if (query.silence() === undefined) return undefined;
+  const timer = await query.readTimer(query.node, cancel);
+  if (typeof timer === 'string') return undefined;
+  const { shown, sure } = sinceFeeding(timer);
+  const { keepalive } = query.timing;
+  return sure > keepalive ? undefined : { kind: 'none', wait: Math.max(0, keepalive - shown) };
+}
+
+async function readWatchdog(query: EvidenceQuery, cancel: AbortSignal): Promise<Evidence | NoEvidence> {
+  // A node that announces no limit does not expect to be fenced before the deadtime.
+  if (query.silence()?.unfedLimit === undefined) return NONE;
+  const askedAt = query.ports.clock.now();
+  const timer = await query.readTimer(query.node, cancel);
+  const silence = query.silence();
+  if (typeof timer === 'string' || silence === undefined) return NONE;
+  const verdict = judgeTimer(timer, silence, query.timing);
+  if (verdict.kind === 'unfed') return { ...verdict, askedAt };
+  return verdict.kind === 'open' ? { kind: 'none', wait: verdict.wait } : NONE;
+}
