@@ -3,12 +3,14 @@
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { wellOf } from '#src/apps/cli/doctor/command.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import { clusterFindings } from '#src/views/doctor/cluster.ts';
+import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';
+import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
@@ -54,6 +56,27 @@ function shown(findings: readonly Finding[]): readonly string[] {
     return `${severity} ${nodes.join(',')}: ${text} | ${on === undefined ? '' : `on ${on}: `}${lineOf(steps)}`;
   });
 }
+
+test.each([
+  ['no', '', /node1 or node2 loses all power.*stay down/, [/PDU/, /watchdog/]],
+  ['no', 'its own watchdog is not armed', /stay down/, [/^repair/, /PDU/, /watchdog/]],
+  ['unknown', '', /only if the device of method "own" has its own power supply/, []],
+  ['yes', '', /method "own" fences it/, []],
+] as const)('a total power loss is never a finding (survives: %s) %s', (survives, why, text, remedies) => {
+  const fencing = {
+    armed: 'yes',
+    why,
+    proven: { at: NOW, by: 'test', ms: 1 },
+    powerLoss: { survives, method: 'own' },
+  } as const;
+  const status = healthy({ nodes: healthy().nodes.map((one) => ({ ...one, fencing })) });
+  expect(clusterFindings(status, [status]).filter(({ area }) => area === 'fencing')).toEqual([]);
+  const notes = powerLossNotes(status);
+  expect(notes.flatMap((one) => one.remedies)).toEqual(remedies.map((one) => expect.stringMatching(one)));
+  const lines = survives === 'yes' ? healthyClusterAreas(status) : notes;
+  expect(lines).toContainEqual(expect.objectContaining({ text: expect.stringMatching(text) }));
+  expect(notes).toHaveLength(survives === 'yes' ? 0 : 1);
+});
 
 test('the same problem on two hosts is merged only if the remedy is the same', () => {
   const about = { severity: 'warning', text: 'it is late' } as const;
@@ -216,6 +239,18 @@ describe('a node', () => {
       'warning node1,node2: systemd "s": web.service is enabled | on node1 and node2: systemctl disable web.service',
     ]);
   });
+});
+
+test('guests are not reported as able to start on every node while their storage has an error', () => {
+  const well = [{ area: 'guests', text: 'one guest can start on every node' }] as const;
+  const shownWith = (severity: 'error' | 'warning') =>
+    wellOf({
+      findings: [{ area: 'storage', severity, nodes: ['node2'], text: '', steps: [] }],
+      notes: [],
+      well,
+    });
+  expect(shownWith('error')).toEqual([]);
+  expect(shownWith('warning')).toEqual(well);
 });
 
 describe('the cluster', () => {

@@ -8,6 +8,7 @@ import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
 import { inventory } from '#test/setup/hosts.ts';
 import { dialog } from './dialog.ts';
+import { fakeDevices } from './fake-devices.ts';
 
 const N1 = inventory('n1', ['eth0 10.0.0.1/24', 'eth1 10.1.0.1/24'], {
   gateways: ['10.0.0.254'],
@@ -31,30 +32,29 @@ function open(reach?: string): Shell {
 
 const SECRETS: Readonly<Record<string, string>> = { '/root/a': 'one', '/root/b': 'two' };
 
-async function answer(options: InitOptions, asker?: Asker, right = 'good'): Promise<ClusterAnswers> {
+const IPMI = [{ agent: 'fence_ipmi', attributes: {} }];
+
+async function answer(options: InitOptions, asker?: Asker, passwords = ['good']): Promise<ClusterAnswers> {
   const deps: GatherDeps = {
-    asker,
+    ...fakeDevices({ passwords }, asker),
     open,
     readSecret: async (path) => SECRETS[path] ?? '',
-    tryBmc: async (_node, { password }) => ({
-      ok: password === right,
-      why: 'the BMC rejected the password',
-      power: 'on',
-      right: 'yes',
-      privilege: 'OPERATOR',
-    }),
   };
   return gatherAnswers(options, await gatherHosts(options, OWN, deps), deps);
 }
 
 test('everything except the peer address and the BMC credentials is detected', async () => {
-  const found = await answer({
-    node: ['10.0.0.2'],
-    bmc: ['n2=10.9.0.2'],
-    bmcUser: ['admin', 'n2=root'],
-    bmcPasswordFile: ['/root/a', 'n2=/root/b'],
-    yes: true,
-  });
+  const found = await answer(
+    {
+      node: ['10.0.0.2'],
+      bmc: ['n2=10.9.0.2'],
+      bmcUser: ['admin', 'n2=root'],
+      bmcPasswordFile: ['/root/a', 'n2=/root/b'],
+      yes: true,
+    },
+    undefined,
+    ['one', 'two'],
+  );
   expect(found).toEqual({
     name: 'ha-cluster',
     links: ['eth0', 'eth1'],
@@ -62,12 +62,16 @@ test('everything except the peer address and the BMC credentials is detected', a
       {
         name: 'n1',
         ips: ['10.0.0.1', '10.1.0.1'],
-        bmc: { agent: 'fence_ipmi', ip: '10.9.0.1', user: 'admin', password: 'one' },
+        bmc: { methods: IPMI, ip: '10.9.0.1', user: 'admin', password: 'one' },
+        outlets: [],
+        self: false,
       },
       {
         name: 'n2',
         ips: ['10.0.0.2', '10.1.0.2'],
-        bmc: { agent: 'fence_ipmi', ip: '10.9.0.2', user: 'root', password: 'two' },
+        bmc: { methods: IPMI, ip: '10.9.0.2', user: 'root', password: 'two' },
+        outlets: [],
+        self: false,
       },
     ],
     ping: '10.0.0.254',
@@ -137,13 +141,14 @@ test('prompts for the rest, repeats a prompt after an invalid answer, and tests 
     ["Address of n2's BMC", '10.9.0.2'],
     ['user', ''],
     ['password', ''],
+    ['Fence method for a power loss', ''],
     ['Router', '-'],
     ['Cluster name', 'shop'],
   );
   const found = await answer({}, asker);
   expect(asker.left()).toEqual([]);
   expect(found).toMatchObject({ name: 'shop', links: ['eth1'], ping: undefined });
-  const login = { agent: 'fence_ipmi', user: 'picket', password: 'good' };
+  const login = { methods: IPMI, user: 'picket', password: 'good' };
   expect(found.nodes.map(({ bmc }) => bmc)).toEqual([
     { ...login, ip: '10.9.0.1' },
     { ...login, ip: '10.9.0.2' },
@@ -158,14 +163,13 @@ test('prompts for the details of a host that SSH cannot reach', async () => {
     ['Host name', 'n3'],
     ["Address of n3's BMC", '-'],
     ['Continue', 'y'],
+    ['Fence method for a power loss', ''],
     ['Router', ''],
     ['Cluster name', ''],
   );
-  const found = await answer(
-    { node: ['10.0.0.3'], bmcUser: ['a'], bmcPasswordFile: ['/root/a'] },
-    asker,
+  const found = await answer({ node: ['10.0.0.3'], bmcUser: ['a'], bmcPasswordFile: ['/root/a'] }, asker, [
     'one',
-  );
+  ]);
   expect(found.nodes).toMatchObject([
     { name: 'n1', ips: ['10.0.0.1'] },
     { name: 'n3', ips: ['10.0.0.3'], bmc: undefined },

@@ -31,7 +31,7 @@ test('simulates events on a file, and notes that the daemon does not respond', a
   );
   expect(stdout).toMatch(/10\.0 s {2}power off an-node01\n/);
   expect(stdout).toMatch(/an-node01 is confirmed off: fenced by an-node02/);
-  expect(stdout).toMatch(/service:web +running on an-node02, previously on an-node01; down for 1\d s/);
+  expect(stdout).toMatch(/service:web +running on an-node02, previously on an-node01; down for \d(\.\d)? s/);
   expect(code).toBe(0);
 });
 

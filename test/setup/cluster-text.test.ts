@@ -4,19 +4,35 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { isName } from '#src/apps/setup/answers.ts';
 import { supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
+import { type ClusterAnswers, clusterText } from '#src/apps/setup/cluster-text.ts';
+import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { loadConfig } from '#src/config/load.ts';
 
 const name = fc.stringMatching(/^[\w.@+-]{1,12}$/).filter(isName);
 const bmcOf = (index: number) =>
   fc.record({
-    agent: fc.constantFrom('fence_ipmi', 'fence_ilo4', 'fence_ipmilan'),
+    methods: fc
+      .constantFrom(
+        ['fence_ipmi'],
+        ['fence_ilo4'],
+        ['fence_ipmilan'],
+        ['fence_ipmi', 'fence_redfish_builtin'],
+      )
+      .map((all) => all.map((agent) => ({ agent, attributes: {} }))),
     ip: fc.constant(`10.9.0.${index + 1}`),
     user: fc
       .string({ minLength: 1, unit: fc.constantFrom('a', '"', '<', '&', ' ', 'ä') })
       .filter((text) => text.trim() === text),
     password: fc.string({ minLength: 1 }),
   });
+
+const PDU = {
+  name: 'pdu',
+  agent: 'fence_apc',
+  attributes: { ip: '10.9.1.1' },
+  secret: { attribute: 'password', value: 'x' },
+  isConfigured: false,
+};
 
 const answers: fc.Arbitrary<ClusterAnswers> = fc
   .record({
@@ -28,17 +44,20 @@ const answers: fc.Arbitrary<ClusterAnswers> = fc
       selector: (text) => text.toLowerCase().split('.')[0],
     }),
     hasBmc: fc.boolean(),
+    hasPdu: fc.boolean(),
     witness: fc.boolean(),
     watchdog: fc.boolean(),
     ping: fc.boolean(),
   })
-  .chain(({ names, hasBmc, witness, watchdog, ping, ...rest }) =>
+  .chain(({ names, hasBmc, hasPdu, witness, watchdog, ping, ...rest }) =>
     fc.tuple(...names.map((_, index) => bmcOf(index))).map((bmcs) => ({
       ...rest,
       nodes: names.map((node, index) => ({
         name: node,
         ips: rest.links.map((_, link) => `10.${link}.0.${index + 1}`),
         bmc: hasBmc ? bmcs[index] : undefined,
+        outlets: hasPdu ? [{ pdu: PDU, plug: String(index + 1) }] : [],
+        self: watchdog && (witness || names.length > 2),
       })),
       ping: ping && !witness && names.length === 2 ? '10.0.0.254' : undefined,
       witness: witness ? '10.8.0.1' : undefined,
@@ -59,10 +78,12 @@ test('it is valid, and contains every answer but no password', () => {
       const devices = config?.nodes.map(({ fence }) => fence[0]?.devices[0]?.attributes);
       expect(devices?.map((device) => device?.['username'])).toEqual(given.nodes.map(({ bmc }) => bmc?.user));
       expect(config?.fencing.allowNone).toBe(
-        !given.watchdog && given.nodes.some(({ bmc }) => bmc === undefined),
+        !given.watchdog && given.nodes.some(({ bmc, outlets }) => bmc === undefined && outlets.length === 0),
       );
       const secrets = passwordFiles(given.nodes).map(({ path }) => path);
-      expect(config && supportingFiles(config)).toEqual(['/etc/picket/authkey', ...secrets]);
+      expect(config && supportingFiles(config).toSorted()).toEqual(
+        ['/etc/picket/authkey', ...secrets].toSorted(),
+      );
     }),
     { numRuns: 150 },
   );

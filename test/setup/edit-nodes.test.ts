@@ -26,7 +26,14 @@ const FILE = `<cluster name="c" config_version="7">
 const C: NodeAnswers = {
   name: 'c',
   ips: ['10.0.0.3'],
-  bmc: { agent: 'fence_ipmi', ip: '10.0.9.3', user: 'admin', password: 's3cret' },
+  bmc: {
+    ip: '10.0.9.3',
+    user: 'admin',
+    password: 's3cret',
+    methods: ['fence_ipmi', 'fence_redfish_builtin'].map((agent) => ({ agent, attributes: {} })),
+  },
+  outlets: [],
+  self: false,
 };
 
 function text(edited: EditedText | Problem): string {
@@ -52,7 +59,7 @@ test('adding and then removing a node changes only the version', () => {
   expect(nodesOf(more)).toEqual([
     ['a', 1, ['pdu']],
     ['b', 2, ['pdu']],
-    ['c', 3, ['bmc-c']],
+    ['c', 3, ['bmc-c', 'redfish-c']],
   ]);
   expect(text(removeNode(more, 'C'))).toBe(FILE.replace('"7"', '"9"'));
 });

@@ -1,6 +1,7 @@
 /** Fake host inventories for `picket init`. */
 import type { Interface } from '#src/agents/interfaces.ts';
 import type { HostInventory } from '#src/apps/setup/inventory.ts';
+import { parseWatchdogs } from '#src/apps/setup/watchdog-inventory.ts';
 
 /** `eth0 10.0.0.1/24`. */
 export function interfaces(...lines: readonly string[]): readonly Interface[] {
@@ -28,6 +29,7 @@ export function inventory(
     guests: [],
     drbd: [],
     hasWatchdog: false,
+    watchdogs: parseWatchdogs(() => []),
     hasOldConfig: false,
     files: [],
   };

@@ -60,6 +60,7 @@ test('parses a complete inventory', () => {
     guests: ['web 0', 'db'],
     drbd: ['r0', 'r1'],
     hasWatchdog: true,
+    watchdogs: expect.objectContaining({ hasBmc: false }),
     hasOldConfig: false,
     picket: 'running',
     files: ['authkey', 'cluster.xml'],

@@ -30,7 +30,7 @@ function lines(fence: FenceStatus, status: StatusDocument): readonly string[] {
     ['started:', `${stamp(fence.began)}${ending(fence, status)}`],
     // The reason of a requested fence already names the operator, but old records have no reason.
     ['by:', `${fence.by}${fence.asked === true && !fence.why ? ', requested by an operator' : ''}`],
-    ['reason:', fence.why ?? ''],
+    ['reason:', [fence.why, fence.early].filter(Boolean).join(', and ')],
     ['device:', [fence.method, fence.device ?? ''].filter((part) => part !== '').join('/')],
     ['agents:', fence.agentMs === undefined || fence.agentMs === null ? '' : took(fence.agentMs)],
     ['failed:', fence.attempts === 0 ? '' : `${times(fence.attempts)}, last error: ${fence.lastError}`],

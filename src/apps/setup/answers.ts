@@ -63,6 +63,26 @@ export function readAgent(text: string): string | Problem {
     : { problem: `"${text}" is not a fence agent, such as fence_ipmi, fence_ilo4 or fence_idrac` };
 }
 
+export interface GivenOutlet {
+  readonly ip: string;
+  readonly plug: string;
+}
+
+/** Parses `ADDRESS:OUTLET,ADDRESS:OUTLET`. An IPv6 address may be enclosed in brackets. */
+export function readOutlets(text: string): readonly GivenOutlet[] | Problem {
+  const outlets: GivenOutlet[] = [];
+  for (const part of text.split(/[\s,]+/)) {
+    const [, address, plug] = /^\[?([^\]]+)\]?:([\w.-]+)$/.exec(part) ?? [];
+    if (address === undefined || plug === undefined)
+      return { problem: `"${part}" is not a PDU's address and outlet, such as 10.20.51.11:7` };
+    const ip = readIp(address);
+    if (isProblem(ip)) return ip;
+    // Agents read 07 as 7, so two spellings must not pass as different outlets.
+    outlets.push({ ip, plug: plug.replace(/^0+(?=\d+$)/, '') });
+  }
+  return outlets;
+}
+
 /** An option's values, each for one node (`n1=admin`) or as the default for all nodes (`admin`). */
 export interface PerNode {
   of(node: string): string | undefined;

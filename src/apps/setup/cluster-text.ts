@@ -1,9 +1,8 @@
 /** Generates the first cluster.xml from the administrator's answers. */
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
-import { compatibleDriver } from '#src/fencing/drivers/select.ts';
-import { CONFIG_DIRECTORY } from './inventory.ts';
-import type { HostFile } from './place-files.ts';
+import { RECOMMENDED } from '#src/config/recommended.ts';
+import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
 
 export interface ClusterAnswers {
   readonly name: string;
@@ -14,24 +13,24 @@ export interface ClusterAnswers {
   readonly ping: string | undefined;
   /** A host outside the cluster that runs picket-witness. */
   readonly witness: string | undefined;
-  /** Whether nodes without a fence device use watchdog self-fencing. */
+  /** Whether the hosts' watchdogs are used. Self-fencing requires them. */
   readonly watchdog: boolean;
+  /** Whether every host feeds its BMC's watchdog, so that a peer can detect a crash from that timer. */
+  readonly bmcWatchdog?: boolean;
 }
 
-export interface NodeAnswers {
+export interface NodeAnswers extends NodeFencing {
   readonly name: string;
   /** An address for each link. */
   readonly ips: readonly string[];
-  /** Undefined if the node has no fence device. */
-  readonly bmc: BmcAnswers | undefined;
 }
 
-export interface BmcAnswers {
-  readonly agent: string;
-  readonly ip: string;
-  readonly user: string;
-  readonly password: string;
-}
+/** The attributes of `<heartbeat>` in a new cluster. */
+export const INIT_HEARTBEAT = { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` };
+/** The attributes of `<watchdog>` in a new cluster whose hosts feed the watchdogs of their BMCs. */
+export const INIT_BMC_WATCHDOG = { timeout: `${RECOMMENDED.bmcWatchdogTimeout / 1_000}s` };
+/** A fence by watchdog takes three timeouts, so it needs a short one. */
+const SELF_FENCING_WATCHDOG = { timeout: '10s' };
 
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.
@@ -39,35 +38,38 @@ const REMARK = `<!--
 -->
 `;
 
-/** The generated text contains no passwords. */
-export function clusterText({ name, links, nodes, ping, witness, watchdog }: ClusterAnswers): string {
+/** The generated text contains only those secrets that an agent cannot read from a script. */
+export function clusterText(answers: ClusterAnswers): string {
+  const { name, links, nodes, ping, witness, watchdog, bmcWatchdog = false } = answers;
   const one = (element: string, attributes: XmlText['attributes']): XmlText => ({
     name: element,
     ...(attributes && { attributes }),
   });
   const heartbeat = {
     name: 'heartbeat',
+    attributes: INIT_HEARTBEAT,
     children: [
       ...links.map((link) => one('link', { name: link })),
       ...(ping === undefined ? [] : [one('ping', { address: ping })]),
     ],
   };
-  const devices = nodes.flatMap((node) => (node.bmc === undefined ? [] : [fenceDevice(node.name, node.bmc)]));
-  const isBare = nodes.some(({ bmc }) => bmc === undefined);
+  const devices = fenceDeviceElements(nodes);
   const fencing = {
-    ...(isBare && !watchdog && { allow_none: 'yes' }),
+    ...(!nodes.every(hasFencing) && { allow_none: 'yes' }),
     // With the default interval, a changed BMC password would go unnoticed for five minutes.
     ...(devices.length > 0 && { fence_check_interval: '45s' }),
   };
   const children: readonly XmlText[] = [
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
-    ...(watchdog ? [one('watchdog', { timeout: '10s' })] : []),
+    ...(watchdog || bmcWatchdog
+      ? [one('watchdog', watchdog ? SELF_FENCING_WATCHDOG : INIT_BMC_WATCHDOG)]
+      : []),
     // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.
     ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
     {
       name: 'clusternodes',
-      children: nodes.map((node, index) => clusterNode(node, index + 1, links, watchdog)),
+      children: nodes.map((node, index) => clusterNode(node, index + 1, links)),
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
@@ -77,56 +79,13 @@ export function clusterText({ name, links, nodes, ping, witness, watchdog }: Clu
   return text.replace('\n', `\n${REMARK}`);
 }
 
-/** One password file for each fence device. */
-export function passwordFiles(nodes: readonly NodeAnswers[]): readonly HostFile[] {
-  return nodes.flatMap(({ name, bmc }) =>
-    bmc === undefined ? [] : [{ path: passwordFile(name), text: `${bmc.password}\n`, mode: '600' }],
-  );
-}
-
-export function clusterNode(
-  { name, ips, bmc }: NodeAnswers,
-  id: number,
-  links: readonly string[],
-  watchdog: boolean,
-): XmlText {
+export function clusterNode(node: NodeAnswers, id: number, links: readonly string[]): XmlText {
+  const { name, ips } = node;
   const addresses = links.map((link, index) => ({ name: 'address', attributes: { link, ip: ips[index] } }));
-  const device = { name: 'device', attributes: { name: deviceName(name) } };
-  const method =
-    bmc !== undefined
-      ? [{ name: 'method', attributes: { name: 'bmc' }, children: [device] }]
-      : watchdog
-        ? [{ name: 'method', attributes: { name: 'self' } }]
-        : [];
+  const methods = fenceMethods(node);
   return {
     name: 'clusternode',
     attributes: { name, nodeid: String(id) },
-    children: [...addresses, ...(method.length === 0 ? [] : [{ name: 'fence', children: method }])],
+    children: [...addresses, ...(methods.length === 0 ? [] : [{ name: 'fence', children: methods }])],
   };
-}
-
-export function fenceDevice(node: string, bmc: BmcAnswers): XmlText {
-  return { name: 'fencedevice', attributes: deviceAttributes(node, bmc) };
-}
-
-export function deviceAttributes(
-  node: string,
-  { agent, ip, user }: BmcAnswers,
-): Readonly<Record<string, string>> {
-  return {
-    name: deviceName(node),
-    agent,
-    ip,
-    username: user,
-    password_script: `/bin/cat ${passwordFile(node)}`,
-    ...compatibleDriver(agent)?.setupAttributes?.(agent),
-  };
-}
-
-function deviceName(node: string): string {
-  return `bmc-${node}`;
-}
-
-function passwordFile(node: string): string {
-  return `${CONFIG_DIRECTORY}/fence-${deviceName(node)}.passwd`;
 }

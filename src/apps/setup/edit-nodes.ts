@@ -1,10 +1,11 @@
-/** Adds a node to cluster.xml or removes one, together with its fence device and failover domain entries. */
+/** Adds a node to cluster.xml or removes one, together with its fence devices and failover domain entries. */
 
 import { elementLines } from '#src/config/import/xml-text.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
-import { clusterNode, fenceDevice, type NodeAnswers } from './cluster-text.ts';
+import { clusterNode, type NodeAnswers } from './cluster-text.ts';
+import { fenceDeviceElements } from './node-fencing.ts';
 
 /** `links` lists the cluster's link names in the order of the node's addresses. */
 export function addNode(
@@ -14,12 +15,10 @@ export function addNode(
   links: readonly string[],
 ): EditedText | Problem {
   return editCluster(text, (body, places) => {
-    const element = elementLines(clusterNode(node, id, links, false));
+    const element = elementLines(clusterNode(node, id, links));
     const edits = [insertion(body, places, 'clusternodes', ['clusternode'], element)];
-    if (node.bmc !== undefined) {
-      const device = elementLines(fenceDevice(node.name, node.bmc));
-      edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], device));
-    }
+    const devices = fenceDeviceElements([node]).flatMap(elementLines);
+    if (devices.length > 0) edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], devices));
     const found = edits.filter((edit) => edit !== undefined);
     return found.length === edits.length ? found : { problem: 'cluster.xml has no </cluster>' };
   });

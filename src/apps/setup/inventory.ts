@@ -4,6 +4,7 @@ import { type Interface, parseInterfaces } from '#src/agents/interfaces.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
+import { type HostWatchdogs, parseWatchdogs, WATCHDOG_PARTS } from './watchdog-inventory.ts';
 
 export interface HostInventory {
   /** The output of `uname -n`, which the node name must match. */
@@ -18,6 +19,7 @@ export interface HostInventory {
   /** The configured DRBD resources. */
   readonly drbd: readonly string[];
   readonly hasWatchdog: boolean;
+  readonly watchdogs: HostWatchdogs;
   readonly picket: 'missing' | 'installed' | 'running';
   /** Whether a cluster.conf from cman and rgmanager exists. Picket reads it if there is no cluster.xml. */
   readonly hasOldConfig: boolean;
@@ -44,13 +46,14 @@ ${BMC_PROBES.map(({ condition, command }) => `if ${condition}; then part bmc ${c
 part guests virsh list --all --name
 part drbd drbdadm sh-resources
 part watchdog ls /dev/watchdog
+${WATCHDOG_PARTS}
 part program sh -c 'command -v picketd'
 part unit systemctl is-active picket.service
 part old ls /etc/cluster/cluster.conf
 part files ls ${CONFIG_DIRECTORY}
 true`;
-/** Up to four parts may each hang for 10 s. */
-const PROBE_TIMEOUT_MS: Millis = 60_000;
+/** Up to seven parts may each hang for 10 s. */
+const PROBE_TIMEOUT_MS: Millis = 90_000;
 
 /** Inspects the shell's host. `login` is extra time in ms for an interactive login. Rejects with HostError. */
 export async function readInventory(shell: Shell, login: Millis = 0): Promise<HostInventory> {
@@ -79,6 +82,7 @@ export function parseHostInventory(text: string): HostInventory {
     guests: lines('guests'),
     drbd: fields('drbd'),
     hasWatchdog: fields('watchdog').length > 0,
+    watchdogs: parseWatchdogs(lines),
     hasOldConfig: fields('old').length > 0,
     picket:
       fields('program').length === 0 ? 'missing' : fields('unit')[0] === 'active' ? 'running' : 'installed',

@@ -9,10 +9,12 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
+import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
 import { guestFindings, healthyGuests } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
+import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { palette, print, width } from '../terminal.ts';
 import { hostHere } from './host.ts';
@@ -74,13 +76,14 @@ export async function examine(
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
-  return { report: { findings: sorted(findings), well }, guests, collected };
+  const notes = [...powerLossNotes(status), ...failoverTimeNotes(status)];
+  return { report: { findings: sorted(findings), notes, well }, guests, collected };
 }
 
 /** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */
 function printReport(found: Report, now: Millis, json: boolean, more: object): number {
   const { findings } = found;
-  const report = { findings, well: wellOf(found) };
+  const report = { ...found, well: wellOf(found) };
   const ok = findings.every(({ severity }) => severity !== 'error');
   if (json) print(JSON.stringify({ ok, ...more, ...reportFields(report) }));
   else print(reportText(report, now, { palette: palette(), width: width() }));
@@ -89,7 +92,10 @@ function printReport(found: Report, now: Millis, json: boolean, more: object): n
 
 /** The areas without errors. */
 export function wellOf({ findings, well }: Report): readonly Well[] {
-  return well.filter(({ area }) => !findings.some((one) => one.area === area && one.severity === 'error'));
+  const failed = new Set(findings.filter(({ severity }) => severity === 'error').map(({ area }) => area));
+  // A guest cannot start on a node whose storage has failed.
+  if (failed.has('storage')) failed.add('guests');
+  return well.filter(({ area }) => !failed.has(area));
 }
 
 /** Checks the managed guests. A cluster without guests may not have libvirt installed. */

@@ -78,6 +78,12 @@ export async function askFor<T>(
   }
 }
 
+/** Returns the value, or throws its problem as a usage error of the option. */
+export function valid<T>(found: T | Problem, option = ''): T {
+  if (isProblem(found)) throw new CliError(`${option === '' ? '' : `${option}: `}${found.problem}`, 2);
+  return found;
+}
+
 export async function agrees(asker: Asker, question: string, proposal: boolean): Promise<boolean> {
   const answer = await askFor(asker, question, proposal ? 'Y/n' : 'y/N', (text) => {
     if (text === 'Y/n' || text === 'y/N') return proposal ? 'yes' : 'no';

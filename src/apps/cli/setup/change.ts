@@ -66,15 +66,19 @@ export function good(text: string): ClusterConfig {
   );
 }
 
-/** Shows the change and asks for confirmation. Returns false for a dry run. Throws CliError if the user declines. */
+/**
+ * Shows the change and asks for confirmation. Returns false for a dry run, whose JSON output includes `details`. Throws
+ * CliError if the user declines.
+ */
 export async function isAgreed(
   { diff }: Pick<EditedText, 'diff'>,
   { json, dryRun, yes }: ChangeOptions,
   { asker }: Pick<SetupPorts, 'asker'>,
+  details: object = {},
 ): Promise<boolean> {
   if (json !== true) print(['cluster.xml:', ...diff.map(oneLine)].join('\n'));
   if (dryRun === true) {
-    if (json === true) print(JSON.stringify({ ok: true, diff }));
+    if (json === true) print(JSON.stringify({ ok: true, diff, ...details }));
     return false;
   }
   if (yes === true) return true;
@@ -110,7 +114,7 @@ export function push(
   client: ControlClient,
   text: string,
   message: string,
-  options: { readonly json: boolean },
+  options: { readonly json: boolean; readonly details?: object },
 ): Promise<number> {
   const clock = createClock();
   const until = clock.now() + SESSIONS_WITHIN;

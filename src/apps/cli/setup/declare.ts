@@ -20,9 +20,29 @@ export function declareInit(program: Command, done: (code: number) => void): voi
       '--bmc-password-file <file...>',
       'file with the BMC password, or - for standard input (NODE=FILE for a single node)',
     )
-    .option('--bmc-agent <agent...>', 'fence agent (default: fence_ipmi; NODE=AGENT for a single node)')
+    .option(
+      '--bmc-agent <agent...>',
+      'fence agent (default: detect IPMI and Redfish; NODE=AGENT for a single node)',
+    )
+    .option(
+      '--bmc-option <name=value...>',
+      'set a device attribute, such as cipher=3 or redfish.ipport=8443 (NODE:NAME=VALUE for a single node)',
+    )
+    .option(
+      '--pdu <node=outlets...>',
+      "also fence through a switched PDU; give ADDRESS:OUTLET for each of the node's power supplies, separated by commas",
+    )
+    .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
+    .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')
+    .option(
+      '--pdu-password-file <file>',
+      'file with the PDU password or SNMP community, or - for standard input',
+    )
+    .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
     .option('--no-fencing', 'allow nodes without a fence device')
     .option('--watchdog', 'use watchdog self-fencing for nodes without a BMC')
+    .option('--watchdog-fallback', 'use watchdog self-fencing as the last method of every node')
+    .option('--no-bmc-watchdog', 'do not set up the BMC watchdogs, which speed up the failover after a crash')
     .option('--witness <address>', 'address of a third host that runs picket-witness')
     .option(
       '--ping <address>',
@@ -42,6 +62,15 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .action(async (options: InitOptions) => {
       const { initCommand } = await import('./init-command.ts');
       done(await initCommand(options));
+    });
+  program
+    .command('probe-device', { hidden: true })
+    .description(
+      'detect or test a fence device for picket init on another host, as specified on standard input',
+    )
+    .action(async () => {
+      const { probeDeviceCommand } = await import('./probe-command.ts');
+      done(await probeDeviceCommand());
     });
 }
 
@@ -113,7 +142,21 @@ export function declareNode(program: Command, end: End): void {
     .option('--bmc <address...>', "address of the host's BMC (default: detected on the host)")
     .option('--bmc-user <user...>', 'BMC user')
     .option('--bmc-password-file <file...>', 'file with the BMC password, or - for standard input')
-    .option('--bmc-agent <agent...>', 'fence agent (default: fence_ipmi)')
+    .option('--bmc-agent <agent...>', 'fence agent (default: detect IPMI and Redfish)')
+    .option('--bmc-option <name=value...>', 'set a device attribute, such as cipher=3 or redfish.ipport=8443')
+    .option(
+      '--pdu <outlets...>',
+      "also fence through a switched PDU; give ADDRESS:OUTLET for each of the host's power supplies, separated by commas",
+    )
+    .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
+    .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')
+    .option(
+      '--pdu-password-file <file>',
+      'file with the PDU password or SNMP community, or - for standard input',
+    )
+    .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
+    .option('--watchdog-fallback', "use watchdog self-fencing as the node's last method")
+    .option('--no-bmc-watchdog', "do not set up the host's BMC watchdog, even if the other nodes use theirs")
     .option('--no-fencing', 'allow a node without a fence device')
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')

@@ -1,175 +1,157 @@
-/** Determines how each node can be fenced, and tests each BMC as soon as its settings are known. */
-import { type Problem, perNode, readAgent, readIp } from '#src/apps/setup/answers.ts';
-import type { BmcAnswers } from '#src/apps/setup/cluster-text.ts';
-import type { TriedBmc } from '#src/apps/setup/try-device.ts';
+/** Determines the BMC of each node, and tests it as soon as its settings are known. */
+import { type Problem, readIp } from '#src/apps/setup/answers.ts';
+import { type BmcAnswers, passwordFile } from '#src/apps/setup/node-fencing.ts';
+import { protocolOf } from '#src/apps/setup/protocols.ts';
 import { CliError } from '../run.ts';
 import { type Asker, agrees, askFor } from './ask.ts';
+import { type Detection, detectBmc } from './detect-bmc.ts';
+import type { FencingDeps } from './fencing-deps.ts';
+import { type GivenBmc, givenBmcs } from './given-bmcs.ts';
 import type { SetupHost } from './hosts.ts';
-import type { BmcOptions } from './options.ts';
+import type { FencingOptions } from './options.ts';
+import { trusted, workingMethods } from './test-bmc.ts';
 
-export type TryBmc = (node: string, bmc: BmcAnswers) => Promise<TriedBmc>;
-
-export interface BmcDeps {
-  /** Undefined if the command is not interactive. */
-  readonly asker: Asker | undefined;
-  readonly tryBmc: TryBmc;
-  /** Reads a password from a file; `-` is standard input. */
-  readonly readSecret: (path: string) => Promise<string>;
+interface Context extends FencingDeps {
+  readonly options: FencingOptions;
+  readonly hosts: readonly SetupHost[];
 }
 
-interface Bmcs {
-  /** BMC settings by node name. Nodes without a BMC have no entry. */
-  readonly of: ReadonlyMap<string, BmcAnswers>;
-  /** Whether nodes without a BMC use watchdog self-fencing. */
-  readonly watchdog: boolean;
-}
-
-const AGENT = 'fence_ipmi';
-
-/** In non-interactive mode, required options that were not given are added to `missing`. */
+/**
+ * Returns the BMCs by node name. `withPdu` lists the nodes that can be fenced without one. In non-interactive mode,
+ * required options that were not given are added to `missing`, and no BMC is contacted unless that list is empty.
+ */
 export async function gatherBmcs(
-  options: BmcOptions,
+  options: FencingOptions,
   hosts: readonly SetupHost[],
-  hasWitness: boolean,
-  deps: BmcDeps,
+  withPdu: readonly string[],
+  deps: FencingDeps,
   missing: string[],
-): Promise<Bmcs> {
-  const of = new Map<string, BmcAnswers>();
-  const given = await givenBmcs(options, hosts, deps);
-  const watchdog = options.watchdog === true;
-  if (watchdog && hosts.length === 2 && !hasWitness)
-    throw new CliError(
-      '--watchdog requires a majority, so a two-node cluster also needs a --witness on a third host (see docs/witness.md)',
-      2,
-    );
-  const unwatched = watchdog ? hosts.find(({ inventory }) => inventory?.hasWatchdog === false) : undefined;
-  if (unwatched !== undefined)
-    throw new CliError(`--watchdog: ${unwatched.name} has no /dev/watchdog (see docs/watchdog.md)`);
-  /** The node that already uses this BMC. If two nodes shared it, fencing would power off the wrong one. */
-  const ownerOf = (ip: string | undefined): string | undefined =>
-    [...of].find(([, bmc]) => bmc.ip === ip)?.[0];
-  let before: BmcAnswers | undefined;
-  for (const { name, reach } of hosts) {
-    const known = given.get(name) ?? {};
-    const owner = ownerOf(known.ip);
-    if (owner !== undefined) throw new CliError(`${known.ip} is the BMC of ${owner}, not of ${name}`, 2);
+): Promise<ReadonlyMap<string, BmcAnswers>> {
+  const context = { ...deps, options, hosts };
+  const { asker } = deps;
+  const wanted = (await givenBmcs(options, hosts, deps)).filter(({ host, ip, user, password }) => {
+    const hasLogin = (user ?? password) !== undefined;
     // A detected BMC is unusable without credentials.
-    const isUsable = known.ip !== undefined && (known.user ?? known.password) !== undefined;
-    if (!isUsable && (options.fencing === false || watchdog)) continue;
-    if (deps.asker === undefined) {
-      const lacking = lackingOptions(name, known);
-      missing.push(...lacking.filter((option) => !missing.includes(option)));
-      if (lacking.length === 0) of.set(name, known as BmcAnswers);
-      continue;
-    }
-    const bmc = await askForBmc(
-      { ...deps, asker: deps.asker },
-      { name, isHere: reach === undefined, ownerOf },
-      known,
-      before,
-    );
-    if (bmc !== undefined) of.set(name, bmc);
-    else if (!(await confirmNoFencing(deps.asker, name))) throw new CliError('canceled; nothing was changed');
-    before = bmc ?? before;
+    if (options.fencing === false || options.watchdog === true) return hasLogin && ip !== undefined;
+    return hasLogin || asker !== undefined || options.bmc !== undefined || !withPdu.includes(host.name);
+  });
+  // If two nodes shared a BMC, fencing would power off the wrong one.
+  for (const { host, ip } of wanted) {
+    const owner = wanted.find((other) => other.ip === ip)?.host;
+    if (ip !== undefined && owner !== host)
+      throw new CliError(`${ip} is the BMC of ${owner?.name}, not of ${host.name}`, 2);
   }
-  return { of, watchdog };
-}
-
-async function givenBmcs(
-  options: BmcOptions,
-  hosts: readonly SetupHost[],
-  deps: BmcDeps,
-): Promise<ReadonlyMap<string, Partial<BmcAnswers>>> {
-  const { bmc = [], bmcAgent = [], bmcUser = [], bmcPasswordFile = [] } = options;
-  const names = hosts.map(({ name }) => name);
-  const [only] = names;
-  // The node name is optional if there is only one node.
-  if (names.length === 1 && bmc.length === 1 && !bmc[0]?.includes('='))
-    return givenBmcs({ ...options, bmc: [`${only}=${bmc[0]}`] }, hosts, deps);
-  const stray = bmc.find((value) => !names.some((name) => value.startsWith(`${name}=`)));
-  if (stray !== undefined)
-    throw new CliError(
-      `--bmc requires NODE=ADDRESS, where NODE is one of ${names.join(', ')}, not ${stray}`,
-      2,
-    );
-  const [addresses, agents, users, files] = [bmc, bmcAgent, bmcUser, bmcPasswordFile].map((each) =>
-    perNode(each, names),
-  );
-  const found = new Map<string, Partial<BmcAnswers>>();
-  for (const { name, inventory } of hosts) {
-    const address = addresses?.of(name);
-    const ip = address === undefined ? inventory?.bmc : readIp(address);
-    if (typeof ip === 'object') throw new CliError(`--bmc: ${ip.problem}`, 2);
-    const agent = readAgent(agents?.of(name) ?? AGENT);
-    if (typeof agent === 'object') throw new CliError(`--bmc-agent: ${agent.problem}`, 2);
-    const user = users?.of(name);
-    const file = files?.of(name);
-    const password = file === undefined ? undefined : await deps.readSecret(file);
-    found.set(name, {
-      agent,
-      ...(ip !== undefined && { ip }),
-      ...(user !== undefined && { user }),
-      ...(password !== undefined && { password }),
-    });
+  if (asker === undefined) {
+    missing.push(...new Set(wanted.flatMap(lackingOptions)));
+    return missing.length > 0 ? new Map() : verifyAll(wanted, context);
+  }
+  const found = new Map<string, BmcAnswers>();
+  for (const given of wanted) {
+    const { name } = given.host;
+    const bmc = await askForBmc(given, found, { ...context, asker });
+    if (bmc !== undefined) found.set(name, bmc);
+    else if (!withPdu.includes(name) && options.watchdogFallback !== true)
+      await confirmNoFencing(asker, name);
   }
   return found;
 }
 
-function lackingOptions(node: string, { ip, user, password }: Partial<BmcAnswers>): readonly string[] {
+function lackingOptions({ host, ip, user, password }: GivenBmc): readonly string[] {
   return [
-    ...(ip === undefined ? [`--bmc ${node}=ADDRESS (or --no-fencing)`] : []),
+    ...(ip === undefined ? [`--bmc ${host.name}=ADDRESS (or --no-fencing)`] : []),
     ...(user === undefined ? ['--bmc-user USER'] : []),
     ...(password === undefined ? ['--bmc-password-file FILE'] : []),
   ];
 }
 
-interface Asked {
-  readonly name: string;
-  readonly isHere: boolean;
-  readonly ownerOf: (ip: string) => string | undefined;
+/** Detects concurrently, but logs in to one BMC at a time, so that the findings are reported in order. */
+async function verifyAll(
+  wanted: readonly GivenBmc[],
+  context: Context,
+): Promise<ReadonlyMap<string, BmcAnswers>> {
+  const detected = await Promise.all(
+    wanted.map(async (given) => ({
+      given,
+      detection: await detectBmc(given, given.ip ?? '', context.hosts, context.probe),
+    })),
+  );
+  const found = new Map<string, BmcAnswers>();
+  for (const { given, detection } of detected)
+    found.set(given.host.name, await verify(given, detection, context));
+  return found;
+}
+
+async function verify(
+  { host: { name: node }, ip = '', user = '', password = '' }: GivenBmc,
+  { probe, candidates, untested, responds, lines }: Detection,
+  { report }: Context,
+): Promise<BmcAnswers> {
+  for (const line of lines) report(line);
+  const bmc = { ip, user, password, methods: await trusted(candidates, undefined, report) };
+  const methods = await workingMethods(node, bmc, probe, report);
+  if (methods.length > 0) return { ...bmc, methods };
+  const failure = `cannot fence ${node} through its BMC (${ip}) with these settings`;
+  const method = bmc.methods[0] ?? untested;
+  if (method === undefined) throw new CliError(`${failure}; nothing was changed`);
+  // This is not an error, because a script may create the account or enable the protocol afterward.
+  if (responds)
+    report(
+      `Warning: ${failure}. ${method.agent} is configured anyway.\n  Correct the BMC's settings, or the password in ${passwordFile(`bmc-${node}`)} on every node. Then run: picket fence ${node} --test`,
+    );
+  else if (protocolOf(method.agent) !== undefined) report(`  ${method.agent} is configured without a test.`);
+  return { ...bmc, methods: [method] };
 }
 
 /** Prompts for missing settings, and again if the BMC rejects them. Returns undefined if the node has no BMC. */
 async function askForBmc(
-  { asker, tryBmc }: BmcDeps & { readonly asker: Asker },
-  { name: node, isHere, ownerOf }: Asked,
-  known: Partial<BmcAnswers>,
-  before: BmcAnswers | undefined,
+  known: GivenBmc,
+  others: ReadonlyMap<string, BmcAnswers>,
+  { asker, report, options, hosts, probe: local }: Context & { readonly asker: Asker },
 ): Promise<BmcAnswers | undefined> {
-  const readController = (text: string): string | Problem => {
-    const ip = readIp(text);
-    const owner = typeof ip === 'string' ? ownerOf(ip) : undefined;
+  const { name: node, reach } = known.host;
+  const before = [...others.values()].at(-1);
+  const confirmer = options.yes === true ? undefined : asker;
+  const readAddress = (text: string): string | Problem => {
+    const ip = text === '-' ? text : readIp(text);
+    const owner = [...others].find(([, bmc]) => bmc.ip === ip)?.[0];
     return owner === undefined ? ip : { problem: `${text} is the BMC of ${owner}` };
   };
-  let proposal: Partial<BmcAnswers> = known;
+  const accepted = new Set<string>();
+  let { ip, user, agent } = known;
   for (let isFirst = true; ; isFirst = false) {
-    const isAsked = (value: string | undefined): boolean => value === undefined || !isFirst;
-    const address =
-      isAsked(known.ip) || known.user === undefined
-        ? await askFor(asker, `Address of ${node}'s BMC (- if it has none)`, proposal.ip, (text) =>
-            text === '-' ? text : readController(text),
-          )
-        : (known.ip ?? '');
-    if (address === '-') return undefined;
-    const user = isAsked(known.user)
-      ? await askFor(asker, '  user', proposal.user ?? before?.user ?? 'admin', (text) => text)
-      : (known.user ?? '');
-    const password = isAsked(known.password)
-      ? await askForPassword(asker, node, before)
-      : (known.password ?? '');
-    const bmc = { agent: known.agent ?? AGENT, ip: address, user, password };
-    const { ok, why, power, right, privilege } = await tryBmc(node, bmc);
-    if (ok && right !== 'no') {
-      asker.print(`  The BMC responds. The power state of ${node} is ${power ?? 'unknown'}.`);
-      return bmc;
+    if (!isFirst || ip === undefined || user === undefined)
+      ip = await askFor(asker, `Address of ${node}'s BMC (- if it has none)`, ip, readAddress);
+    if (ip === '-') return undefined;
+    let detection = await detectBmc({ ...known, agent }, ip, hosts, local);
+    for (const line of detection.lines) report(`  ${line}`);
+    const { instead } = detection;
+    if (instead !== undefined && confirmer && (await agrees(asker, `  Use ${instead} instead`, true))) {
+      agent = instead;
+      detection = await detectBmc({ ...known, agent }, ip, hosts, local);
     }
-    asker.print(
-      ok ? `  ${user} has the ${privilege} privilege, but power control requires OPERATOR.` : `  ${why}`,
-    );
-    if (!ok && isHere)
-      asker.print('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
-    if (await agrees(asker, '  Keep these settings anyway', false)) return bmc;
-    proposal = bmc;
+    const { probe, candidates, untested, responds } = detection;
+    // An agent with an unknown protocol, or a BMC that ignores the detection, may still pass the test.
+    const methods =
+      candidates.length > 0
+        ? await trusted(candidates, confirmer, report, accepted)
+        : untested
+          ? [untested]
+          : [];
+    if (methods.length === 0) continue;
+    if (!isFirst || user === undefined)
+      user = await askFor(asker, '  user', user ?? before?.user ?? 'admin', (text) => text);
+    const password = (isFirst ? known.password : undefined) ?? (await askForPassword(asker, node, before));
+    const bmc = { ip, user, password, methods };
+    const working = await workingMethods(node, bmc, probe, report);
+    if (working.length > 0) {
+      const question = '  Use both protocols, with Redfish as the second fence method';
+      const isAll = working.length === 1 || confirmer === undefined || (await agrees(asker, question, true));
+      return { ...bmc, methods: isAll ? working : working.slice(0, 1) };
+    }
+    if (!responds && reach === undefined)
+      report('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
+    if (await agrees(asker, '  Keep these settings anyway', false))
+      return { ...bmc, methods: methods.slice(0, 1) };
   }
 }
 
@@ -183,14 +165,15 @@ async function askForPassword(asker: Asker, node: string, before: BmcAnswers | u
   }
 }
 
-/** Explains the consequences of running a node without fencing, and asks for confirmation. */
-async function confirmNoFencing(asker: Asker, node: string): Promise<boolean> {
+/** Explains the consequences of running a node without fencing. Throws CliError unless the user accepts them. */
+async function confirmNoFencing(asker: Asker, node: string): Promise<void> {
   asker.print(WITHOUT_FENCING(node));
-  return agrees(asker, `Continue with manual fencing for ${node}`, false);
+  if (!(await agrees(asker, `Continue with manual fencing for ${node}`, false)))
+    throw new CliError('canceled; nothing was changed');
 }
 
 export const WITHOUT_FENCING = (node: string): string =>
   `If ${node} stops responding, Picket cannot confirm that it is off, so its services will not start on another node. The options are (see docs/fencing.md):
-  power switch   add another fence agent, such as fence_apc_snmp, to cluster.xml later
+  power switch   a switched PDU cuts the host's power: use --pdu
   watchdog       each host resets itself when it loses contact: use --watchdog, with three nodes, or two and a --witness
   manual         the services wait until you verify that the node is off and run: picket confirm-down ${node}`;

@@ -1,21 +1,15 @@
 /** Collects the settings for the first cluster.xml from the options, the hosts and interactive prompts. */
-import {
-  type GivenHost,
-  isProblem,
-  type Problem,
-  readHost,
-  readIp,
-  readName,
-} from '#src/apps/setup/answers.ts';
+import { type GivenHost, type Problem, readHost, readIp, readName } from '#src/apps/setup/answers.ts';
 import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { heartbeatNetworks, type SharedNetwork } from '#src/apps/setup/networks.ts';
 import { CliError } from '../run.ts';
-import { type Asker, askFor } from './ask.ts';
-import { type BmcDeps, gatherBmcs } from './gather-bmcs.ts';
+import { type Asker, askFor, valid } from './ask.ts';
+import type { FencingDeps } from './fencing-deps.ts';
+import { gatherFencing } from './gather-fencing.ts';
 import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
 import type { InitOptions } from './options.ts';
 
-export interface GatherDeps extends BmcDeps {
+export interface GatherDeps extends FencingDeps {
   readonly open: OpenShell;
 }
 
@@ -94,21 +88,23 @@ export async function gatherAnswers(
   deps: GatherDeps,
 ): Promise<ClusterAnswers> {
   const { asker } = deps;
-  const missing: string[] = [];
+  const missing = asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
   if (hosts.length < 2) missing.push('--node ADDRESS of the second host');
   const networks = hosts.length < 2 ? [] : must(heartbeatNetworks(hosts));
   const links =
     asker === undefined || options.node !== undefined
       ? networks
       : await chooseNetworks(asker, hosts, networks);
-  const witness = options.witness === undefined ? undefined : must(readIp(options.witness), '--witness');
-  const bmcs = await gatherBmcs(options, hosts, witness !== undefined, deps, missing);
-  if (asker === undefined && options.yes !== true && options.dryRun !== true) missing.push('--yes');
-  if (missing.length > 0)
-    throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
+  const given = options.witness === undefined ? undefined : must(readIp(options.witness), '--witness');
+  const fencing = await gatherFencing(options, hosts, { witness: given }, deps, missing);
+  const { witness, watchdog } = fencing;
+  if (missing.length > 0) {
+    const sorted = missing.toSorted((a, b) => Number(a === '--yes') - Number(b === '--yes'));
+    throw new CliError(`cannot prompt without a terminal. Missing options: ${sorted.join(', ')}`, 2);
+  }
   const nodes = hosts.map(({ name }, index): NodeAnswers => {
     const ips = links.map((link) => link.ips[index] ?? '');
-    return { name, ips, bmc: bmcs.of.get(name) };
+    return { name, ips, ...fencing.of(name) };
   });
   const ping =
     witness === undefined && hosts.length === 2 ? await gatherPing(options, hosts, nodes, asker) : undefined;
@@ -116,7 +112,7 @@ export async function gatherAnswers(
     options.name !== undefined || asker === undefined
       ? must(readName(options.name ?? DEFAULT_NAME), '--name')
       : await askFor(asker, 'Cluster name', DEFAULT_NAME, readName);
-  return { name, links: links.map((link) => link.name), nodes, ping, witness, watchdog: bmcs.watchdog };
+  return { name, links: links.map((link) => link.name), nodes, ping, witness, watchdog };
 }
 
 async function chooseNetworks(
@@ -165,6 +161,5 @@ async function gatherPing(
 /** Returns the value, or throws its problem as a usage error. */
 function must<T>(found: T | Problem | undefined, option = ''): T {
   if (found === undefined) throw new CliError('cannot prompt without a terminal', 2);
-  if (isProblem(found)) throw new CliError(`${option === '' ? '' : `${option}: `}${found.problem}`, 2);
-  return found;
+  return valid(found, option);
 }

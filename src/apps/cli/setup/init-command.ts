@@ -7,12 +7,16 @@ import { CliError, explain } from '#src/apps/cli/run.ts';
 import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';
+import { hasFencing } from '#src/apps/setup/node-fencing.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import { RECOMMENDED } from '#src/config/recommended.ts';
 import { commandFile } from '#src/host/installation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { columns } from '#src/views/columns.ts';
 import { agrees } from './ask.ts';
+import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs, usesBmcWatchdog } from './bmc-watchdogs.ts';
+import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
@@ -34,7 +38,8 @@ export async function initCommand(
   try {
     return await withShells(ports, (all) => setUp(options, all));
   } catch (error) {
-    if (options.json === true) print(JSON.stringify({ ok: false, kind: 'error', error: explain(error) }));
+    if (options.json === true)
+      print(JSON.stringify({ ok: false, kind: 'error', error: explain(error), notes: ports.notes }));
     throw error;
   }
 }
@@ -46,9 +51,10 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const own: SetupHost = { name: inventory.name, ips: [], reach: undefined, inventory, shell };
   const plan = await makePlan(options, own, ports);
   const output = options.json === true ? (): void => {} : print;
+  const summary = fencingSummary(plan.config, ports.notes);
   if (options.dryRun === true) {
-    const xml = plan.files.at(-1)?.text;
-    if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml }));
+    const xml = withoutSecrets(plan.files.at(-1)?.text ?? '');
+    if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml, ...summary }));
     return 0;
   }
   const picket = commandFile('picket');
@@ -85,6 +91,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
         hosts: outcomes,
         fences,
         started: started.nodes,
+        ...summary,
         ...(apart.length > 0 && { error: stripVTControlCharacters(apart.join('\n')) }),
       }),
     );
@@ -98,7 +105,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   return succeeded ? 0 : 1;
 }
 
-/** Builds and shows the plan. Throws CliError if the user declines it. */
+/** Builds and shows the plan, and sets up the BMC watchdogs, on which cluster.xml depends. Throws CliError if the user declines it. */
 async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts): Promise<Plan> {
   const { asker, open, random } = ports;
   const output = options.json === true ? (): void => {} : print;
@@ -106,13 +113,13 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     output(
       `${CLUSTER_FILE} already exists and will not be changed. Missing files will be copied to its nodes.`,
     );
-    return existingClusterPlan(own, [own], open, random);
+    return withBmcWatchdogs(await existingClusterPlan(own, [own], open, random), options, ports);
   }
   const hosts = await gatherHosts(options, own, ports);
   const source = hosts.find((host) => has(host, CLUSTER_FILE));
   if (source !== undefined) {
     output(`${source.name} already has ${CLUSTER_FILE}, which will be copied to this host.`);
-    return existingClusterPlan(source, hosts, open, random);
+    return withBmcWatchdogs(await existingClusterPlan(source, hosts, open, random), options, ports);
   }
   const old = hosts.find(({ inventory }) => inventory?.hasOldConfig === true);
   if (old !== undefined)
@@ -120,10 +127,16 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
       `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
     );
   const answers = await gatherAnswers(options, hosts, ports);
-  const plan = await firstPlan(answers, hosts, random);
-  if (options.json !== true) printFile(plan.files.at(-1)?.text ?? '');
-  for (const { name, bmc } of answers.nodes)
-    if (bmc === undefined && !answers.watchdog && asker === undefined) printError(WITHOUT_FENCING(name));
+  const plain = await firstPlan(answers, hosts, random);
+  const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
+  const timeout = plain.config.watchdog?.timeout ?? RECOMMENDED.bmcWatchdogTimeout;
+  const changes = hasBmc ? await offerBmcWatchdogs({ ...plain, timeout }, options, ports) : [];
+  const plan = changes.length > 0 ? await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random) : plain;
+  if (options.json !== true) printFile(withoutSecrets(plan.files.at(-1)?.text ?? ''));
+  for (const node of answers.nodes)
+    if (!hasFencing(node) && asker === undefined) printError(WITHOUT_FENCING(node.name));
+  const fenced = answers.nodes.filter(hasFencing).map(({ name }) => name);
+  if (options.json !== true) for (const line of powerLossLines(plan.config, fenced)) printError(line);
   if (options.dryRun === true) return plan;
   const where = listed(hosts.map(({ name }) => name));
   if (
@@ -132,7 +145,40 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     !(await agrees(asker, `Write this configuration to ${where}`, true))
   )
     throw new CliError('canceled; nothing was changed');
+  if (await applyBmcWatchdogs(changes, ports.report)) return plan;
+  if (plain.config.watchdog === undefined) ports.report('cluster.xml is written without <watchdog>.');
+  return plain;
+}
+
+/** Sets up the BMC watchdog of each host that lacks it in a cluster that uses them, as after a reinstallation. */
+async function withBmcWatchdogs(plan: Plan, options: InitOptions, ports: SetupPorts): Promise<Plan> {
+  const { config } = plan;
+  const hosts = plan.hosts.filter(
+    ({ inventory }) => inventory?.picket === 'installed' && !inventory.watchdogs.isBmcDevice,
+  );
+  if (hosts.length === 0 || config.watchdog === undefined || !usesBmcWatchdog(config, plan.hosts))
+    return plan;
+  const changes = await offerBmcWatchdogs(
+    { config, hosts, timeout: config.watchdog.timeout },
+    options,
+    ports,
+  );
+  if (options.dryRun !== true) await applyBmcWatchdogs(changes, ports.report);
   return plan;
+}
+
+/** Returns the changes that are possible and that the user has not declined. */
+async function offerBmcWatchdogs(
+  { config, hosts, timeout }: Pick<Plan, 'config' | 'hosts'> & { readonly timeout: Millis },
+  { bmcWatchdog, yes, dryRun }: InitOptions,
+  { asker, report }: SetupPorts,
+): Promise<readonly HostChange[]> {
+  const changes = bmcWatchdog === false ? [] : planBmcWatchdogs(config, hosts, report);
+  if (changes.length === 0) return [];
+  const cost = `  A host whose daemon hangs for ${timeout / 1_000} s is then reset.`;
+  const mayAsk = asker !== undefined && yes !== true && dryRun !== true;
+  report(mayAsk ? cost : `${cost} To decline, use --no-bmc-watchdog.`);
+  return !mayAsk || (await agrees(asker, 'Use the BMC watchdog', true)) ? changes : [];
 }
 
 function hostLine({ node, files, problems }: HostOutcome): string {

@@ -8,13 +8,13 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { readConfig } from '#src/apps/cli/given-file.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
 import { CliError } from '#src/apps/cli/run.ts';
-import { print } from '#src/apps/cli/terminal.ts';
-import { isProblem, type Problem, readHost } from '#src/apps/setup/answers.ts';
+import { print, printError } from '#src/apps/cli/terminal.ts';
+import { readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import { passwordFiles } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
+import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
+import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -23,15 +23,18 @@ import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
+import { valid } from './ask.ts';
+import { applyBmcWatchdogs, planBmcWatchdogs, usesBmcWatchdog } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, push, type Standing } from './change.ts';
+import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
-import { gatherBmcs } from './gather-bmcs.ts';
+import { gatherFencing } from './gather-fencing.ts';
 import { reachHost, type SetupHost, withShells } from './hosts.ts';
-import type { BmcOptions } from './options.ts';
+import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
-export type NodeOptions = BmcOptions & ChangeOptions;
+export type NodeOptions = FencingOptions & ChangeOptions;
 
 const RESTART_WITHIN: Millis = 120_000;
 const JOIN_TIMEOUT_MS: Millis = 90_000;
@@ -50,19 +53,19 @@ export async function nodeAddCommand(
   return asRoot(options, async (ports) => {
     const standing = await trueConfig(client);
     const { config, text } = standing;
-    const given = must(readHost(host));
+    const given = valid(readHost(host));
     const fresh = await joinHost(given, ports);
     if (findNode(config.nodes, fresh.name) !== undefined)
       throw new CliError(`${fresh.name} is already a cluster node`);
     const missing = missingOptions(options, ports);
-    const bmcs = await gatherBmcs(options, [fresh], false, ports, missing);
+    const fencing = await gatherFencing(options, [fresh], { existing: config }, ports, missing);
     if (missing.length > 0)
       throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
-    const node = { name: fresh.name, ips: addressesOf(config, fresh), bmc: bmcs.of.get(fresh.name) };
+    const node = { name: fresh.name, ips: addressesOf(config, fresh), ...fencing.of(fresh.name) };
     // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
     const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
-    const edited = must(addNode(text, node, id, config.heartbeat.links));
-    good(edited.text);
+    const edited = valid(addNode(text, node, id, config.heartbeat.links));
+    const grown = good(edited.text);
     const olds = await hostsOf(
       config,
       config.nodes.map(({ name }) => name),
@@ -70,7 +73,13 @@ export async function nodeAddCommand(
     );
     if (fresh.shell === undefined)
       throw new CliError(`copying the files to ${fresh.name} requires SSH access as root`);
-    if (!(await isAgreed(edited, options, ports))) return 0;
+    if (options.json !== true) for (const line of powerLossLines(grown, [fresh.name])) printError(line);
+    const needsWatchdog = options.bmcWatchdog !== false && (await feedBmcWatchdogs(config, olds));
+    const watchdogs = needsWatchdog ? planBmcWatchdogs(grown, [fresh], ports.report) : [];
+    const diff = edited.diff.map(withoutSecrets);
+    const details = fencingSummary(grown, ports.notes);
+    if (!(await isAgreed({ diff }, options, ports, details))) return 0;
+    await applyBmcWatchdogs(watchdogs, ports.report);
     const secrets = passwordFiles([node]);
     await replaceEverywhere(olds, standing, edited, secrets);
     const [first] = olds;
@@ -78,6 +87,7 @@ export async function nodeAddCommand(
     await place({ name: fresh.name, shell: fresh.shell }, [...supportFiles, ...secrets, fileOf(edited.text)]);
     const output = options.json === true ? (): void => {} : print;
     if (standing.client === undefined) {
+      if (options.json === true) print(JSON.stringify({ ok: true, ...details }));
       output(
         `All files were copied to ${fresh.name}. Picket is not running on this host. Run systemctl enable --now picket on every node`,
       );
@@ -92,7 +102,10 @@ export async function nodeAddCommand(
       `${fresh.name} joins as soon as the cause is fixed. To finish adding it, then run: picket config push ${CLUSTER_FILE}`,
     );
     output(`${fresh.name} joined the cluster`);
-    return push(client, edited.text, `node ${fresh.name} was added`, { json: options.json === true });
+    return push(client, edited.text, `node ${fresh.name} was added`, {
+      json: options.json === true,
+      details,
+    });
   });
 }
 
@@ -111,7 +124,7 @@ export async function nodeRemoveCommand(
       );
     if (isSameHost(node.name, await readHostname(createFiles())))
       throw new CliError(`${node.name} cannot remove itself. Run this command on another node`);
-    const edited = must(removeNode(standing.text, node.name));
+    const edited = valid(removeNode(standing.text, node.name));
     good(edited.text);
     const staying = standing.config.nodes.filter((one) => one !== node).map((one) => one.name);
     const stays = await hostsOf(standing.config, staying, ports);
@@ -150,6 +163,12 @@ async function trueConfig(client: ControlClient): Promise<Standing> {
   return { ...standing, text: await readConfig(createFiles(), file.path) };
 }
 
+async function feedBmcWatchdogs(config: ClusterConfig, hosts: readonly DaemonHost[]): Promise<boolean> {
+  if (config.watchdog === undefined) return false;
+  const members = hosts.map(async ({ shell }) => ({ inventory: await readInventory(shell) }));
+  return usesBmcWatchdog(config, await Promise.all(members));
+}
+
 function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): string[] {
   return asker === undefined && yes !== true && dryRun !== true ? ['--yes'] : [];
 }
@@ -157,7 +176,7 @@ function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): 
 function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: SetupHost): readonly string[] {
   const [model] = nodes;
   const ips = links.map((link) => model?.addresses.find((address) => address.link === link)?.ip ?? '');
-  const networks = must(heartbeatNetworks([{ name: model?.name ?? '', ips, inventory: undefined }, fresh]));
+  const networks = valid(heartbeatNetworks([{ name: model?.name ?? '', ips, inventory: undefined }, fresh]));
   return networks.map((network) => network.ips[1] ?? '');
 }
 
@@ -205,11 +224,6 @@ async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): P
   const placed = await placeFiles(shell, files);
   const other = [...placed].find(([, how]) => how === 'other');
   if (other !== undefined) throw new CliError(`${name} has a different ${other[0]}, which was not changed`);
-}
-
-function must<T>(found: T | Problem): T {
-  if (isProblem(found)) throw new CliError(found.problem, 2);
-  return found;
 }
 
 /**

@@ -1,17 +1,28 @@
 /** Options of `picket init` and `picket node add`. */
 
 /** The fencing options. */
-export interface BmcOptions {
+export interface FencingOptions {
   readonly bmc?: readonly string[];
   readonly bmcAgent?: readonly string[];
   readonly bmcUser?: readonly string[];
   readonly bmcPasswordFile?: readonly string[];
+  readonly bmcOption?: readonly string[];
+  readonly pdu?: readonly string[];
+  readonly pduAgent?: string;
+  readonly pduUser?: string;
+  readonly pduPasswordFile?: string;
+  readonly pduOption?: readonly string[];
   /** False with --no-fencing. */
   readonly fencing?: boolean;
   readonly watchdog?: boolean;
+  readonly watchdogFallback?: boolean;
+  /** False with --no-bmc-watchdog. */
+  readonly bmcWatchdog?: boolean;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
 }
 
-export interface InitOptions extends BmcOptions {
+export interface InitOptions extends FencingOptions {
   readonly json?: boolean;
   readonly node?: readonly string[];
   readonly name?: string;
@@ -19,6 +30,4 @@ export interface InitOptions extends BmcOptions {
   /** False with --no-ping. */
   readonly ping?: string | boolean;
   readonly start?: boolean;
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
 }

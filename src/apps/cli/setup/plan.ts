@@ -1,7 +1,8 @@
 /** Plans the files for each host, based on an existing configuration or on a new one. */
 import { agents } from '#src/agents/registry.ts';
 import { CLUSTER_FILE, KEY_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import { type ClusterAnswers, clusterText, passwordFiles } from '#src/apps/setup/cluster-text.ts';
+import { type ClusterAnswers, clusterText } from '#src/apps/setup/cluster-text.ts';
+import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile } from '#src/apps/setup/place-files.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadConfig } from '#src/config/load.ts';

@@ -1,19 +1,25 @@
 /** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
 
-import { type TryPorts, testFromHere, tryBmc } from '#src/apps/setup/try-device.ts';
+import { metadataReader } from '#src/apps/setup/device-options.ts';
+import { localProbe, type Probe } from '#src/apps/setup/probe.ts';
+import { type TryPorts, testFromHere } from '#src/apps/setup/try-device.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Files, Random } from '#src/host/ports.ts';
+import { createHttps } from '#src/host/https.ts';
+import { type Files, NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openShell } from '#src/host/shell.ts';
 import { CliError } from '../run.ts';
+import { printError } from '../terminal.ts';
 import { terminalAsker } from './ask.ts';
 import type { GatherDeps } from './gather.ts';
 
 export interface SetupPorts extends GatherDeps {
   readonly random: Random;
+  /** The messages that were passed to `report`. */
+  readonly notes: readonly string[];
 }
 
 const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
@@ -22,7 +28,8 @@ const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
 export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const asker = mayAsk ? terminalAsker() : undefined;
   const files = createFiles();
-  const agentPorts = createTryPorts();
+  const agentPorts = { ...createTryPorts(), log: NO_LOG };
+  const notes: string[] = [];
   // ssh needs the environment, for example to find ssh-agent.
   const env = Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
@@ -37,10 +44,30 @@ export function createSetupPorts(mayAsk: boolean): SetupPorts {
           ? { file: 'sh', args: [], env }
           : { file: 'ssh', args: [...SSH, ...mode, '-l', 'root', '--', reach, 'sh'], env },
       ),
-    tryBmc: (node, bmc) => tryBmc(agentPorts, node, bmc),
-    readSecret: (path) => readSecret(files, path),
+    probe: localProbe(agentPorts),
+    metadata: cached(metadataReader(agentPorts)),
+    // Standard input can be read only once, but it may hold the password of several nodes.
+    readSecret: cached((path) => readSecret(files, path)),
+    report(text) {
+      notes.push(text.trim());
+      printError(text);
+    },
+    notes,
     random: createRandom(),
   };
+}
+
+function cached<T extends object>(load: (key: string) => T): (key: string) => T {
+  const cache = new Map<string, T>();
+  return (key) => {
+    const value = cache.get(key) ?? load(key);
+    cache.set(key, value);
+    return value;
+  };
+}
+
+export function createProbe(): Probe {
+  return localProbe({ ...createTryPorts(), log: NO_LOG });
 }
 
 /** The first line of a file; `-` is standard input. */
@@ -66,6 +93,7 @@ function createTryPorts(): TryPorts {
     clock: createClock(),
     commands: createCommands(),
     datagrams: createDatagrams(),
+    https: createHttps(createFiles()),
     random: createRandom(),
     files: createFiles(),
   };

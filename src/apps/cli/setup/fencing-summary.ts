@@ -1,0 +1,36 @@
+/** Describes the fencing of a new configuration, as text and for `--json`. */
+import { assessPowerLoss, describePowerLoss } from '#src/config/fencing/power-loss.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import { maskSecrets } from '#src/config/secrets/secrets.ts';
+
+/** Reports whether the services of the given nodes fail over after a pulled power cord. */
+export function powerLossLines(config: ClusterConfig, nodes: readonly string[]): readonly string[] {
+  const results = assessPowerLoss(config).filter(({ node }) => nodes.includes(node));
+  const remedy =
+    'For an automatic failover, use a switched PDU (--pdu) or a watchdog (--watchdog-fallback). To add one later, see docs/power-loss.md.';
+  return [
+    ...describePowerLoss(results).map(({ text }) => `${text}.`),
+    ...(results.some(({ survives }) => survives === 'no') ? [remedy] : []),
+  ];
+}
+
+export function fencingSummary(config: ClusterConfig, notes: readonly string[]): object {
+  const devices = config.nodes.flatMap(({ name: node, fence }) =>
+    fence.flatMap(({ name: method, devices: all }) =>
+      all.map(({ name, agent, attributes }) => ({
+        node,
+        method,
+        device: name,
+        agent,
+        fingerprint: attributes['ssl_fingerprint'],
+      })),
+    ),
+  );
+  return { devices, powerLoss: assessPowerLoss(config), notes };
+}
+
+/** cluster.xml contains a secret if its agent cannot read it from a script, as with an SNMP community. */
+export function withoutSecrets(xml: string): string {
+  return maskSecrets(xml, isSecretName);
+}

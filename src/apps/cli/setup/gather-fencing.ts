@@ -1,0 +1,115 @@
+/** Determines all fence methods of each node: its BMC, and a PDU or watchdog for the case that the BMC loses power. */
+import { type Problem, readIp } from '#src/apps/setup/answers.ts';
+import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { CliError } from '../run.ts';
+import { type Asker, askFor } from './ask.ts';
+import type { FencingDeps } from './fencing-deps.ts';
+import { gatherBmcs } from './gather-bmcs.ts';
+import { askForPdus, gatherPdus, givenWiring, hasNewPdu, type Outlets } from './gather-pdus.ts';
+import type { SetupHost } from './hosts.ts';
+import type { FencingOptions } from './options.ts';
+
+interface Surroundings {
+  /** The witness of a new cluster. */
+  readonly witness?: string | undefined;
+  /** The cluster to which the hosts are added. */
+  readonly existing?: ClusterConfig;
+}
+
+interface Fencing {
+  readonly of: (node: string) => NodeFencing;
+  readonly watchdog: boolean;
+  readonly witness: string | undefined;
+}
+
+/** In non-interactive mode, required options that were not given are added to `missing`. */
+export async function gatherFencing(
+  options: FencingOptions,
+  hosts: readonly SetupHost[],
+  { witness: givenWitness, existing }: Surroundings,
+  deps: FencingDeps,
+  missing: string[],
+): Promise<Fencing> {
+  const { asker } = deps;
+  const names = hosts.map(({ name }) => name);
+  const context = { ...deps, options, existing };
+  const needsWitness = hosts.length === 2 && givenWitness === undefined;
+  const obstacle = watchdogObstacle(hosts, existing);
+  const fallbackObstacle = obstacle ?? bmcWatchdogObstacle(hosts);
+  let witness = givenWitness;
+  let isFallback = options.watchdogFallback === true;
+  if (isFallback || options.watchdog === true) {
+    const flag = isFallback ? '--watchdog-fallback' : '--watchdog';
+    if (needsWitness)
+      throw new CliError(
+        `${flag} requires a majority, so a two-node cluster also needs a --witness on a third host (see docs/witness.md)`,
+        2,
+      );
+    const why = isFallback ? fallbackObstacle : obstacle;
+    if (why !== undefined) throw new CliError(`${flag}: ${why}`);
+  }
+  const wiring = givenWiring(names, context);
+  if (asker === undefined && options.pduPasswordFile === undefined && hasNewPdu(wiring, existing))
+    missing.push('--pdu-password-file FILE');
+  const bmcs = await gatherBmcs(options, hosts, [...wiring.keys()], deps, missing);
+  if (options.watchdog === true && missing.length === 0) {
+    const why = bmcWatchdogObstacle(hosts.filter(({ name }) => !bmcs.has(name)));
+    if (why !== undefined) throw new CliError(`--watchdog: ${why}`);
+  }
+  let outlets: Outlets = missing.length > 0 ? new Map() : await gatherPdus(wiring, context);
+  if (asker !== undefined && options.yes !== true && bmcs.size > 0 && wiring.size === 0 && !isFallback) {
+    const remedy = await askForRemedy(asker, fallbackObstacle);
+    if (remedy === 'pdu') outlets = await askForPdus(names, { ...context, asker });
+    isFallback = remedy === 'watchdog';
+    if (isFallback && needsWitness)
+      witness = await askFor(
+        asker,
+        '  Address of a third host that will run picket-witness',
+        undefined,
+        readIp,
+      );
+  }
+  const of = (node: string): NodeFencing => ({
+    bmc: bmcs.get(node),
+    outlets: outlets.get(node) ?? [],
+    self: isFallback || (options.watchdog === true && !bmcs.has(node)),
+  });
+  return { of, watchdog: isFallback || options.watchdog === true, witness };
+}
+
+function watchdogObstacle(
+  hosts: readonly SetupHost[],
+  existing: ClusterConfig | undefined,
+): string | undefined {
+  if (existing !== undefined && existing.watchdog === undefined)
+    return 'cluster.xml has no <watchdog>. Add it for all nodes first (see docs/watchdog.md)';
+  const host = hosts.find(({ inventory }) => inventory?.hasWatchdog === false);
+  return host && `${host.name} has no /dev/watchdog (see docs/watchdog.md)`;
+}
+
+function bmcWatchdogObstacle(hosts: readonly SetupHost[]): string | undefined {
+  const host = hosts.find(({ inventory }) => inventory?.watchdogs.isBmcDevice === true);
+  return (
+    host &&
+    `the only watchdog of ${host.name} is its BMC's, which stops if the BMC restarts and is therefore unsafe for self-fencing. Replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt (see docs/watchdog.md)`
+  );
+}
+
+function askForRemedy(asker: Asker, obstacle: string | undefined): Promise<string> {
+  asker.print(
+    'A BMC loses power together with its host. After a pulled power cord, a failover requires a switched PDU, or a watchdog and a third vote.',
+  );
+  return askFor(
+    asker,
+    'Fence method for a power loss (none, pdu or watchdog)',
+    'none',
+    (text): string | Problem => {
+      const answer = text.toLowerCase();
+      if (answer === 'watchdog' && obstacle !== undefined) return { problem: obstacle };
+      return /^(none|pdu|watchdog)$/.test(answer)
+        ? answer
+        : { problem: `enter none, pdu or watchdog, not "${text}"` };
+    },
+  );
+}
