@@ -104,11 +104,16 @@ export interface ReplicaState {
   readonly inconsistent: boolean;
   /** The copy accepts writes on this node. */
   readonly writable: boolean;
-  /** All peers are connected. */
+  /** All peers that have a copy are connected. */
   readonly connected: boolean;
   /** The copy is up to date compared with the disk of a connected peer. */
   readonly synchronized: boolean;
+  /** The number of other copies. */
   readonly peers: number;
+  /** Writes on this node are suspended until a lost peer is fenced. */
+  readonly frozen?: true;
+  /** The names of the connected peers. Present only if there are several peers. */
+  readonly connectedTo?: readonly string[];
 }
 
 /**
@@ -262,6 +267,8 @@ export type OperationResult =
       readonly needsReset?: true;
       /** The resource was moved without Picket, possibly out of the cluster, so fencing this host would not stop it. */
       readonly movedAway?: true;
+      /** DRBD refused a promotion because its fence-peer handler did not report a missing peer as off. */
+      readonly peerNotFenced?: true;
     };
 
 /** Exit codes of OCF RA API 1.1 and LSB 5.0: invalid arguments, no permission, not installed, not configured. */

@@ -13,6 +13,8 @@ export interface HostFacts {
   readonly slowest?: SlowWrite;
   /** The missing programs that would detect a duplicate service address. Absent if there are none. */
   readonly missingProbes?: readonly MissingProbe[];
+  /** The shared volumes in use. Absent if there are none, and in replies from older daemons. */
+  readonly volumes?: readonly SharedVolume[];
   /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
   /** The area of each entry in `silent`. Absent if `silent` is empty, and in replies from older daemons. */
@@ -23,6 +25,17 @@ export interface MissingProbe {
   readonly program: string;
   /** The command that installs the program on this host. */
   readonly install: readonly string[];
+}
+
+export interface SharedVolume {
+  /** `lvm`: a logical volume. `gfs2`: any other device with a GFS2 file system. */
+  readonly kind: 'lvm' | 'gfs2';
+  /** `GROUP/VOLUME`, or the lock table of the file system. Unlike a device name, it is the same on all nodes. */
+  readonly name: string;
+  /** Bytes, according to this host's kernel. */
+  readonly size: number;
+  /** The commands that make this host detect a new size. */
+  readonly refresh: readonly (readonly string[])[];
 }
 
 export interface SlowWrite {

@@ -1,4 +1,4 @@
-/** Inspects picketd's unit, the clock and the disk for `picket doctor`. Has no side effects and never hangs. */
+/** Inspects picketd's unit, the clock and the disks for `picket doctor`. Has no side effects and never hangs. */
 import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
 import type { Area } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -6,11 +6,12 @@ import { startOrder } from '#src/config/order.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
 import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from './host-facts.ts';
+import { sharedVolumes } from './lockspaces/volume-sizes.ts';
 import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
 
 export interface InspectPorts extends AskPorts {
   readonly clock: Pick<Clock, 'wall'>;
-  readonly files: Pick<Files, 'read' | 'stat'>;
+  readonly files: Pick<Files, 'read' | 'stat' | 'list'>;
 }
 
 export const UNIT = 'picket.service';
@@ -42,17 +43,19 @@ export async function inspectHost(
       silentAreas.push(area);
       return undefined;
     };
-  const [unit, clock, disk, missingProbes] = await Promise.all([
+  const [unit, clock, disk, missingProbes, volumes] = await Promise.all([
     unitHere(ports, askFor('daemon')),
     clockHere(ports, askFor('clocks')),
     diskHere(state, askFor('disk')),
     findMissingProbes(ports, services),
+    sharedVolumes(ports.files),
   ]);
   return {
     ...(unit && { unit }),
     ...(clock && { clock }),
     ...(disk && { disk }),
     ...(missingProbes.length > 0 && { missingProbes }),
+    ...(volumes.length > 0 && { volumes }),
     silent,
     ...(silent.length > 0 && { silentAreas }),
   };

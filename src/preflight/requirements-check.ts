@@ -5,6 +5,7 @@ import { suggestion } from '#src/config/suggest.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
 import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
+import { readLvmSettings } from './drbd/lvm-settings.ts';
 import { lockFindings, readGroups } from './lockspaces/group-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths-here.ts';
@@ -15,7 +16,7 @@ const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
 const OCF_AGENTS = '/usr/lib/ocf/resource.d';
 const NO_WATCHDOG =
-  'create /dev/watchdog with modprobe ipmi_watchdog on a host with a BMC, or else modprobe softdog, and list the module in /etc/modules-load.d';
+  'create /dev/watchdog with modprobe ipmi_watchdog on a host with a BMC and without the fence method "self", or else modprobe softdog, and list the module in /etc/modules-load.d';
 
 /** Runs all checks concurrently. A check that times out reports nothing, except for storage. Never rejects. */
 export async function checkHostRequirements(
@@ -234,13 +235,17 @@ async function groupFindings(ports: AskPorts, all: readonly Wanted[]): Promise<r
   const here = wanted.length === 0 ? undefined : await volumeGroups(ports);
   if (here === undefined) return [];
   const known = here.map(({ name }) => name);
-  const missing = wanted
-    .filter(({ name }) => !known.includes(name))
-    .map(({ one, name }) => ({
-      wanted: one,
-      message: `volume group "${name}" was not found on this host`,
-      hint: suggestion(name, known) ?? 'vgs does not list it',
-    }));
+  const absent = wanted.filter(({ name }) => !known.includes(name));
+  const lvm = absent.length === 0 ? undefined : await readLvmSettings(ports);
+  const otherwise =
+    lvm?.listed === undefined
+      ? 'vgs does not list it'
+      : 'LVM uses only the disks in its devices file; run lvmdevices --adddev DEVICE for each disk of the group';
+  const missing = absent.map(({ one, name }) => ({
+    wanted: one,
+    message: `volume group "${name}" was not found on this host`,
+    hint: suggestion(name, known) ?? otherwise,
+  }));
   const locked = all.flatMap((one) => {
     const group = one.kind === 'lockspace' ? here.find(({ name }) => name === one.locks.group) : undefined;
     return one.kind !== 'lockspace' || group === undefined ? [] : lockFindings(one, group, one.locks.cluster);

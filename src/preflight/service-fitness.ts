@@ -248,7 +248,7 @@ function groupFault(
   if (groups === undefined || groups.some((group) => group.name === name)) return undefined;
   return {
     cause: `volume group ${name} does not exist`,
-    fix: advise`attach its disks to this host; to list the disks that LVM uses, run there: ${{ command: ['pvs'] }}`,
+    fix: advise`attach its disks to this host, and add them with lvmdevices --adddev if LVM uses a devices file; to list the disks that LVM uses, run there: ${{ command: ['pvs'] }}`,
   };
 }
 

@@ -24,6 +24,7 @@ function check(answers: Readonly<Record<string, CommandOutcome>>, services: read
   };
   const files = {
     read: () => Promise.resolve(new TextEncoder().encode('100.00 50.00\n')),
+    list: () => Promise.resolve([]),
     stat: () => Promise.resolve(undefined),
   };
   return inspectHost(

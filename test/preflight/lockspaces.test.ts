@@ -214,3 +214,13 @@ test('a device specified by label is looked up at its udev link', async () => {
   );
   expect(ran).toContain('tunegfs2 -l /dev/disk/by-label/vm:images');
 });
+
+test.each([
+  ['exists', { 'cat -- /etc/lvm/devices/system.devices': 'VERSION=1.1.2\n' }, 'lvmdevices --adddev DEVICE'],
+  ['does not exist', {}, '(vgs does not list it)'],
+])('a volume group is not visible, and the devices file %s', async (_, file, hint) => {
+  const lvmconfig =
+    'global_filter=["a|.*|"]\nfilter=["a|.*|"]\nuse_devicesfile=1\ndevicesfile="system.devices"\n';
+  const { lines } = await check({ ...HOST, groups: [], prints: { ...HOST.prints, lvmconfig, ...file } });
+  expect(lines).toEqual([expect.stringContaining(hint)]);
+});

@@ -54,6 +54,8 @@ const STALLED_S = 60;
  */
 export function mayPromote(resource: DrbdResource, both: boolean): Promotion {
   const { name, disks, connections } = resource;
+  if (resource.isClient === true)
+    return { kind: 'no', why: `DRBD ${name} is configured without a disk on this node` };
   if (disks.length === 0) return { kind: 'no', why: `DRBD ${name} has no local disk; ${attach(name)}` };
   const stale = disks.find((disk) => disk !== 'UpToDate');
   if (stale === 'Consistent') return { kind: 'wait', why: mayBeStale(name) };
@@ -68,8 +70,9 @@ export function unready(resource: DrbdResource, node: string): Unready {
   const { name, disks, connections } = resource;
   const found = mayPromote(resource, true);
   if (found.kind === 'wait') {
-    const why = `${found.why}. If the peer will not return, run picket drbd use-data ${name} ${node}`;
-    return { start: why, move: why };
+    const start = `${found.why}. If the peer will not return, run picket drbd use-data ${name} ${node}`;
+    // A service moves only from a node that is running, so use-data does not apply.
+    return { start, move: `${found.why}; DRBD must connect first` };
   }
   if (found.kind === 'no') {
     const needsOperator = disks.length === 0 || disks.some((disk) => NO_DISK.has(disk));
@@ -106,9 +109,10 @@ export function replicaState({
 }: DrbdResource): ReplicaState | undefined {
   if (!isAttached(disks)) return undefined;
   const upToDate = disks.every((disk) => disk === 'UpToDate');
-  const connected = connections.filter(({ state }) => state === 'Connected');
+  const copies = connections.filter(({ isClient }) => isClient !== true);
+  const connected = copies.filter(({ state }) => state === 'Connected');
   // DRBD 8.4 does not list a StandAlone connection.
-  const peers = Math.max(1, connections.length);
+  const peers = Math.max(1, copies.length);
   return {
     upToDate,
     inconsistent: disks.every((disk) => disk === 'Inconsistent'),
@@ -116,6 +120,10 @@ export function replicaState({
     connected: connected.length === peers,
     synchronized: upToDate && connected.some(({ peerDisks }) => isAttached(peerDisks)),
     peers,
+    ...(role === 'Primary' && suspended.includes('fencing') && { frozen: true }),
+    ...(connections.length > 1 && {
+      connectedTo: connections.flatMap(({ name, state }) => (state === 'Connected' ? [name] : [])),
+    }),
   };
 }
 
@@ -133,13 +141,16 @@ export function faultOf(
   const { name, disks, connections, suspended } = resource;
   const faults: string[] = [];
   if (suspended.length > 0) faults.push(`I/O is suspended (${suspended.join(', ')})`);
-  if (disks.length === 0 || disks.some((disk) => NO_DISK.has(disk)))
+  if (resource.isClient === true) faults.push('this node is configured without a disk');
+  else if (disks.length === 0 || disks.some((disk) => NO_DISK.has(disk)))
     faults.push(`no local disk, using the peer's disk (${attach(name)})`);
   // DRBD 8.4 does not list a StandAlone connection.
   const isStandAlone = connections.length === 0 || connections.some(({ state }) => state === 'StandAlone');
   if (isStandAlone) faults.push(standAlone(name));
   const away = connections.filter(({ state }) => state !== 'Connected' && state !== 'StandAlone');
-  if (away.length > 0) faults.push(`writes are not replicated because ${away.map(awayText).join(', ')}`);
+  const { copy, client = [] } = Object.groupBy(away, ({ isClient }) => (isClient ? 'client' : 'copy'));
+  if (copy !== undefined) faults.push(`writes are not replicated because ${copy.map(awayText).join(', ')}`);
+  faults.push(...client.map((connection) => `the diskless node ${awayText(connection)}`));
   faults.push(...connections.flatMap((connection) => peerDiskFault(name, connection) ?? []));
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;

@@ -118,7 +118,9 @@ export function createDrbd(
     },
     async hosts(resource) {
       const dump = await query('drbdadm', ['dump-xml', resource]);
-      return [...(dump ?? '').matchAll(/<host name="([^"]+)"/g)].map(([, name = '']) => name);
+      // DRBD 9 lists each host again in its connections.
+      const names = [...(dump ?? '').matchAll(/<host name="([^"]+)"/g)].map(([, name = '']) => name);
+      return [...new Set(names)];
     },
     minors: async (resource) => (await query('drbdadm', ['sh-minor', resource]))?.match(/^\d+$/gm) ?? [],
   };
@@ -211,8 +213,8 @@ function connection(fields: Fields, volumes: number): DrbdConnection {
 
 function resync(device: Fields): readonly DrbdResync[] {
   const state = device['replication-state'];
-  // `percent-in-sync` refers to the whole volume, so it starts near 100 in a partial resync.
-  const done = device['percent-resync-done'] ?? device['percent-in-sync'];
+  // The field is missing until data is being copied. `percent-in-sync` is no substitute, as it refers to the whole volume.
+  const done = device['percent-resync-done'] ?? 0;
   if (typeof state !== 'string' || !isResync(state)) return [];
   return [{ state, done: typeof done === 'number' ? done : undefined }];
 }

@@ -33,6 +33,7 @@ const NOW_OUTDATED = -7;
 interface Obstacle {
   readonly kind: 'wait' | 'refused' | 'no';
   readonly why: string;
+  readonly refusal?: number | undefined;
 }
 
 export const NO_POLICY =
@@ -68,7 +69,7 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
       const why = (await tools.adjust(name))?.reason;
       return { kind: why === undefined ? 'wait' : 'no', why: why ?? `DRBD ${name} has just been brought up` };
     }
-    if (found.role === 'Primary') {
+    if (found.role === 'Primary' && found.isClient !== true) {
       if (clock.now() - began >= SETTLED_MS) return undefined;
       return { kind: 'wait', why: `DRBD ${name} was already Primary on this node` };
     }
@@ -95,7 +96,11 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
         kind: 'no',
         why: `DRBD ${name} allows only one Primary. Add net { allow-two-primaries yes; } to the resource, then run drbdadm adjust ${name}`,
       };
-    return failure === undefined ? undefined : { kind: 'refused', why: failure.reason };
+    // DRBD may need more than one ping timeout to detect that a fenced peer is gone, and the handler has its answer.
+    const isTooEarly = isOff && failure?.refusal === ONE_ALLOWED;
+    return (
+      failure && { kind: isTooEarly ? 'wait' : 'refused', why: failure.reason, refusal: failure.refusal }
+    );
   }
 
   for (;;) {
@@ -103,7 +108,12 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
     if (obstacle === undefined) return { ok: true };
     const isOver = clock.now() - began >= Math.max(TRANSIENT_WAIT_MS, waits) || left() <= RETRY_MS;
     if (obstacle.kind === 'no' || isOver || operation.cancel.aborted)
-      return { ok: false, reason: obstacle.why, timedOut: false };
+      return {
+        ok: false,
+        reason: obstacle.why,
+        timedOut: false,
+        ...(obstacle.refusal === NOW_OUTDATED && { peerNotFenced: true }),
+      };
     await pause(clock, obstacle.kind === 'wait' ? RETRY_MS : REFUSED_MS, operation.cancel);
   }
 }

@@ -19,6 +19,8 @@ export interface DrbdCall {
    * handler that does so later joins this call.
    */
   inherited: boolean;
+  /** Whether the daemon opened the call itself, because no handler did (missed-calls.ts). */
+  isMissed: boolean;
   state: DrbdCallState;
   /** Since when the resource has been without that peer, wall-clock ms. */
   since: Millis;
@@ -67,6 +69,7 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
   return {
     note,
     inherited: false,
+    isMissed: false,
     state,
     since: clock.wall(),
     askedAt: clock.now(),

@@ -1,11 +1,13 @@
 /**
  * Handles claims. A claim is a request to fence a live member because DRBD has lost its connection to that member. The
  * coordinator decides each claim and fences the target, unless it is the target itself. A claim can also request that a
- * fenced node be fenced again.
+ * fenced node be fenced again. A node that yields requests its own fence.
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { YIELD_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
@@ -20,7 +22,9 @@ export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' |
   readonly self: NodeId;
   readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain'>;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
-  readonly began: (target: NodeConfig) => void;
+  readonly ask: ClusterRpc['ask'];
+  /** `why` is set if the target requested its own fence. */
+  readonly began: (target: NodeConfig, why?: string) => void;
 }
 
 export interface DrbdClaiming {
@@ -31,12 +35,19 @@ export interface DrbdClaiming {
   claim(target: NodeConfig, ready: boolean): string;
   /** Requests that a fenced node be fenced again. Must be repeated until the node is lost. */
   renew(target: NodeConfig): void;
+  /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
+  yield(): string;
+  /** Fences a member at its own request. */
+  yielded(request: unknown): CommandResult;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
 }
 
 const REPEAT_MS: Millis = 1_000;
 const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
+const YIELDED =
+  'it has lost its DRBD connection to most copies, and requested a fence so that its services can fail over';
+const YIELD_TIMEOUT_MS: Millis = 5_000;
 
 interface Sent {
   readonly at: Millis;
@@ -50,6 +61,8 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
   const running = new Map<NodeId, Promise<unknown>>();
   const sent = new Map<NodeId, Sent>();
+  /** Why the last fence of each node could not begin. */
+  const refusals = new Map<NodeId, string>();
 
   function current(): DrbdClaims | undefined {
     const { agreement } = deps.membership();
@@ -63,16 +76,18 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   }
 
   /** Fences a node once, regardless of the number of claims. The outcome appears in the ledger. */
-  function fence(target: NodeConfig): void {
+  function fence(target: NodeConfig, why?: string): void {
     if (running.has(target.id)) return;
-    deps.began(target);
-    const done = deps.operators().fence({ node: target.name, action: 'configured', why: LOST });
+    deps.began(target, why);
+    const done = deps.operators().fence({ node: target.name, action: 'configured', why: why ?? LOST });
     running.set(target.id, done);
     void done.then(({ code, message }) => {
       running.delete(target.id);
       const last = sent.get(target.id);
       if (last !== undefined) last.words = message;
-      if (code !== 'SUCCESS' && code !== 'FAIL') current()?.spare(target.id);
+      if (code === 'SUCCESS' || code === 'FAIL') return void refusals.delete(target.id);
+      refusals.set(target.id, message);
+      current()?.spare(target.id);
     });
   }
 
@@ -111,16 +126,36 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     return message;
   }
 
+  /** A node cannot fence itself, so a coordinator that yields asks another member to replace it. */
+  async function sendYield(): Promise<string> {
+    const view = deps.membership().agreement.activeView;
+    const others = view?.members.filter(({ id }) => id !== deps.self) ?? [];
+    const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
+    if (member === undefined) return 'this node has not joined a view';
+    const answer = await deps.ask(member, YIELD_QUESTION, { node: deps.self }, YIELD_TIMEOUT_MS);
+    return answer instanceof Error ? answer.message : (answer as CommandResult).message;
+  }
+
+  /** Limits the rate of the requests about a node, and returns the last reply. */
+  function repeat(target: NodeId, ready: boolean, request: () => Promise<string>): string {
+    const now = deps.clock.now();
+    const last = sent.get(target);
+    const isDue = last === undefined || now - last.at >= REPEAT_MS || last.ready !== ready;
+    if (!isDue || last?.open === true) return last?.words ?? '';
+    const mine: Sent = { at: now, ready, open: true, words: last?.words ?? '' };
+    sent.set(target, mine);
+    void request().then((words) => Object.assign(mine, { words, open: false }));
+    return mine.words;
+  }
+
   return {
-    claim(target, ready) {
-      const now = deps.clock.now();
-      const last = sent.get(target.id);
-      const isDue = last === undefined || now - last.at >= REPEAT_MS || last.ready !== ready;
-      if (!isDue || last?.open === true) return last?.words ?? '';
-      const mine: Sent = { at: now, ready, open: true, words: last?.words ?? '' };
-      sent.set(target.id, mine);
-      void send(target, ready).then((words) => Object.assign(mine, { words, open: false }));
-      return mine.words;
+    claim: (target, ready) => repeat(target.id, ready, () => send(target, ready)),
+    yield: () => repeat(deps.self, true, sendYield),
+    yielded(request) {
+      const target = deps.config().nodes.find(({ id }) => id === (request as { node?: NodeId } | null)?.node);
+      if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
+      fence(target, YIELDED);
+      return result('SUCCESS', refusals.get(target.id) ?? 'the fence was requested');
     },
     renew({ id }) {
       const { agreement } = deps.membership();

@@ -9,12 +9,12 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdPeerHints, DrbdUseDataCommand } from '#src/api/types/commands.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { nodeOfHost } from '#src/config/node-names.ts';
 import type { Drbd, DrbdResource, Files, Millis } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
@@ -33,11 +33,14 @@ import {
 import { type DrbdCallEvent, nextDrbdState } from './call-machine.ts';
 import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
 import type { DrbdClaim } from './claims.ts';
+import { createConnectionTimes } from './connection-times.ts';
 import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
 import { type DrbdDecision, decideDrbd, hasAllData, isFrozen } from './decision.ts';
 import { drbdFacts, drbdProof, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdStatusCache } from './kernel-status.ts';
+import { decideLostMajority } from './lost-majority.ts';
+import { createMissedCalls } from './missed-calls.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
 import { connectionTo, findDrbdPeer } from './peer.ts';
@@ -58,7 +61,6 @@ export interface DrbdControllerDeps
   readonly drbd: Drbd | undefined;
   /** DRBD resources of cluster.xml; see Groundworks.known. */
   readonly known: () => readonly KnownPrerequisite[];
-  readonly ask: ClusterRpc['ask'];
   /** File for data that must survive a power loss; undefined if none is stored. */
   readonly inSyncPath: string | undefined;
   /** Called when the node may be failing, so that its fence devices are checked in advance. */
@@ -80,6 +82,8 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   decided(command: unknown): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
+  /** Fences a member that yields. */
+  yielded(request: unknown): CommandResult;
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
   stop(): void;
@@ -117,8 +121,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
   const copies = createCopyTracker({ ...deps, known });
+  const connectionTimes = createConnectionTimes(clock);
+  const missed = createMissedCalls({ ...deps, kernelStatus, callsOf, open: openMissed });
   const choice = createUseData({
     ...deps,
+    promotionRefused: missed.promotionRefused,
     copies,
     whyOff: (node) => whyOff(deps, node, ending.signal),
     lastInSync: inSync.last,
@@ -133,11 +140,17 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   };
 
   /**
-   * When the resource last connected. A stall of this node is treated as a connection, because one may have been made
+   * When the resource last connected to the peer. A stall of this node is treated as a connection, because one may have been made
    * and lost unnoticed during the stall.
    */
-  function connectedSince(resource: string): Millis | undefined {
-    const seen = known().find(({ name }) => name === resource)?.since;
+  function connectedSince(resource: string, peer: NodeId): Millis | undefined {
+    const times = connectionTimes.of(resource);
+    // A connection whose name identifies no node may be the one to this peer.
+    const toPeer = [...(times ?? [])].flatMap(([name, at]) =>
+      (nodeOfHost(config().nodes, name)?.id ?? peer) === peer ? [at] : [],
+    );
+    const seen =
+      times === undefined ? known().find(({ name }) => name === resource)?.since : Math.max(0, ...toPeer);
     const { last } = membership().stallCheck;
     return last === undefined ? seen : Math.max(seen ?? 0, last);
   }
@@ -165,10 +178,14 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return off;
   }
 
-  function began(target: NodeConfig): void {
+  function callsOf(resource: string): readonly DrbdCall[] {
+    return [...calls.values()].filter(({ note, state }) => note.resource === resource && state !== 'over');
+  }
+
+  function began(target: NodeConfig, why?: string): void {
     const resources = [...calls.values()].map(({ note }) => note.resource).join(', ');
     const of = resources === '' ? '' : ` (${resources} on ${deps.self.name})`;
-    const message = `fencing ${target.name} although it is a live member: DRBD lost its connection to it and suspended I/O${of}`;
+    const message = `fencing ${target.name} although it is a live member: ${why ?? `DRBD lost its connection to it and suspended I/O${of}`}`;
     emit({ name: 'drbd.claimed', node: target.name, message });
   }
 
@@ -219,10 +236,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     const isSeen = drbd !== undefined && !('problem' in drbd);
     if (isSeen) call.frozen = isFrozen(drbd);
     call.decision = decide(call, drbd);
+    if (isSeen && isClaim(call.decision)) call.decision = decideClaim(call, call.decision, drbd);
     if (isSeen && call.state === 'frozen' && call.decision.kind === 'fenced')
       call.decision = decideResume(call.decision, drbd);
     // Before a promotion, the kernel calls the handler four times before it gives up, and cannot be interrupted.
-    const isUsed = isSeen && drbd.role === 'Primary';
+    const isUsed = isSeen ? drbd.role === 'Primary' : call.frozen;
     if (call.state === 'held' && !isUsed && clock.now() - call.askedAt > PROMOTION_HOLD_MS)
       return freeze(call, 'impatient');
     if (call.state !== 'held' && (drbd === undefined || (isSeen && !call.frozen)))
@@ -251,6 +269,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   ): DrbdDecision {
     const peer = peerOf(call.note);
     if (!('problem' in peer)) {
+      // No handler reports a new loss for such a call, so the findings must be discarded after every connection.
+      if (call.isMissed && (connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt) {
+        call.askedAt = clock.now();
+        begin(call);
+      }
       noteFences(call, membership().agreement, peer.id);
       return decideDrbd(drbdFacts(factsDeps, { ...call, peer }, drbd));
     }
@@ -259,6 +282,36 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /** Replaces a claim if this node has lost most of the copies, or is yielding because of another resource. */
+  function decideClaim(call: DrbdCall, claim: DrbdDecision, drbd: DrbdResource): DrbdDecision {
+    const lost = callsOf(drbd.name).flatMap((one) => {
+      const peer = peerOf(one.note);
+      const decision = decide(one, drbd);
+      if ('problem' in peer || !isClaim(decision) || connectionTo(drbd, one.note)?.isClient === true)
+        return [];
+      return [{ peer, graceOver: decision.kind === 'claim' }];
+    });
+    const { agreement } = membership();
+    const own = decideLostMajority({
+      drbd,
+      lost: [...new Map(lost.map((one) => [one.peer.id, one])).values()],
+      services: known().flatMap(({ name, service }) => (name === drbd.name ? [service] : [])),
+      config: config(),
+      ledger: committedLedger(agreement),
+      view: agreement.activeView,
+    });
+    if (own !== undefined) return own;
+    const yielding = [...calls.values()].find(
+      ({ note, state, decision }) =>
+        note.resource !== call.note.resource &&
+        state !== 'over' &&
+        (decision?.kind === 'will-yield' || decision?.kind === 'yield'),
+    );
+    if (yielding === undefined) return claim;
+    const why = `this node has lost most copies of ${yielding.note.resource}, so it does not have a peer fenced`;
+    return { kind: 'wait', why, ends: `${drbd.name} is connected again, or this node is fenced` };
   }
 
   /** Checks the other peers before `resume-io`. Unlike a handler's answer, that command applies to all lost peers. */
@@ -289,7 +342,13 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       case 'refuse':
         return freeze(call, 'refuse');
       case 'wait':
+      case 'will-yield':
         return;
+      case 'yield': {
+        const detail = claiming.yield();
+        if (detail !== '') call.decision = { ...decision, why: `${decision.why}; ${detail}` };
+        return;
+      }
       case 'look':
         if (target !== undefined) void readPower(call, target);
         return;
@@ -328,6 +387,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     call.answeredAt = clock.now();
     if (problem === undefined) {
       step(call, 'done');
+      if (call.isMissed) void saveNotes();
       return emitCallEvent(call, 'drbd.resumed', `has resumed I/O because ${detail}`);
     }
     call.resumeProblem = problem;
@@ -360,7 +420,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
 
   async function saveNotes(): Promise<void> {
     if (deps.drbd === undefined) return;
-    await notes.write([...calls.values()].filter(({ state }) => state !== 'over').map(({ note }) => note));
+    // The next daemon detects the missed calls itself.
+    const open = [...calls.values()].filter(({ state, isMissed }) => state !== 'over' && !isMissed);
+    await notes.write(open.map(({ note }) => note));
   }
 
   function take(note: DrbdNote, state: 'held' | 'frozen'): DrbdCall {
@@ -385,6 +447,38 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     deps.suspect(peer.id);
   }
 
+  function openMissed(note: DrbdNote): void {
+    const call = take(note, 'frozen');
+    call.isMissed = true;
+    begin(call);
+    emitCallEvent(
+      call,
+      'drbd.lost',
+      `lost its connection to ${nameOf(call)}, and its fence-peer handler has not requested fencing`,
+    );
+    void watchCall(drbdCallKey(note), call);
+  }
+
+  /** Ends the missed calls that a late handler replaces. */
+  function endMissed(note: DrbdNote): void {
+    const peer = peerOf(note);
+    for (const call of callsOf(note.resource).filter(({ isMissed }) => isMissed)) {
+      const other = peerOf(call.note);
+      if (!('problem' in peer || 'problem' in other) && peer.id !== other.id) continue;
+      call.state = 'over';
+      calls.delete(drbdCallKey(call.note));
+      call.poke();
+    }
+  }
+
+  function follow(): void {
+    copies.follow();
+    for (const [name, replica] of new Map(known().map((one) => [one.name, one.replica]))) {
+      connectionTimes.observe(name, replica);
+      missed.observe(name, replica);
+    }
+  }
+
   return {
     async start() {
       if (deps.drbd === undefined) return;
@@ -400,6 +494,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       void saveNotes();
     },
     fencePeer({ patience, ...note }) {
+      missed.handlerRan(note.resource);
+      endMissed(note);
       const isNew = calls.get(drbdCallKey(note)) === undefined;
       const call = take(note, 'held');
       if (!call.inherited && (call.state !== 'held' || isNew)) begin(call);
@@ -425,23 +521,31 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       choice.isChosen(resource)
         ? `picket drbd use-data ${resource} is in progress`
         : copies.whyStale(resource),
-    copies,
+    promotionRefused: missed.promotionRefused,
+    copies: { follow, unready: copies.unready },
     decided: (command) => choice.decide(command as DrbdUseDataCommand),
     claimed: (claim) => claiming.heard(claim),
+    yielded: (request) => claiming.yielded(request),
     waits: () => drbdWaits(calls.values(), deps.self.name, nameOf),
     warnings: () => [
       ...[...calls.values()].flatMap((call) => warningsOfCall(call, deps.self.name)),
       ...copies.warnings(),
+      ...missed.warnings(),
     ],
     // Waiting handlers get no answer. They retry with the next daemon.
     stop() {
       ending.abort();
       inSync.stop();
       copies.stop();
+      missed.stop();
       for (const call of calls.values()) {
         call.impatient();
         call.poke();
       }
     },
   };
+}
+
+function isClaim({ kind }: DrbdDecision): boolean {
+  return kind === 'announce' || kind === 'claim';
 }

@@ -59,10 +59,13 @@ export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyR
   };
 }
 
-/** Why no service may start on this node's copy; undefined if the records permit it. */
-export function whyStale(copies: Copies): string | undefined {
+/** Why no service may start on this node's copy, or move to it from a running peer; undefined if the records permit it. */
+export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): string | undefined {
   const { resource, own, peers } = copies;
-  const remedy = `picket drbd use-data ${resource} ${own.node}`;
+  const remedy = (peer: string): string =>
+    action === 'move'
+      ? 'DRBD must connect first'
+      : `if ${peer} does not come back, run: picket drbd use-data ${resource} ${own.node}`;
   const rival = peers.find(
     (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, own, peer),
   );
@@ -70,10 +73,10 @@ export function whyStale(copies: Copies): string | undefined {
     const cause = isChosen(divergenceOf(copies, rival))
       ? `an operator chose the copy on ${rival.node}`
       : `${rival.node} has used its copy alone`;
-    return `the local copy of DRBD ${resource} needs a resync because ${cause}; if ${rival.node} does not come back, run: ${remedy}`;
+    return `the local copy of DRBD ${resource} needs a resync because ${cause}; ${remedy(rival.node)}`;
   }
   if (isVerified(copies)) return undefined;
-  return `the local copy of DRBD ${resource} may be outdated because its peer has not been seen since this node booted; if the peer does not come back, run: ${remedy}`;
+  return `the local copy of DRBD ${resource} may be outdated because its peer has not been seen since this node booted; ${remedy('the peer')}`;
 }
 
 /** Describes a split brain between two members, and how to resolve it; undefined if there is none. */
@@ -106,7 +109,7 @@ export function timeText(at: Millis): string {
 
 /**
  * Whether this node's copy has been verified during this boot. The result holds until the next boot, because an
- * operator can choose another copy only while this node is off.
+ * operator can choose another copy only while this node is off or connected to that copy.
  */
 function isVerified({ boot, own }: Copies): boolean {
   return own.record?.boot === boot && own.record.verified;

@@ -102,7 +102,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         const found = restricted.get(service);
         const start = whyStale(copiesOf(name));
         if (found === undefined || found.start !== undefined || start === undefined) continue;
-        restricted.set(service, { ...found, start, move: start });
+        restricted.set(service, { ...found, start, move: whyStale(copiesOf(name), 'move') ?? start });
       }
       return restricted;
     },

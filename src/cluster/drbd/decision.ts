@@ -38,9 +38,20 @@ export type DrbdDecision = {
    * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other
    * kinds wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives
    * notice of a claim against the peer, `claim` requests that the peer be fenced, and `renew` requests that a fenced
-   * peer be fenced again.
+   * peer be fenced again. `will-yield` and `yield` replace `announce` and `claim` if this node is to be fenced instead
+   * (lost-majority.ts).
    */
-  readonly kind: 'fenced' | 'connected' | 'refuse' | 'wait' | 'look' | 'announce' | 'claim' | 'renew';
+  readonly kind:
+    | 'fenced'
+    | 'connected'
+    | 'refuse'
+    | 'wait'
+    | 'look'
+    | 'announce'
+    | 'claim'
+    | 'renew'
+    | 'will-yield'
+    | 'yield';
   /** The reason, phrased as the end of a sentence. */
   readonly why: string;
   /** Event that ends the wait. */

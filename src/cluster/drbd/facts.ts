@@ -17,8 +17,8 @@ import { connectionTo } from './peer.ts';
 
 export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly quorum: () => QuorumVerdict;
-  /** When the resource's last connection was made, monotonic ms; undefined when this daemon has seen none. */
-  readonly connectedSince: (resource: string) => Millis | undefined;
+  /** When the resource last connected to the peer, monotonic ms; undefined when this daemon has seen none. */
+  readonly connectedSince: (resource: string, peer: NodeId) => Millis | undefined;
   /** Whether the resource is in cluster.xml. A peer's watchdog protects only such resources. */
   readonly isConfigured: (resource: string) => boolean;
   /** See FenceTimes.of. */
@@ -141,7 +141,7 @@ export function drbdProof(
   const isOff = isFenced && (acceptsTimeout || byTime !== true);
   if (!(isOff || hasLeft) || heard !== undefined) return undefined;
   const at = isOff ? (deps.fencedAt(peer.id) ?? 0) : deps.clock.now() - (seen?.silentFor ?? Infinity);
-  if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;
+  if (at < (deps.connectedSince(note.resource, peer.id) ?? 0)) return undefined;
   const reportedId = deps.reportedProof(proofKey(note.resource, peer.id));
   const words = hasLeft ? 'offline: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
   return proof === id || reportedId !== id ? { id, words } : undefined;

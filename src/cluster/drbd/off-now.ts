@@ -1,4 +1,4 @@
-/** Proves that a node is off at this moment, which `picket drbd use-data` requires of every peer. */
+/** Proves that a node is off at this moment, which `picket drbd use-data` requires of every disconnected peer. */
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';

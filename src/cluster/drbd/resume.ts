@@ -10,11 +10,15 @@ export function whyNotResume(
   if (otherReasons.length > 0)
     return `its I/O is also suspended for another reason (${otherReasons.join(', ')})`;
   const unsafe = connections.filter(
-    (connection) =>
-      connection.state !== 'Connected' && !isOutdated(connection) && !provenOff.includes(connection),
+    (connection) => needsProof(connection) && !provenOff.includes(connection),
   );
   if (unsafe.length === 0) return undefined;
   return `it has also lost ${unsafe.map(({ name }) => name).join(' and ')}, which is neither Outdated nor confirmed off`;
+}
+
+/** Whether I/O may continue only if this peer is confirmed off. */
+export function needsProof(connection: DrbdConnection): boolean {
+  return connection.state !== 'Connected' && !isOutdated(connection);
 }
 
 function isOutdated({ peerDisks }: DrbdConnection): boolean {

@@ -1,12 +1,14 @@
 /** Wraps the `drbd` agent, so that a start uses what the cluster knows about the copy and its peers. */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import type { MissedCalls } from './missed-calls.ts';
 import type { ProvenOff } from './proven-off.ts';
 
 export interface StartGuard {
   readonly provenOff: ProvenOff;
   /** Why no service may start on this node's copy; undefined if one may. */
   whyNotStart(resource: string): string | undefined;
+  readonly promotionRefused: MissedCalls['promotionRefused'];
 }
 
 /**
@@ -28,7 +30,11 @@ export function guardDrbd(agents: AgentRegistry, guard: () => StartGuard): Agent
       if (reason !== undefined) return { ok: false, reason, timedOut: false };
       await guard().provenOff.notify(resource);
       try {
-        return await found.start(operation);
+        const began = operation.ports.clock.now();
+        const outcome = await found.start(operation);
+        if (outcome.ok || outcome.peerNotFenced !== true) return outcome;
+        const cause = guard().promotionRefused(resource, began);
+        return cause === undefined ? outcome : { ...outcome, reason: `${cause}: ${outcome.reason}` };
       } finally {
         await guard().provenOff.over(resource);
       }

@@ -8,12 +8,13 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import { type Drbd, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
+import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { timeText } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
+import type { MissedCalls } from './missed-calls.ts';
 import { findDrbdPeer } from './peer.ts';
 
 export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
@@ -25,6 +26,7 @@ export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
   readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
   readonly quorum: () => QuorumVerdict;
   readonly lastInSync: (resource: string) => Millis | undefined;
+  readonly promotionRefused: MissedCalls['promotionRefused'];
 }
 
 export interface UseData {
@@ -37,28 +39,34 @@ export interface UseData {
 /** The timeout of the promotion. It is longer than the time that DRBD waits for its handler. */
 const PROMOTION_MS: Millis = 90_000;
 const TRY_AGAIN_MS: Millis = 300;
+/** DRBD's refusal codes after a failure of its handler, for a Consistent copy and for an UpToDate copy. */
+const PEER_NOT_FENCED: ReadonlySet<number> = new Set([-2, -7]);
 
 export function createUseData(deps: UseDataDeps): UseData {
   const { self, config, drbd, whyOff, copies, lastInSync, emit, clock } = deps;
   const chosen = new Set<string>();
 
-  /** Returns the resource, or why its copy cannot be chosen. */
-  async function inspect(name: string): Promise<DrbdResource | string> {
+  /** Returns the resource, or why its state is unavailable. */
+  async function query(name: string): Promise<DrbdResource | string> {
     const seen = await drbd?.query();
     if (seen === undefined || 'problem' in seen) return seen?.problem ?? 'this host has no DRBD';
     const found = seen.find((resource) => resource.name === name);
-    if (found === undefined) return `${self.name} has no DRBD resource ${name}`;
-    return objection(found, copies.whyStale(name) !== undefined) ?? found;
+    return found ?? `${self.name} has no DRBD resource ${name}`;
   }
 
-  /** Returns the proof that each peer is off, or why there is no such proof. */
-  async function provePeersOff(name: string): Promise<string | readonly string[]> {
+  /**
+   * Returns the proof that each disconnected peer is off, or why there is no such proof. A connected peer needs none,
+   * because DRBD has compared its copy with the local one.
+   */
+  async function provePeersOff({ name, connections }: DrbdResource): Promise<string | readonly string[]> {
     const proofs: string[] = [];
+    const connected = connections.filter(isConnected).map((one) => nodeOfHost(config().nodes, one.name)?.id);
     const hosts = (await drbd?.hosts(name)) ?? [];
     const isOwn = (host: string): boolean => nodeOfHost(config().nodes, host)?.id === self.id;
     for (const host of hosts.filter((one) => !isOwn(one))) {
       const peer = findDrbdPeer(config().nodes, self.id, { names: [host], address: '' });
       if ('problem' in peer) return peer.problem;
+      if (connected.includes(peer.id)) continue;
       const off = await whyOff(peer);
       if (off === undefined)
         return `${peer.name} may be powered on and have newer data: bring it back, or power it off and run picket confirm-down ${peer.name}`;
@@ -83,22 +91,31 @@ export function createUseData(deps: UseDataDeps): UseData {
     if (!(await copies.choose(name, who)))
       return 'the decision could not be stored in the ledger; check picket status, upgrade all members to this version, and try again';
     // A peer that has booted in the meantime may already be using its copy.
-    const proofs = await provePeersOff(name);
+    const found = await query(name);
+    if (typeof found === 'string') return found;
+    const proofs = peerObjection(found) ?? (await provePeersOff(found));
     if (typeof proofs === 'string') return proofs;
     if (role === 'Primary') return undefined;
     // The promotion makes DRBD mark the copy as up to date. The service promotes it again later.
+    const began = clock.now();
     const failure = await drbd?.promote(name, PROMOTION_MS);
     // A promotion that timed out may still take effect, so the demotion follows in any case.
     await release(name);
-    return failure?.reason;
+    if (failure?.refusal === undefined || !PEER_NOT_FENCED.has(failure.refusal)) return failure?.reason;
+    // DRBD does not call the handler for a peer that has connected in the meantime.
+    const after = await query(name);
+    const isAlone = typeof after !== 'string' && peerObjection(after) === undefined;
+    const cause = isAlone ? deps.promotionRefused(name, began) : undefined;
+    return cause === undefined ? failure.reason : `${cause}: ${failure.reason}`;
   }
 
   return {
     isChosen: (resource) => chosen.has(resource),
     async decide({ resource, who, dryRun }) {
-      const found = await inspect(resource);
+      const found = await query(resource);
       if (typeof found === 'string') return result('FAIL', found);
-      const proofs = await provePeersOff(resource);
+      const isStale = copies.whyStale(resource) !== undefined;
+      const proofs = peerObjection(found) ?? localObjection(found, isStale) ?? (await provePeersOff(found));
       if (typeof proofs === 'string') return result('FAIL', proofs);
       const { quorate, reason } = deps.quorum();
       if (!quorate) return result('FAIL', `${self.name} has no quorum (${reason}); see picket status`);
@@ -125,10 +142,30 @@ export function createUseData(deps: UseDataDeps): UseData {
   };
 }
 
-function objection(found: DrbdResource, isStale: boolean): string | undefined {
-  const { name, disks, connections } = found;
-  if (connections.some(({ state }) => state === 'Connected'))
+function isConnected({ state }: DrbdConnection): boolean {
+  return state === 'Connected';
+}
+
+/** Whether DRBD knows how the data of every volume on the peer relates to the local data. */
+function isCompared({ peerDisks }: DrbdConnection): boolean {
+  const known = ['Inconsistent', 'Outdated', 'Consistent', 'UpToDate'];
+  return peerDisks.length > 0 && peerDisks.every((disk) => known.includes(disk));
+}
+
+function peerObjection({ name, connections }: DrbdResource): string | undefined {
+  const copies = connections.filter(({ isClient }) => isClient !== true);
+  if (copies.length > 0 && copies.every(isConnected))
     return `${name} is connected to its peer, so DRBD has already determined which data is newer`;
+  const primary = connections.find(({ peerRole }) => peerRole === 'Primary');
+  if (primary !== undefined) return `${name} is already Primary on ${primary.name}`;
+  // DRBD would promote this copy regardless of the data on a detached disk.
+  const detached = copies.find((one) => isConnected(one) && !isCompared(one));
+  if (detached === undefined) return undefined;
+  return `the disk of ${detached.name} is not attached and may have newer data: run drbdadm adjust ${name} on ${detached.name}`;
+}
+
+function localObjection(found: DrbdResource, isStale: boolean): string | undefined {
+  const { name, disks } = found;
   if (hasAllData(found) && !isStale) return `the local copy of ${name} is already up to date`;
   const unfit = disks.find((disk) => disk !== 'Consistent' && disk !== 'UpToDate');
   if (disks.length > 0 && unfit === undefined) return undefined;

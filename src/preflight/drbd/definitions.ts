@@ -9,6 +9,8 @@ export interface DrbdDefinition {
   readonly name: string;
   /** The file that defines the resource, or the conventional path if drbdadm does not report it. */
   readonly file: string;
+  /** The resource's `template-file`. Its `common` section replaces the global one. */
+  readonly template?: string;
   /** 8 means 8.4. With that kernel module, the tools use the 8.4 output format. */
   readonly version: 8 | 9;
   readonly hosts: readonly DrbdHost[];
@@ -46,13 +48,29 @@ interface HostDraft {
 interface Draft {
   readonly name: string;
   readonly file: string;
+  template?: string;
   readonly options: Map<string, string>;
   readonly hosts: HostDraft[];
   readonly connections: Map<string, string>[];
 }
 
-/** Returns all resources, including those of other hosts, or undefined for an unknown format. Never throws. */
-export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undefined {
+/**
+ * Returns all resources, including those of other hosts, or undefined for an unknown format. Never throws. The dump
+ * omits the options of template files, so `templates` provides a separate dump of each one by its path.
+ */
+export function parseDefinitions(
+  xml: string,
+  templates: ReadonlyMap<string, string> = new Map(),
+): readonly DrbdDefinition[] | undefined {
+  const dump = parseDump(xml);
+  const defaults = new Map([...templates].map(([file, text]) => [file, parseDump(text)?.common]));
+  if ([...defaults.values()].includes(undefined)) return undefined;
+  return dump?.found.map((draft) =>
+    definitionOf(draft, draft.template === undefined ? dump.common : defaults.get(draft.template)),
+  );
+}
+
+function parseDump(xml: string): { readonly common: DrbdOptions; readonly found: Draft[] } | undefined {
   const common = new Map<string, string>();
   const found: Draft[] = [];
   const open: string[] = [];
@@ -71,6 +89,9 @@ export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undef
     switch (tag) {
       case 'resource':
         found.push({ name, file: fileOf(name, attributes), options: new Map(), hosts: [], connections: [] });
+        break;
+      case 'template':
+        if (resource !== undefined) resource.template = attributes['file'] ?? '';
         break;
       case 'connection':
         resource?.connections.push(new Map());
@@ -108,9 +129,10 @@ export function parseDefinitions(xml: string): readonly DrbdDefinition[] | undef
   parser.on('closetag', () => {
     open.pop();
   });
-  parser.write(xml.trimStart()).close();
+  // drbdadm never closes its template element.
+  parser.write(xml.trimStart().replaceAll(/(<template file="[^"]*")>(?!\s*<\/template>)/g, '$1/>')).close();
   if (broken || root !== 'config' || found.some(({ name }) => name === '')) return undefined;
-  return found.map((draft) => definitionOf(draft, common));
+  return { common, found };
 }
 
 /** Returns the host for an element. A connection lists its hosts again, because it may use its own addresses. */
@@ -126,7 +148,10 @@ function fileOf(name: string, attributes: Readonly<Record<string, string>>): str
   return attributes['conf-file-line']?.replace(/:\d+$/, '') || `/etc/drbd.d/${name}.res`;
 }
 
-function definitionOf({ connections, options, ...draft }: Draft, common: DrbdOptions): DrbdDefinition {
+function definitionOf(
+  { connections, options, ...draft }: Draft,
+  common: DrbdOptions = new Map(),
+): DrbdDefinition {
   const own = connections.length === 0 ? [new Map<string, string>()] : connections;
   return {
     ...draft,
@@ -134,6 +159,11 @@ function definitionOf({ connections, options, ...draft }: Draft, common: DrbdOpt
     connections: own.map((one) => new Map([...common, ...options, ...one])),
     own: new Set([options, ...own].flatMap((one) => [...one.keys()])),
   };
+}
+
+/** Whether the host stores the data. A host with `disk none` only votes in DRBD's quorum, or uses the disks of its peers. */
+export function hasCopy({ volumes }: DrbdHost): boolean {
+  return volumes.every(({ disk }) => disk !== 'none');
 }
 
 /** Returns the distinct values of an option across all connections. `fallback` is DRBD's default. */
@@ -147,12 +177,14 @@ export function valuesOf(
 
 /** A hint to set the option for all resources, or to change it where this resource overrides it. */
 export function setOption(
-  { own, file }: Pick<DrbdDefinition, 'own' | 'file'>,
+  {
+    own,
+    file,
+    template = '/etc/drbd.d/global_common.conf',
+  }: Pick<DrbdDefinition, 'own' | 'file' | 'template'>,
   option: string,
   line: string,
 ): string {
-  const place = own.has(option)
-    ? `in ${file}, set`
-    : 'in the "common" section of /etc/drbd.d/global_common.conf, set';
+  const place = own.has(option) ? `in ${file}, set` : `in the "common" section of ${template}, set`;
   return `${place} ${line} and run drbdadm adjust all`;
 }

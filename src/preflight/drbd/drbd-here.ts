@@ -12,8 +12,10 @@ import { dataComplaints } from './data-check.ts';
 import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints, nodesMeant } from './hosts-check.ts';
-import { lvmComplaints } from './lvm-check.ts';
-import { isFound, LVM_SETTINGS, parseLvmSettings } from './lvm-settings.ts';
+import { groupComplaints, lvmComplaints } from './lvm-check.ts';
+import { isFound, readLvmSettings } from './lvm-settings.ts';
+import { quorumComplaints } from './quorum-check.ts';
+import { selinuxComplaints } from './selinux-check.ts';
 import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
@@ -146,7 +148,7 @@ function multipathComplaints(settings: string): readonly Complaint[] {
   ];
 }
 
-/** Checks that the Picket handlers named in the DRBD configuration are installed. Never rejects. */
+/** Checks that the Picket handlers named in the DRBD configuration are installed and may run. Never rejects. */
 async function handlerComplaints(
   ports: AskPorts,
   used: readonly UsedDefinition[],
@@ -156,7 +158,8 @@ async function handlerComplaints(
     .flatMap((command) => firstProgram(command) ?? [])
     .filter((program) => program.includes('picket-drbd-'));
   const seen = await inspectPaths(ports, programs);
-  return [...seen].flatMap(([program, { is, elsewhere }]) => {
+  const installed = [...seen].flatMap(([program, { is }]) => (is === 'program' ? program : []));
+  const unusable = [...seen].flatMap(([program, { is, elsewhere }]) => {
     const name = program.slice(program.lastIndexOf('/') + 1);
     const link = `ln -s /usr/lib/picket/bin/${name} ${program}`;
     if (is === 'missing')
@@ -170,6 +173,7 @@ async function handlerComplaints(
       ? [warning(`the DRBD handler ${program} is not executable`, `chmod +x ${program}`)]
       : [];
   });
+  return [...unusable, ...(await selinuxComplaints(ports, installed))];
 }
 
 /**
@@ -181,34 +185,34 @@ async function lvmHere(
   used: readonly UsedDefinition[],
   isAlone: boolean,
 ): Promise<readonly Complaint[]> {
-  const ofGuests = used.filter(({ use }) => use.guest);
-  const volumes = ofGuests.flatMap(({ definition: { name, hosts }, use: { nodes, here } }) => {
+  const relevant = used.filter(({ use }) => use.guest || use.holdsGroup);
+  const volumes = relevant.flatMap(({ definition: { name, hosts }, use: { nodes, here, guest } }) => {
     const own = hosts.find((host) => nodesMeant(host, nodes).some((node) => node.name === here));
-    return (own?.volumes ?? []).map((volume) => ({ ...volume, resource: name }));
+    return (own?.volumes ?? []).map((volume) => ({ ...volume, resource: name, guest }));
   });
   if (volumes.length === 0) return [];
   const paths = volumes.map(({ disk }) => (disk.startsWith('/') ? disk : '/'));
-  const [output = '', linked = ''] = await Promise.all([
-    askAsRoot(ports, 'lvmconfig', ['--type', 'full', ...LVM_SETTINGS]),
+  const [lvm, linked = ''] = await Promise.all([
+    readLvmSettings(ports),
     ask(ports, 'readlink', ['-m', '--', ...paths]),
   ]);
-  const settings = parseLvmSettings(output);
-  if (settings === undefined) return [];
-  const { devicesFile } = settings;
-  // If the devices file is missing, LVM uses the filters regardless of the settings.
-  const listed =
-    devicesFile === undefined
-      ? undefined
-      : await askAsRoot(ports, 'cat', ['--', `/etc/lvm/devices/${devicesFile}`]);
+  if (lvm === undefined) return [];
+  const { settings, listed } = lvm;
   const targets = linked.split('\n');
-  const disks = volumes.map(({ minor, resource }, index) => ({
+  const disks = volumes.map(({ minor, resource, guest }, index) => ({
     minor,
     resource,
+    guest,
     underlying: [paths[index], targets[index]].flatMap((path) =>
       path?.startsWith('/dev/') === true ? path : [],
     ),
   }));
-  return lvmComplaints(disks, settings, { listed, all: isAlone && ofGuests.length === used.length });
+  const [ofGuests, ofGroups] = [disks.filter(({ guest }) => guest), disks.filter(({ guest }) => !guest)];
+  const all = isAlone && used.every(({ use }) => use.guest);
+  return [
+    ...lvmComplaints(ofGuests, settings, { listed, all }),
+    ...ofGroups.flatMap((disk) => groupComplaints(disk, settings, listed)),
+  ];
 }
 
 /** Lists this host's resources, or returns undefined if drbdadm fails. This does not require the kernel module. */
@@ -228,7 +232,14 @@ async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
   const output = await runAsRoot(ports, 'drbdadm', ['dump-xml']);
   if (output === undefined) return { definitions: undefined, complaints: [] };
   const { code, stdout, stderr } = output;
-  const definitions = code === 0 ? parseDefinitions(stdout) : undefined;
+  let definitions = code === 0 ? parseDefinitions(stdout) : undefined;
+  const templates = new Map<string, string>();
+  for (const file of new Set(definitions?.flatMap(({ template }) => template ?? []))) {
+    const dump = await runAsRoot(ports, 'drbdadm', ['-c', file, 'dump-xml']);
+    if (dump === undefined) return { definitions: undefined, complaints: [] };
+    templates.set(file, dump.stdout);
+  }
+  if (templates.size > 0) definitions = parseDefinitions(stdout, templates);
   return { definitions, complaints: definitions === undefined ? [whyUnread(code, stderr)] : [] };
 }
 
@@ -260,6 +271,7 @@ export function resourceComplaints(
       ...hostComplaints(definition, use, here?.includes(definition.name)),
       ...fencingComplaints(definition, use),
       ...dataComplaints(definition, use),
+      ...quorumComplaints(definition),
     ].map((complaint) => ({ resource: definition.name, complaint })),
   );
   return mergeDuplicates(found);

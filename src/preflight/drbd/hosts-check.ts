@@ -2,7 +2,7 @@
 import { listed } from '#src/conditions/format.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';
 import { type Complaint, error, warning } from '../wanted.ts';
-import type { DrbdDefinition, DrbdHost } from './definitions.ts';
+import { type DrbdDefinition, type DrbdHost, hasCopy } from './definitions.ts';
 import type { DrbdUse, DrbdUseNode } from './use.ts';
 
 /** `isHere` is whether drbdadm assigns the resource to this host; undefined if unknown. */
@@ -18,8 +18,12 @@ export function hostComplaints(
         `use the lower resource, and manage ${name} on its host outside of Picket`,
       ),
     ];
-  const copies = hosts.map((host) => ({ called: calledBy(host), meant: nodesMeant(host, nodes) }));
-  const ambiguous = copies.find(({ meant }) => meant.length > 1);
+  const all = hosts.map((host) => ({
+    called: calledBy(host),
+    meant: nodesMeant(host, nodes),
+    isCopy: hasCopy(host),
+  }));
+  const ambiguous = all.find(({ meant }) => meant.length > 1);
   if (ambiguous !== undefined) {
     const which = listed(ambiguous.meant.map((node) => node.name));
     return [
@@ -29,10 +33,11 @@ export function hostComplaints(
       ),
     ];
   }
-  const known = copies.flatMap(({ meant }) => meant);
+  const copies = all.filter(({ isCopy }) => isCopy);
+  const known = all.flatMap(({ meant }) => meant);
   const unmatched = copies.filter(({ meant }) => meant.length === 0).map(({ called }) => called);
   const lacking = nodes.filter((node) => node.runs && !known.includes(node)).map((node) => node.name);
-  const idle = known.filter(({ runs }) => !runs).map((node) => node.name);
+  const idle = copies.flatMap(({ meant }) => meant.filter(({ runs }) => !runs).map((node) => node.name));
   const found: Complaint[] = [];
   if (unmatched.length > 0 && lacking.length > 0)
     found.push(
@@ -58,11 +63,11 @@ export function hostComplaints(
   if (idle.length > 0)
     found.push(
       error(
-        `DRBD has a copy on ${listed(idle)}, where the service is not allowed to run, so Picket does not bring it up there`,
+        `DRBD has a copy on ${listed(idle)}, where the service is not allowed to run, so that copy can never take over`,
         `remove the host from ${file}, or add ${idle[0]} to the failoverdomain`,
       ),
     );
-  const own = copies.find(({ meant }) => meant.some((node) => node.name === here));
+  const own = all.find(({ meant }) => meant.some((node) => node.name === here));
   if (isHere === false && own !== undefined && found.length === 0)
     found.push(
       error(
@@ -70,15 +75,35 @@ export function hostComplaints(
         `use this host's name, as printed by uname -n, in ${file}`,
       ),
     );
-  const withDisk = hosts.filter(({ volumes }) => volumes.some(({ disk }) => disk !== 'none'));
-  if (withDisk.length > 2)
+  found.push(
+    ...all.flatMap(({ called, meant, isCopy }) => (isCopy ? [] : disklessComplaints(called, meant[0], file))),
+  );
+  if (copies.length > 2)
     found.push(
       warning(
-        `DRBD has ${withDisk.length} copies, but Picket is tested only with two`,
+        `DRBD has ${copies.length} copies, but Picket is tested only with two`,
         'use two copies, or see "Limits" in docs/drbd.md',
       ),
     );
   return found;
+}
+
+/** DRBD calls its fence-peer handler for a lost diskless host too, because that host may be Primary. */
+function disklessComplaints(host: string, node: DrbdUseNode | undefined, file: string): readonly Complaint[] {
+  if (node === undefined)
+    return [
+      error(
+        `the diskless DRBD host ${host} is not a node in cluster.xml, so it cannot be fenced and its loss would suspend I/O`,
+        `remove the host from ${file}, or add it to cluster.xml under that name`,
+      ),
+    ];
+  if (!node.runs) return [];
+  return [
+    warning(
+      `the service may run on ${node.name}, but cannot start there because DRBD has no disk on that node`,
+      `exclude ${node.name} with a restricted failoverdomain`,
+    ),
+  ];
 }
 
 function calledBy({ names, ips }: DrbdHost): string {

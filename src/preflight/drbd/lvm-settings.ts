@@ -1,4 +1,5 @@
 /** Determines which devices LVM scans with its active settings. */
+import { type AskPorts, askAsRoot } from '#src/preflight/ask-host.ts';
 
 export interface LvmSettings {
   /** Patterns such as `r|^/dev/drbd|`. The first match decides. */
@@ -6,18 +7,41 @@ export interface LvmSettings {
   readonly filter: readonly string[];
   /** Name of the LVM devices file; undefined if it is disabled. */
   readonly devicesFile: string | undefined;
+  /** Whether LVM searches other disks when a device in the devices file is missing. */
+  readonly searches: boolean;
   /** Whether logical volumes may hold volume groups. */
   readonly scansVolumes: boolean;
 }
 
 /** The settings to query with `lvmconfig --type full`. */
-export const LVM_SETTINGS = [
+const LVM_SETTINGS = [
   'devices/global_filter',
   'devices/filter',
   'devices/use_devicesfile',
   'devices/devicesfile',
+  'devices/search_for_devnames',
   'devices/scan_lvs',
 ] as const;
+
+/**
+ * Reads this host's settings. `listed` is the content of the devices file, or undefined if LVM uses its filters. Returns
+ * undefined if LVM does not report its settings. Never rejects.
+ */
+export async function readLvmSettings(
+  ports: AskPorts,
+): Promise<{ readonly settings: LvmSettings; readonly listed: string | undefined } | undefined> {
+  const settings = parseLvmSettings(
+    (await askAsRoot(ports, 'lvmconfig', ['--type', 'full', ...LVM_SETTINGS])) ?? '',
+  );
+  if (settings === undefined) return undefined;
+  const { devicesFile } = settings;
+  // If the devices file is missing, LVM uses the filters regardless of the settings.
+  const listed =
+    devicesFile === undefined
+      ? undefined
+      : await askAsRoot(ports, 'cat', ['--', `/etc/lvm/devices/${devicesFile}`]);
+  return { settings, listed };
+}
 
 /** Returns undefined for an unknown format. Older LVM versions do not report the devices file settings. */
 export function parseLvmSettings(text: string): LvmSettings | undefined {
@@ -33,6 +57,7 @@ export function parseLvmSettings(text: string): LvmSettings | undefined {
     globalFilter: list('global_filter'),
     filter: list('filter'),
     devicesFile: values.get('use_devicesfile') === '1' ? list('devicesfile')[0] : undefined,
+    searches: list('search_for_devnames')[0] !== 'none',
     scansVolumes: values.get('scan_lvs') === '1',
   };
 }

@@ -12,6 +12,8 @@ export interface DrbdUse {
   readonly shared: boolean;
   /** Whether the device is a guest's disk, which the host must not scan. */
   readonly guest: boolean;
+  /** Whether the service activates a volume group after this resource, so the host's LVM must use the device. */
+  readonly holdsGroup: boolean;
   /** All nodes in cluster.xml. */
   readonly nodes: readonly DrbdUseNode[];
   /** Name of this host's node. */
@@ -43,10 +45,12 @@ export function drbdUse({ config, service, resource, node }: Used, agents: Agent
   const whole = (one: ServiceConfig): string => one.instanceOf ?? one.id;
   // The instances of a service run on one node each.
   const instances = config.services.filter((one) => whole(one) === whole(service));
+  const order = startOrder(service);
   const timing = agents.find(resource.type)?.timing;
   return {
     shared: parseFlag(resource.attributes['shared'] ?? '') === true,
     guest: hasGuestDisks(service),
+    holdsGroup: order.slice(order.findIndex(({ id }) => id === resource.id)).some(isLvm),
     nodes: config.nodes.map(({ id, name, addresses }) => ({
       name,
       ips: addresses.map(({ ip }) => ip),
@@ -60,6 +64,10 @@ export function drbdUse({ config, service, resource, node }: Used, agents: Agent
 
 /** Whether guests use the service's devices directly, rather than LVM volumes that the host creates on them. */
 function hasGuestDisks(service: ServiceConfig): boolean {
-  const kinds = startOrder(service).map(({ type, attributes }) => `${type} ${attributes['agent'] ?? ''}`);
-  return kinds.some((kind) => kind.startsWith('vm ')) && !kinds.some((kind) => /lvm/i.test(kind));
+  const order = startOrder(service);
+  return order.some(({ type }) => type === 'vm') && !order.some(isLvm);
+}
+
+function isLvm({ type, attributes }: ResourceConfig): boolean {
+  return /lvm/i.test(`${type} ${attributes['agent'] ?? ''}`);
 }

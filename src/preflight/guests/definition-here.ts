@@ -103,10 +103,3 @@ export async function definitionFile(
   }
   return undefined;
 }
-
-/** The content of the files in which libvirt keeps a guest's persistent and live definition. Never rejects. */
-export function libvirtFiles(files: Pick<Files, 'read'>, guest: string): Promise<readonly string[]> {
-  const read = async (path: string): Promise<string> =>
-    new TextDecoder().decode(await files.read(path).catch(() => undefined));
-  return Promise.all(['/etc', '/run'].map((root) => read(`${root}/libvirt/qemu/${guest}.xml`)));
-}

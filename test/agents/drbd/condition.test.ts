@@ -47,6 +47,8 @@ test('a takeover has stricter requirements than a start, and a service stays wit
   expect(unready(WELL, 'n1')).toEqual({});
   const alone = unready({ ...WELL, disks: ['Consistent'], connections: [AWAY] }, 'n1');
   expect(alone.start).toContain('If the peer will not return, run picket drbd use-data r0 n1');
+  // A service moves only from a node that is running, so the peer is not gone.
+  expect(alone.move).toMatch(/may have newer writes; DRBD must connect first$/);
   expect(unready({ ...WELL, connections: [AWAY] }, 'n1')).toEqual({
     leave: 'DRBD r0 is disconnected from its peer, so this node may have the only up-to-date copy',
     move: 'DRBD r0 is not connected to its peer, so the local copy may be stale',

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { Command, Drbd } from '#src/host/ports.ts';
+import { ODD_9 } from '#test/preflight/drbd/samples.ts';
 import { json9, TEXT_84 } from './samples.ts';
 
 async function drbdWith(
@@ -23,8 +24,13 @@ async function drbdWith(
 }
 
 test('DRBD 9 is queried for JSON', async () => {
-  const drbd = await drbdWith({ drbdsetup: `cat <<'END'\n${json9()}\nEND` });
+  const drbd = await drbdWith({ drbdsetup: `cat <<'END'\n${json9({ name: 'data' })}\nEND` });
   expect(await drbd.query()).toEqual([expect.objectContaining({ name: 'data', role: 'Primary' })]);
+});
+
+test('each host is listed once, although DRBD 9 repeats it in every connection', async () => {
+  const drbd = await drbdWith({ drbdadm: `cat <<'END'\n${ODD_9}END` });
+  expect(await drbd.hosts('r0')).toEqual(['node1', 'node2', 'node3']);
 });
 
 test('DRBD 8.4 rejects JSON once, and is then queried for text', async () => {

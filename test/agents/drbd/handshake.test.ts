@@ -30,8 +30,7 @@ test.each([
   ['Secondary', 'Off', 'DUnknown'],
   ['Primary', 'WFBitMapS', 'Consistent'],
 ])('JSON: there is no connection with role %s, replication %s and peer disk %s', (role, state, disk) => {
-  const volume = { 'replication-state': state, 'peer-disk-state': disk };
-  const text = json9({}, { 'peer-role': role, peer_devices: [volume] });
+  const text = json9({ peers: [{ role, volumes: [{ replication: state, disk }] }] });
   expect(parseStatusJson(text)?.map(replicaState)).toMatchObject(PENDING);
 });
 

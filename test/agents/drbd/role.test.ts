@@ -2,20 +2,44 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { promote } from '#src/agents/drbd/role.ts';
-import { createClock } from '#src/host/clock.ts';
-import type { Command, CommandOutcome } from '#src/host/ports.ts';
+import type { Command, CommandOutcome, Millis } from '#src/host/ports.ts';
+import { text9 } from './samples.ts';
 
 const ALONE = 'r0 role:Secondary\n  disk:UpToDate\n  peer connection:Connecting\n';
+const CONTESTED =
+  'r0 role:Secondary\n  disk:UpToDate\n  peer role:Primary\n    replication:Established peer-disk:UpToDate\n';
 
-/** Starts r0 on a host with 1000 s of uptime and no fencing policy. `off` is the daemon's record of the peer. */
-async function start(off: string): Promise<{ readonly ok: boolean; readonly promoted: boolean }> {
+interface Start {
+  readonly ok: boolean;
+  readonly promoted: boolean;
+  /** The total of the pauses between attempts. */
+  readonly paused: Millis;
+}
+
+/**
+ * Starts r0 on a host with 1000 s of uptime and no fencing policy. `off` is the daemon's record of the peer, and
+ * `refusals` are DRBD's responses to the first promotions.
+ */
+async function start(off: string, state = ALONE, refusals: number[] = []): Promise<Start> {
   let promoted = false;
+  let paused = 0;
+  const clock = {
+    now: () => paused,
+    after(delay: Millis, done: () => void) {
+      paused += delay;
+      queueMicrotask(done);
+      return () => {};
+    },
+  };
   const run = ({ file, args }: Command): Promise<CommandOutcome> => {
-    const output = file === 'drbdsetup' && args[0] === 'status' ? ALONE : '';
-    const isJson = args.includes('--json');
-    if (args[0] === 'primary') promoted = true;
-    const outcome = { kind: 'exited', code: isJson ? 20 : 0, stdout: isJson ? '' : output, stderr: '' };
-    return Promise.resolve(outcome as unknown as CommandOutcome);
+    const exit = (code: number, stdout = '', stderr = ''): Promise<CommandOutcome> =>
+      Promise.resolve({ kind: 'exited', code, stdout, stderr } as unknown as CommandOutcome);
+    if (file === 'drbdsetup' && args[0] === 'status')
+      return args.includes('--json') ? exit(20) : exit(0, state);
+    if (args[0] !== 'primary') return exit(0);
+    if (refusals.length > 0) return exit(17, '', `0: State change failed: (${refusals.shift()})`);
+    promoted = true;
+    return exit(0);
   };
   const texts = new Map([
     ['/proc/uptime', '1000.00 1.00\n'],
@@ -27,18 +51,32 @@ async function start(off: string): Promise<{ readonly ok: boolean; readonly prom
   };
   const { ok } = await promote({
     resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0', wait_connect: '0' } },
-    ports: { clock: createClock(), commands: { run }, files },
+    ports: { clock, commands: { run }, files },
     runDirectory: '/run',
-    timeout: 1_000,
+    timeout: 90_000,
     cancel: new AbortController().signal,
   } as unknown as Operation);
-  return { ok, promoted };
+  return { ok, promoted, paused };
 }
 
 test('the resource is promoted if the peer is confirmed off', async () => {
   expect((await start('1010 node2\n')).promoted).toBe(true);
 });
 
+test('a start fails on a diskless node, even if the resource is already Primary there', async () => {
+  const client = text9({ disks: ['Diskless'], client: true });
+  expect(await start('1010 node2\n', client)).toEqual({ ok: false, promoted: false, paused: 0 });
+});
+
 test('a record left by a killed daemon does not prove that the peer is off', async () => {
-  expect(await start('990 node2\n')).toEqual({ ok: false, promoted: false });
+  expect(await start('990 node2\n')).toMatchObject({ ok: false, promoted: false });
+});
+
+test('a promotion that comes before DRBD has detected the fenced peer is retried promptly', async () => {
+  expect(await start('1010 node2\n', CONTESTED, [-7])).toEqual({ ok: true, promoted: true, paused: 0 });
+  expect(await start('1010 node2\n', CONTESTED, [-1, -7])).toEqual({ ok: true, promoted: true, paused: 300 });
+});
+
+test('a refusal because of a live Primary is retried slowly', async () => {
+  expect((await start('', CONTESTED, [-1])).paused).toBe(2_000);
 });

@@ -1,10 +1,11 @@
 /** Parsing of both output formats of `drbdsetup status`. */
 import { describe, expect, test } from 'vitest';
-import { faultOf, resyncDone } from '#src/agents/drbd/condition.ts';
+import { copyFault, faultOf, mayPromote, resyncDone } from '#src/agents/drbd/condition.ts';
 import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
-import { json9, TEXT_9, TEXT_9_VERBOSE, TEXT_84 } from './samples.ts';
+import { json9, OBSERVED_9, type Resource9, TEXT_84, TWO_VOLUMES_9, text9 } from './samples.ts';
 
+const TEXT_9 = text9(TWO_VOLUMES_9, { ...OBSERVED_9.secondary, name: 'data' });
 const peer = { name: 'peer', peerId: undefined, state: 'Connected', peerRole: 'Secondary' };
 
 describe('text output', () => {
@@ -37,25 +38,13 @@ describe('text output', () => {
     expect(vms?.connections).toEqual([
       {
         ...peer,
-        name: 'alpha',
+        name: 'n2',
         peerDisks: ['UpToDate', 'UpToDate'],
         resyncs: [{ state: 'SyncTarget', done: 12.3 }],
       },
-      { ...peer, name: 'bravo', state: 'Connecting', peerRole: 'Unknown', peerDisks: [] },
+      { ...peer, name: 'n3', state: 'Connecting', peerRole: 'Unknown', peerDisks: [] },
     ]);
     expect(data).toMatchObject({ name: 'data', role: 'Secondary', disks: ['UpToDate'] });
-  });
-
-  test('DRBD 9 with --verbose', () => {
-    expect(parseStatusText(TEXT_9_VERBOSE)).toEqual([
-      {
-        name: 'data',
-        role: 'Primary',
-        suspended: [],
-        disks: ['UpToDate'],
-        connections: [{ ...peer, name: 'alpha', peerId: 0, peerDisks: ['UpToDate'] }],
-      },
-    ]);
   });
 
   /** Wraps long lines like drbdsetup: before a word, with the continuation indented by four more spaces. */
@@ -71,17 +60,14 @@ describe('text output', () => {
     });
   }
 
-  test.each([...Object.values(TEXT_84), TEXT_9, TEXT_9_VERBOSE])(
-    'wrapped lines give the same result: %#',
-    (text) => {
-      const whole = parseStatusText(text);
-      expect(whole).toBeDefined();
-      for (const columns of [10, 25, 40]) {
-        const broken = text.startsWith('#') ? text : wrapped(text, columns);
-        expect(parseStatusText(broken), broken).toEqual(whole);
-      }
-    },
-  );
+  test.each([...Object.values(TEXT_84), TEXT_9])('wrapped lines give the same result: %#', (text) => {
+    const whole = parseStatusText(text);
+    expect(whole).toBeDefined();
+    for (const columns of [10, 25, 40]) {
+      const broken = text.startsWith('#') ? text : wrapped(text, columns);
+      expect(parseStatusText(broken), broken).toEqual(whole);
+    }
+  });
 
   test('several reasons for a suspension', () => {
     const text = TEXT_84.frozen.replace('suspended:fencing', 'suspended:no-data,fencing');
@@ -96,41 +82,58 @@ describe('text output', () => {
   );
 });
 
-describe.each(['VerifyS', 'VerifyT'])('an online verification (%s)', (state) => {
-  const device = { 'replication-state': state, 'peer-disk-state': 'UpToDate', 'percent-resync-done': 17.16 };
-  const text = `r0 role:Primary\n  disk:UpToDate\n  n1 role:Secondary\n    replication:${state} peer-disk:UpToDate done:17.21\n`;
+describe.each([
+  ['text', (state: Resource9) => parseStatusText(text9(state)) ?? []],
+  ['JSON', (state: Resource9) => parseStatusJson(json9(state)) ?? []],
+])('DRBD 9 as %s', (_, parse) => {
+  const UNREPLICATED = 'writes are not replicated because n2 is not connected (Connecting)';
 
-  test.each([
-    ['text', parseStatusText(text)],
-    ['JSON', parseStatusJson(json9({}, { peer_devices: [device] }))],
-  ])('is not a resync in the %s output', (_, resources) => {
-    expect(resources?.map((resource) => faultOf(resource))).toEqual([undefined]);
+  test.each<[keyof typeof OBSERVED_9, promotion: string, copy?: string | undefined, fault?: string]>([
+    ['primary', 'yes'],
+    ['secondary', 'contested'],
+    ['twoPrimaries', 'contested'],
+    ['frozen', 'alone', 'disconnected', `I/O is suspended (fencing); ${UNREPLICATED}`],
+    ['peerFenced', 'alone', 'disconnected', UNREPLICATED],
+    ['primaryLost', 'alone', 'disconnected', UNREPLICATED],
+    ['bootedAlone', 'wait', 'disconnected', UNREPLICATED],
+    ['outdated', 'no', 'disconnected', UNREPLICATED],
+    ['detached', 'no', 'diskless', expect.stringMatching(/^no local disk/)],
+    ['peerDetached', 'yes', undefined, expect.stringMatching(/^n2 has no disk/)],
+    ['verifying', 'yes'],
+  ])('%s', (state, ...[promotion, copy, fault]) => {
+    expect(
+      parse(OBSERVED_9[state]).map((one) => [
+        mayPromote(one, false).kind,
+        copyFault(one)?.fault,
+        faultOf(one)?.reason,
+      ]),
+    ).toEqual([[promotion, copy, fault]]);
+  });
+
+  test('the target of an online verification is not being resynced', () => {
+    const volumes = [{ replication: 'VerifyT', disk: 'UpToDate', done: 17.16 }];
+    expect(parse({ peers: [{ volumes }] }).map((one) => faultOf(one))).toEqual([undefined]);
+  });
+
+  test('the progress of a resync refers to the data to copy, not to the whole volume', () => {
+    const volumes = [{ replication: 'SyncSource', disk: 'Inconsistent', done: 4.2, inSync: 99.5 }];
+    expect(parse({ peers: [{ volumes }] }).map(resyncDone)).toEqual([4.2]);
   });
 });
 
 describe('--json', () => {
-  test('the progress of a resync refers to the data to copy, not to the whole volume', () => {
-    const device = {
-      'replication-state': 'SyncSource',
-      'peer-disk-state': 'Inconsistent',
-      'percent-in-sync': 99.5,
-    };
-    const done = (more: object) =>
-      parseStatusJson(json9({}, { peer_devices: [{ ...device, ...more }] }))?.map(resyncDone);
-    expect(done({ 'percent-resync-done': 4.2 })).toEqual([4.2]);
-    expect(done({})).toEqual([99.5]);
+  test('a resync that is still exchanging bitmaps has made no progress', () => {
+    const volumes = [{ replication: 'WFBitMapT', disk: 'UpToDate', inSync: 99.5 }];
+    expect(parseStatusJson(json9({ peers: [{ volumes }] }))?.map(resyncDone)).toEqual([0]);
   });
 
   test('connected and suspended', () => {
-    const data = { name: 'data', role: 'Primary', suspended: [], disks: ['UpToDate'] };
-    const alpha = { ...peer, name: 'alpha', peerId: 0, peerDisks: ['UpToDate'] };
-    expect(parseStatusJson(json9())).toEqual([{ ...data, connections: [alpha] }]);
-    const frozen = json9(
-      { suspended: true, 'suspended-fencing': true },
-      { 'connection-state': 'Connecting' },
-    );
-    expect(parseStatusJson(frozen)).toEqual([
-      { ...data, suspended: ['fencing'], connections: [{ ...alpha, state: 'Connecting' }] },
+    const r0 = { name: 'r0', role: 'Primary', suspended: [], disks: ['UpToDate'] };
+    const n2 = { ...peer, name: 'n2', peerId: 0, peerDisks: ['UpToDate'] };
+    expect(parseStatusJson(json9({}))).toEqual([{ ...r0, connections: [n2] }]);
+    const away = { ...n2, state: 'Connecting', peerRole: 'Unknown', peerDisks: ['DUnknown'] };
+    expect(parseStatusJson(json9(OBSERVED_9.frozen))).toEqual([
+      { ...r0, suspended: ['fencing'], connections: [away] },
     ]);
     expect(parseStatusJson('[]\n')).toEqual([]);
   });
@@ -141,8 +144,8 @@ describe('--json', () => {
     '[1]',
     '[{"name":"r0"}]',
     // Older tools report the suspension without its reason.
-    json9({ suspended: true }),
-    json9({ devices: [{ volume: 0 }] }),
+    json9(OBSERVED_9.frozen).replace('"suspended-fencing":true,', ''),
+    json9({}).replace('"disk-state":"UpToDate",', ''),
   ])('rejects invalid output: %s', (text) => {
     expect(parseStatusJson(text)).toBeUndefined();
   });

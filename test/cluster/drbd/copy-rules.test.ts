@@ -48,6 +48,11 @@ test('after a boot, a copy is used only once the peer has reported on its own co
   expect(stale(CLEAN, true)).toBeUndefined();
 });
 
+test('use-data is not suggested for a move, whose source is running', () => {
+  for (const stale of [copies(CLEAN, USED_ALONE), copies(undefined, undefined)])
+    expect(whyStale(stale, 'move')).toMatch(/^the local copy of DRBD r0 [^;]*; DRBD must connect first$/);
+});
+
 test('a resync lifts the restriction, even if the peer dies before it has cleared its own mark', () => {
   const resynced = after(copies(USED_ALONE, CHOSEN), IN_SYNC);
   expect(whyStale(after(resynced, DISCONNECTED))).toBeUndefined();

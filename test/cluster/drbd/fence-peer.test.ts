@@ -35,6 +35,18 @@ test('a dead peer is fenced once for thirty resources, and all of them resume', 
   expect(drbd.resumed).toEqual([]);
 });
 
+test('the handler of a Primary keeps waiting while drbdsetup does not respond', async () => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  drbd.primary('r0', 1);
+  drbd.hang(true);
+  drbd.cut('r0');
+  drbd.world.host(2).powerOff();
+  await drbd.world.run(25_000);
+  expect(drbd.answers).toEqual([]);
+  drbd.hang(false);
+  await answered(drbd, 'r0@1 fenced');
+});
+
 test('a call that arrives after the fence is answered immediately, and only once', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   drbd.primary('r0', 1);

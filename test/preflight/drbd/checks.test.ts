@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseDefinitions } from '#src/preflight/drbd/definitions.ts';
 import { resourceComplaints } from '#src/preflight/drbd/drbd-here.ts';
 import type { DrbdUse } from '#src/preflight/drbd/use.ts';
-import { GOOD_9, GOOD_84, ODD_9, ODD_84 } from './samples.ts';
+import { GOOD_9, GOOD_84, mesh9, ODD_9, ODD_84 } from './samples.ts';
 
 const NODES = [
   { name: 'node1', ips: ['10.0.0.1'], runs: true },
@@ -12,6 +12,7 @@ const NODES = [
 const USE: DrbdUse = {
   shared: false,
   guest: true,
+  holdsGroup: false,
   nodes: NODES,
   here: 'node1',
   deadtime: 10_000,
@@ -153,7 +154,7 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
         { name: 'node2', ips: [], runs: false },
       ],
     },
-    'error: DRBD has a copy on node2, where the service is not allowed to run, so Picket does not bring it up there (remove the host from /etc/drbd.d/web0.res, or add node2 to the failoverdomain)',
+    'error: DRBD has a copy on node2, where the service is not allowed to run, so that copy can never take over (remove the host from /etc/drbd.d/web0.res, or add node2 to the failoverdomain)',
   ],
   [
     'other names and addresses',
@@ -171,6 +172,41 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
   ],
 ])('%s', (_, text, use, line) => expect(messagesFor(text, use)).toBe(line));
 
+const DISK = '/dev/vg0/web0';
+const withThird = (runs: boolean): Partial<DrbdUse> => ({
+  nodes: [...NODES, { name: 'node3', ips: ['10.0.0.3'], runs }],
+});
+
+test('a diskless node is accepted, and is not a copy that the service could run on', () => {
+  const tiebreaker = mesh9([DISK, DISK, 'none']);
+  expect(messagesFor(tiebreaker, withThird(false))).toBe('');
+  expect(messagesFor(tiebreaker, withThird(true))).toBe(
+    'warning: the service may run on node3, but cannot start there because DRBD has no disk on that node (exclude node3 with a restricted failoverdomain)',
+  );
+});
+
+test.each<[readonly string[], Record<string, string>, boolean]>([
+  [[DISK, DISK], { quorum: 'majority' }, false],
+  [[DISK, DISK], { quorum: 'all' }, false],
+  [[DISK, DISK], { quorum: '2' }, false],
+  [[DISK, DISK], { quorum: '1' }, true],
+  [[DISK, DISK], { quorum: '1', 'quorum-minimum-redundancy': '2' }, false],
+  [[DISK, DISK], { quorum: 'off', 'quorum-minimum-redundancy': '2' }, true],
+  [[DISK, DISK, 'none'], { quorum: 'majority' }, true],
+  [[DISK, DISK, 'none'], { quorum: '3' }, false],
+  [[DISK, DISK, DISK], { quorum: 'majority' }, true],
+  [[DISK, DISK, DISK], { quorum: 'all' }, false],
+  [[DISK, DISK, DISK, 'none'], { quorum: 'all' }, false],
+])('DRBD on %j with %j survives the loss of a copy: %s', (disks, options, survives) => {
+  expect(/error: with quorum/.test(messagesFor(mesh9(disks, options)))).toBe(!survives);
+});
+
+test('a quorum that prevents failover is reported with the remedy', () => {
+  expect(messagesFor(mesh9([DISK, DISK], { quorum: 'majority' }))).toBe(
+    'error: with quorum majority and 2 copies, DRBD stops writing if one copy is lost, so the service cannot fail over (in /etc/drbd.d/web0.res, set options { quorum off; } and run drbdadm adjust all)',
+  );
+});
+
 test('more than two copies are untested', () => {
   const threeDisks = ODD_9.replaceAll('>none<', '>/dev/vdb<');
   expect(messagesFor(threeDisks, {}, 'r0')).toContain(
@@ -179,13 +215,13 @@ test('more than two copies are untested', () => {
   expect(messagesFor(ODD_9, {}, 'r0')).not.toContain('3 copies');
 });
 
-test('unusual setups: host names, stacked resources and a third copy', () => {
+test('unusual setups: host names, stacked resources and a diskless host', () => {
   expect(messagesFor(ODD_84, {}, 'r1', ['r0'])).toContain(
     `error: DRBD does not recognize this host as "on node1.example.com"`,
   );
   expect(messagesFor(ODD_84, {}, 's1')).toContain('error: the DRBD resource is stacked on another resource');
   expect(messagesFor(ODD_9, {}, 'r0')).toContain(
-    'error: DRBD has a copy on node3, which is not a node in cluster.xml',
+    'error: the diskless DRBD host node3 is not a node in cluster.xml, so it cannot be fenced and its loss would suspend I/O',
   );
   expect(messagesFor(ODD_9, {}, 'r0')).toContain('warning: DRBD fencing is dont-care');
 });

@@ -1,11 +1,11 @@
 /** The DRBD checks of `picket check` on a host, and its messages when a program fails. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
 import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
 import { type PretendedHost, pretend } from '../pretended-host.ts';
-import { GOOD_84 } from './samples.ts';
+import { GOOD_9, GOOD_84 } from './samples.ts';
 
 /** `multipath -t` of multipath-tools 0.9.4, shortened. */
 const MULTIPATH = `defaults {
@@ -38,10 +38,10 @@ const HOST: PretendedHost = {
 
 const GUESTS = ['web0', 'web1'];
 
-function file(guests: readonly string[]): string {
+function file(guests: readonly string[], layers: (drbd: string) => string): string {
   const services = guests.map(
     (name) =>
-      `<service name="${name}"><drbd name="${name}" resource="${name}"/><vm name="${name}"/></service>`,
+      `<service name="${name}">${layers(`<drbd name="${name}" resource="${name}"/>`)}<vm name="${name}"/></service>`,
   );
   return `<cluster name="c" config_version="1"><fence_daemon allow_none="1"/><clusternodes>
 <clusternode name="node1" nodeid="1"><address link="a" ip="10.0.0.1"/></clusternode>
@@ -49,8 +49,8 @@ function file(guests: readonly string[]): string {
 </clusternodes><heartbeat><link name="a"/></heartbeat><rm>${services.join('\n')}</rm></cluster>`;
 }
 
-async function check(host: PretendedHost, guests = GUESTS) {
-  const text = file(guests);
+async function check(host: PretendedHost, guests = GUESTS, layers = (drbd: string) => drbd) {
+  const text = file(guests, layers);
   const { config, fencePlaces } = loadConfig(text, 'f', agents);
   if (config === undefined || fencePlaces === undefined) throw new Error('refused');
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'node1');
@@ -166,6 +166,21 @@ test.each<[string, string, string]>([
   expect(lines).toEqual(hint === '' ? [] : [expect.stringContaining(hint)]);
 });
 
+test.each<[mode: string, types: readonly string[], warns: boolean]>([
+  ['Enforcing', ['bin_t', 'bin_t'], true],
+  ['Enforcing', ['unlabeled_t', 'unlabeled_t'], true],
+  ['Enforcing', ['picket_drbd_exec_t', 'bin_t'], true],
+  ['Enforcing', ['picket_drbd_exec_t', 'picket_drbd_exec_t'], false],
+  ['Permissive', ['bin_t', 'bin_t'], false],
+  ['Disabled', ['bin_t', 'bin_t'], false],
+])('SELinux is %s, and the handlers have the types %j', async (mode, types, warns) => {
+  const stat = types.map((type) => `system_u:object_r:${type}:s0\n`).join('');
+  const { lines } = await check({ ...HOST, prints: { ...HOST.prints, getenforce: `${mode}\n`, stat } });
+  expect(lines).toEqual(
+    warns ? [expect.stringMatching(/^warning: .*SELinux.*\(semodule .*picket\.cil/)] : [],
+  );
+});
+
 test('drbd.service stays where DRBD has resources that are not in cluster.xml', async () => {
   expect((await check(unit('drbd.service', 'loaded enabled active'), ['web0'])).lines).toEqual([]);
 });
@@ -185,4 +200,62 @@ test('thirty guests require no more program runs than two', async () => {
   const all = many.map((name) => whole.replaceAll('web0', name)).join('');
   const host = { ...dump(GOOD_84.replace(/<resource.*<\/resource>/s, all)), replicas: many };
   expect((await check(host, many)).ran).toEqual((await check(HOST)).ran);
+});
+
+describe('a volume group on DRBD', () => {
+  const GROUP = '<lvm name="vg1" vg_name="vg1"/>';
+  const entry = (device: string): string => `IDTYPE=devname IDNAME=${device} DEVNAME=${device} PVID=abc\n`;
+  /** `listed` is the content of the devices file, if it exists. */
+  function host(filter: string, search: string, listed?: string, kernelName = '/dev/sdb'): PretendedHost {
+    const lvmconfig = `global_filter=[${filter}]\nfilter=["a|.*|"]\nuse_devicesfile=1\ndevicesfile="system.devices"\nsearch_for_devnames="${search}"\nscan_lvs=0\n`;
+    const { prints } = dump(GOOD_84.replaceAll('/dev/vg0/web0', '/dev/sdb'));
+    const file = listed === undefined ? {} : { 'cat -- /etc/lvm/devices/system.devices': listed };
+    return { ...HOST, prints: { ...prints, lvmconfig, readlink: `${kernelName}\n`, ...file } };
+  }
+  const HIDDEN = '"r|^/dev/sdb$|"';
+  const ADD = 'run lvmdevices --adddev /dev/drbd0 while DRBD is Primary on this host';
+  const SEARCH = 'set devices/search_for_devnames = "none" in /etc/lvm/lvmlocal.conf';
+
+  test.each<[string, PretendedHost, readonly string[]]>([
+    ['a filter without a devices file', host(HIDDEN, 'all'), []],
+    ['no filter', host('"a|.*|"', 'all'), ['set devices/global_filter = [ "r|^(/dev/sdb)$|" ]']],
+    ['a filter that hides DRBD', host('"r|.*|"', 'all'), ['add "a|^/dev/drbd0$|" at the start of']],
+    ['a correct devices file', host('"r|.*|"', 'none', entry('/dev/drbd0')), []],
+    ['a devices file without DRBD', host(HIDDEN, 'none', entry('/dev/drbd01')), [ADD]],
+    ['a search that can find the backing disk', host(HIDDEN, 'auto', entry('/dev/drbd0')), [SEARCH]],
+    [
+      'a search that skips the logical volume below',
+      host(HIDDEN, 'all', entry('/dev/drbd0'), '/dev/dm-3'),
+      [],
+    ],
+    [
+      'a search that has replaced DRBD with its backing disk',
+      host(HIDDEN, 'all', entry('/dev/sdb')),
+      [SEARCH, 'run lvmdevices --deldev /dev/sdb', ADD],
+    ],
+  ])('%s', async (_, one, hints) => {
+    const { lines } = await check(one, ['web0'], (drbd) => drbd + GROUP);
+    expect(lines).toEqual(hints.map((hint) => expect.stringContaining(hint)));
+  });
+
+  test('a volume group that starts before DRBD is not on it', async () => {
+    const around = (drbd: string): string => GROUP.replace('/>', `>${drbd}</lvm>`);
+    expect((await check(host(HIDDEN, 'all', entry('/dev/sda2')), ['web0'], around)).lines).toEqual([]);
+  });
+});
+
+test('a resource with template-file takes its defaults from the template instead of "common"', async () => {
+  // drbdadm does not close this element.
+  const host = dump(GOOD_9.replace('web1.res:1">', '$&\n        <template file="/etc/drbd.d/a&amp;b.conf">'));
+  const command = 'drbdadm -c /etc/drbd.d/a&b.conf dump-xml';
+  const template = `${GOOD_9.slice(0, GOOD_9.indexOf('<resource'))}</config>`;
+  const linesWith = async (text: string): Promise<readonly string[]> =>
+    (await check({ ...host, prints: { ...host.prints, [command]: text } })).lines;
+  expect(await linesWith(template)).toEqual([]);
+  expect(await linesWith(template.replace(/<option name="auto-promote".*/, ''))).toEqual([
+    expect.stringMatching(
+      /^error: drbd "web1": auto-promote is enabled.*\(in the "common" section of \/etc\/drbd.d\/a&b.conf, set/,
+    ),
+  ]);
+  expect(await linesWith(template.slice(0, -20))).toEqual([expect.stringContaining('cannot be parsed')]);
 });

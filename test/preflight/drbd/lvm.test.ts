@@ -36,8 +36,7 @@ function messagesFor(
 }
 
 const filter = (line: string): string => SETTINGS.replace(/global_filter=.*/, () => `global_filter=${line}`);
-const conf = (line: string): string =>
-  `(in the devices section of /etc/lvm/lvm.conf, set global_filter = [ ${line} ])`;
+const conf = (line: string): string => `(set devices/global_filter = [ ${line} ] in /etc/lvm/lvmlocal.conf)`;
 
 test.each([
   [

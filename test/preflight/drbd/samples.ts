@@ -284,3 +284,22 @@ export const ODD_9 = `<config file="/etc/drbd.conf">
     </resource>
 </config>
 `;
+
+/**
+ * The resource web0 on node1, node2 and so on, with the `common` section of GOOD_9. `disks` has one entry per host, and
+ * `options` are those of the resource.
+ */
+export function mesh9(disks: readonly string[], options: Readonly<Record<string, string>> = {}): string {
+  const numbers = disks.map((_, index) => index + 1);
+  const host = (number: number, volume = ''): string =>
+    `<host name="node${number}">${volume}<address family="ipv4" port="7789">10.0.0.${number}</address></host>`;
+  const hosts = disks.map((disk, index) =>
+    host(index + 1, `<volume vnr="0"><device minor="0"></device><disk>${disk}</disk></volume>`),
+  );
+  const connections = numbers.flatMap((one) =>
+    numbers.slice(one).map((other) => `<connection>${host(one)}${host(other)}</connection>`),
+  );
+  const own = Object.entries(options).map(([name, value]) => `<option name="${name}" value="${value}"/>`);
+  const head = GOOD_9.slice(0, GOOD_9.indexOf('<host'));
+  return `${head}${[...hosts, ...connections].join('\n')}<section name="options">${own.join('')}</section></resource></config>`;
+}

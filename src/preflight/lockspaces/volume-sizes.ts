@@ -1,0 +1,67 @@
+/** Reads the sizes of the shared volumes that are in use on this host. It reads only sysfs, so it takes no cluster lock. */
+import type { Files } from '#src/host/ports.ts';
+import type { SharedVolume } from '#src/preflight/host-facts.ts';
+
+const LOCKSPACES = '/sys/kernel/dlm';
+const GFS2 = '/sys/fs/gfs2';
+const DEVICES = '/sys/dev/block';
+/** sysfs counts in this unit, whatever the sector size of the device. */
+const SECTOR_BYTES = 512;
+
+interface Device {
+  /** The kernel's name, such as `dm-3`. */
+  readonly name: string;
+  /** The device-mapper name and UUID; empty for other devices. */
+  readonly mapName: string;
+  readonly mapUuid: string;
+}
+
+/** Returns the active volumes of shared volume groups and the devices of clustered GFS2 mounts. Never rejects. */
+export async function sharedVolumes(files: Pick<Files, 'read' | 'list'>): Promise<readonly SharedVolume[]> {
+  const list = (path: string): Promise<readonly string[]> => files.list(path).catch(() => []);
+  const read = async (path: string): Promise<string> =>
+    new TextDecoder().decode(await files.read(path).catch(() => undefined)).trim();
+  const lockspaces = await list(LOCKSPACES);
+  if (lockspaces.length === 0) return [];
+  const tables = new Map<string, string>();
+  for (const table of await list(GFS2))
+    if (lockspaces.includes(table.split(':')[1] ?? '')) tables.set(await read(`${GFS2}/${table}/id`), table);
+  const found: SharedVolume[] = [];
+  for (const number of await list(DEVICES)) {
+    const at = `${DEVICES}/${number}`;
+    const mapUuid = await read(`${at}/dm/uuid`);
+    const mapName = mapUuid === '' ? '' : await read(`${at}/dm/name`);
+    const [group, volume] = logicalVolumeOf({ mapName, mapUuid });
+    const table = tables.get(number);
+    const isShared = group !== undefined && lockspaces.includes(`lvm_${group}`);
+    if (!isShared && table === undefined) continue;
+    const size = Number(await read(`${at}/size`)) * SECTOR_BYTES;
+    // A device-mapper device has the size 0 until its table is loaded.
+    if (!(size > 0)) continue;
+    if (table === undefined || group !== undefined) {
+      const name = `${group}/${volume}`;
+      found.push({ kind: 'lvm', name, size, refresh: [['lvchange', '--refresh', name]] });
+    } else {
+      const name = /^DEVNAME=(.+)$/m.exec(await read(`${at}/uevent`))?.[1] ?? `block/${number}`;
+      found.push({ kind: 'gfs2', name: table, size, refresh: rescan({ name, mapName, mapUuid }) });
+    }
+  }
+  return found;
+}
+
+/** LVM joins the names of the group and the volume with a hyphen, and doubles the hyphens within them. */
+function logicalVolumeOf({ mapName, mapUuid }: Omit<Device, 'name'>): readonly string[] {
+  const parts = mapUuid.startsWith('LVM-') ? /^((?:[^-]|--)+)-(.+)$/.exec(mapName) : null;
+  return parts?.slice(1).map((part) => part.replaceAll('--', '-')) ?? [];
+}
+
+/** The commands that update the size of a device. For an unknown kind, they show the devices that it is built on. */
+function rescan({ name, mapName, mapUuid }: Device): SharedVolume['refresh'] {
+  if (/^sd[a-z]+$/.test(name)) return [['sh', '-c', `echo 1 >/sys/block/${name}/device/rescan`]];
+  if (/^drbd\d+$/.test(name)) return [['drbdadm', 'resize', name.replace('drbd', 'minor-')]];
+  if (!mapUuid.startsWith('mpath-')) return [['lsblk', '--inverse', `/dev/${name}`]];
+  return [
+    ['sh', '-c', `echo 1 | tee /sys/block/${name}/slaves/*/device/rescan`],
+    ['multipathd', 'resize', 'map', mapName],
+  ];
+}

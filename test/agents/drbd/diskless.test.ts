@@ -1,0 +1,54 @@
+/** A DRBD 9 node with `disk none` is not a copy of the data, and is not a failed disk either. */
+import { expect, test } from 'vitest';
+import { faultOf, mayPromote, replicaState, unready } from '#src/agents/drbd/condition.ts';
+import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
+import { hasAllData } from '#src/cluster/drbd/decision.ts';
+import { whyNotResume } from '#src/cluster/drbd/resume.ts';
+import type { DrbdResource } from '#src/host/ports.ts';
+import { drbdFindings } from '#src/views/doctor/storage.ts';
+import { json9, lost, type Resource9, TIEBREAKER } from './samples.ts';
+
+function parsed(state: Resource9): DrbdResource {
+  const [resource] = parseStatusJson(json9(state)) ?? [];
+  if (resource === undefined) throw new Error('the sample cannot be parsed');
+  return resource;
+}
+
+const doctor = (resource: DrbdResource): readonly string[] =>
+  drbdFindings('n1', [resource]).map(({ severity, text }) => `${severity}: ${text}`);
+
+test('a diskless node is never promoted, and is not asked to repair its disk', () => {
+  const client = parsed({ role: 'Secondary', disks: ['Diskless'], client: true });
+  const why = 'DRBD r0 is configured without a disk on this node';
+  expect(mayPromote(client, true)).toEqual({ kind: 'no', why });
+  expect(unready(client, 'n3')).toEqual({ start: why, move: why, needsOperator: true });
+  expect(hasAllData(client)).toBe(false);
+  expect(replicaState(client)).toBeUndefined();
+  expect(faultOf(client)?.reason).not.toContain('repair');
+  expect(doctor(client)).toEqual([]);
+});
+
+test('a connected tiebreaker does not replace a lost copy', () => {
+  const resource = parsed({ peers: [lost(), TIEBREAKER] });
+  expect(mayPromote(resource, false).kind).toBe('alone');
+  expect(replicaState(resource)).toMatchObject({ connected: false, synchronized: false, peers: 1 });
+  expect(Object.keys(unready(resource, 'n1'))).toEqual(['move', 'leave']);
+  expect(replicaState(parsed({ peers: [TIEBREAKER] }))).toMatchObject({ connected: false });
+});
+
+const WITHOUT_TIEBREAKER = parsed({ peers: [{}, { ...TIEBREAKER, ...lost() }] });
+
+test('the copies are in sync without their tiebreaker', () => {
+  expect(replicaState(WITHOUT_TIEBREAKER)).toMatchObject({ connected: true, synchronized: true, peers: 1 });
+  expect(faultOf(WITHOUT_TIEBREAKER)).toEqual({
+    reason: 'the diskless node n3 is not connected (Connecting)',
+  });
+  expect(doctor(WITHOUT_TIEBREAKER)).toEqual([
+    'warning: DRBD r0: not connected to the diskless node n3 (Connecting)',
+  ]);
+});
+
+test('a lost diskless node must be confirmed off like any peer, because it may be Primary', () => {
+  expect(mayPromote(WITHOUT_TIEBREAKER, false).kind).toBe('alone');
+  expect(whyNotResume({ ...WITHOUT_TIEBREAKER, suspended: ['fencing'] }, [])).toContain('n3');
+});
