@@ -2,7 +2,7 @@
  * `npm run bundle [DIRECTORY]`: compiles everything that runs on a host to plain JavaScript in DIRECTORY (default:
  * dist). The bundle needs only Node.js 24, without node_modules or the sources, and starts in half the time.
  */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { commitOf } from '#src/apps/cli/version.ts';
@@ -70,9 +70,19 @@ const { metafile } = await build({
 const isSent = (path: string): boolean => !path.endsWith('.json');
 cpSync(`${ROOT}/src/apps/web/page`, `${directory}/page`, { recursive: true, filter: isSent });
 
+// The daemon locks its code in memory through koffi. On a platform without this addon, it uses large pages instead.
+const addon = `${ROOT}/node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
+const hasAddon = existsSync(addon);
+if (hasAddon) cpSync(addon, `${directory}/koffi.node`);
+
 // The licenses of the bundled packages must be distributed with their code.
 const packages = Object.keys(metafile.inputs).map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);
+if (hasAddon) packages.push('node_modules/koffi');
 const licenses = [...new Set(packages)].filter((path) => path !== undefined).sort().map(licenseOf);
+if (hasAddon) {
+  const text = readFileSync(`${ROOT}/node_modules/koffi/vendor/node-addon-api/LICENSE.md`, 'utf8');
+  licenses.push(`--- node-addon-api (compiled into koffi.node), MIT\n\n${text.trim()}\n`);
+}
 writeFileSync(`${directory}/LICENSES.txt`, licenses.join('\n'));
 
 function licenseOf(path: string): string {

@@ -1,6 +1,7 @@
 /**
  * Calls the local libvirt daemon directly. A call costs 1 ms of CPU time instead of 70 ms for virsh, which matters when
- * a host takes over thirty guests. Each call has its own connection, so a hung guest does not block calls for another.
+ * a host takes over thirty guests. Concurrent calls never share a connection, so a hung guest does not block calls for
+ * another.
  */
 import {
   type Clock,
@@ -10,6 +11,7 @@ import {
   type Millis,
 } from '#src/host/ports.ts';
 import { QEMU_URI, XEN_URI } from './host-uri.ts';
+import { keepIdle, takeIdle } from './idle-connections.ts';
 import type { Reading } from './readings.ts';
 import { REFUSAL } from './refusal.ts';
 import { type Request, requestFor } from './requests.ts';
@@ -23,7 +25,7 @@ export interface DaemonPorts {
 
 const MONOLITHIC_SOCKET = '/run/libvirt/libvirt-sock';
 /** Sockets by URI: the modular daemon first, then the monolithic one. */
-const SOCKETS: Readonly<Record<string, readonly string[]>> = {
+export const SOCKETS: Readonly<Record<string, readonly string[]>> = {
   [QEMU_URI]: ['/run/libvirt/virtqemud-sock', MONOLITHIC_SOCKET],
   [XEN_URI]: ['/run/libvirt/virtxend-sock', MONOLITHIC_SOCKET],
 };
@@ -51,6 +53,7 @@ export async function askDaemon(
   let rpc: Rpc | undefined;
   let sent = false;
   let over = false;
+  let succeeded = false;
 
   async function connect(): Promise<Rpc | undefined> {
     for (const path of sockets) {
@@ -63,9 +66,17 @@ export async function askDaemon(
   }
 
   async function ask(it: Request): Promise<DaemonOutcome | undefined> {
-    const { guest, inactiveOnly, procedure, content, answer } = it;
+    // libvirt may have closed an idle connection. The lookup of a guest detects that before the request is sent.
+    rpc = it.guest === undefined ? undefined : takeIdle(commands.dial, uri);
+    const outcome = rpc && (await askOn(rpc, it));
+    if (outcome !== undefined) return outcome;
+    rpc?.close();
     const libvirt = await connect();
-    if (libvirt === undefined) return undefined;
+    return libvirt && askOn(libvirt, it);
+  }
+
+  async function askOn(libvirt: Rpc, it: Request): Promise<DaemonOutcome | undefined> {
+    const { guest, inactiveOnly, procedure, content, answer } = it;
     try {
       const domain = guest === undefined ? new Uint8Array() : await libvirt.call(LOOKUP_BY_NAME, text(guest));
       // The reply ends with the domain id, -1 for a domain that is off.
@@ -73,6 +84,7 @@ export async function askDaemon(
         return refused(ACTIVE, REFUSAL.invalid);
       sent = true;
       const reply = answer(await libvirt.call(procedure, content(domain)));
+      succeeded = true;
       const done = { kind: 'exited', code: 0, stderr: '' } as const;
       return typeof reply === 'string' ? { ...done, stdout: reply } : { ...done, stdout: '', reading: reply };
     } catch (error) {
@@ -91,7 +103,8 @@ export async function askDaemon(
     over = true;
     late();
     cancel?.removeEventListener('abort', cancelled);
-    rpc?.close();
+    if (succeeded && rpc !== undefined) keepIdle(commands.dial, clock, uri, rpc);
+    else rpc?.close();
   }
 }
 

@@ -1,6 +1,6 @@
 /** Reads and replaces the images that a domain's writable disks refer to. */
 import { diskOf } from './domain-xml.ts';
-import { find, readTree, type XmlNode } from './xml-tree.ts';
+import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
 
 export interface DiskImage {
   /** The device name in the guest, such as `vda`. */
@@ -13,7 +13,9 @@ export interface DiskImage {
   readonly mirror?: string;
 }
 
-export function diskImages(xml: string): readonly DiskImage[] {
+export const diskImages: (xml: string) => readonly DiskImage[] = memoized(parseImages);
+
+function parseImages(xml: string): readonly DiskImage[] {
   return writableDisks(xml).map((node) => {
     const { target, source } = diskOf(node);
     const [mirror] = find(node, 'mirror');

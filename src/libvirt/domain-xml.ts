@@ -2,7 +2,7 @@
  * Extracts a guest's host requirements from its domain XML (https://libvirt.org/formatdomain.html). Elements that do
  * not affect whether a host can run the guest are ignored.
  */
-import { find, readTree, textAt, type XmlNode } from './xml-tree.ts';
+import { find, memoized, readTree, textAt, type XmlNode } from './xml-tree.ts';
 
 export interface DomainDefinition {
   readonly name: string;
@@ -71,7 +71,9 @@ const KIB: Readonly<Record<string, number>> = {
 };
 
 /** Returns undefined unless the text defines a named domain. Never throws. */
-export function parseDomain(xml: string): DomainDefinition | undefined {
+export const parseDomain: (xml: string) => DomainDefinition | undefined = memoized(readDefinition);
+
+function readDefinition(xml: string): DomainDefinition | undefined {
   const root = readTree(xml);
   if (root?.name !== 'domain' || textAt(root, 'name') === '') return undefined;
   const os = find(root, 'os', 'type')[0];

@@ -1,5 +1,9 @@
-/** Detects guests that die, with one `virsh event` process per libvirt connection. It is restarted if it exits. */
+/**
+ * Detects guests that die, with one event subscription per libvirt URI, which is renewed if it ends. `virsh event` needs
+ * 20 MiB, so it runs only if libvirt's socket cannot be used.
+ */
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
+import { subscribe } from './lifecycle-events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 export type Listener = () => void;
@@ -12,12 +16,12 @@ export interface EventListener {
 
 export interface EventListenerPorts {
   readonly clock: Clock;
-  readonly commands: Pick<Commands, 'follow'>;
+  readonly commands: Pick<Commands, 'follow' | 'dial'>;
 }
 
 const FIRST_PAUSE_MS: Millis = 500;
 const LONGEST_PAUSE_MS: Millis = 30_000;
-/** Time for a new virsh to subscribe to events. All guests are then checked for events that were missed. */
+/** Time for a new subscription to take effect. All guests are then checked for events that were missed. */
 const SUBSCRIBE_MS: Millis = 1_000;
 /** The retry delay is reset once a connection has lasted this long. */
 const STEADY_MS: Millis = 10_000;
@@ -36,23 +40,24 @@ export function createEventListener(
 
   function listen(): void {
     const begun = clock.now();
-    const end = commands.follow(
-      {
-        file: 'virsh',
-        args: ['--quiet', '--connect', uri, 'event', '--event', 'lifecycle', '--loop', '--timestamp'],
-        env: VIRSH_ENVIRONMENT,
+    const ended = (how: string): void => {
+      settled();
+      notifyAll();
+      if (clock.now() - begun >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
+      if (!warned) log.warn({ how }, 'libvirt event stream ended; relying on periodic monitors');
+      warned = true;
+      stop = clock.after(pauseNext, listen);
+      pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
+    };
+    let end: Cancel = subscribe({ clock, commands }, uri, {
+      event: handle,
+      ended,
+      unavailable() {
+        const args = ['--quiet', '--connect', uri, 'event', '--event', 'lifecycle', '--loop', '--timestamp'];
+        const program = { file: 'virsh', args, env: VIRSH_ENVIRONMENT };
+        end = commands.follow(program, (line) => handle(parseEvent(line)), ended);
       },
-      handleLine,
-      (how) => {
-        settled();
-        notifyAll();
-        if (clock.now() - begun >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
-        if (!warned) log.warn({ how }, 'libvirt event stream ended; relying on periodic monitors');
-        warned = true;
-        stop = clock.after(pauseNext, listen);
-        pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
-      },
-    );
+    });
     const settled = clock.after(SUBSCRIBE_MS, () => {
       if (warned) log.info({}, 'libvirt event stream restored');
       warned = false;
@@ -68,8 +73,7 @@ export function createEventListener(
     for (const all of listeners.values()) call(all);
   }
 
-  function handleLine(line: string): void {
-    const event = parseEvent(line);
+  function handle(event: Pick<GuestEvent, 'guest' | 'what'> | undefined): void {
     if (event !== undefined && isAlarming(event)) call(listeners.get(event.guest) ?? new Set());
   }
 
@@ -111,6 +115,6 @@ export function parseEvent(line: string): GuestEvent | undefined {
 }
 
 /** Whether the guest may have died or been paused. A monitor must determine the actual state. */
-export function isAlarming({ what }: GuestEvent): boolean {
+export function isAlarming({ what }: Pick<GuestEvent, 'what'>): boolean {
   return ['Stopped', 'Crashed', 'Suspended', 'PMSuspended', 'Undefined'].includes(what);
 }

@@ -71,7 +71,7 @@ function dumped(procedure: number, option: string): Verb {
 }
 
 /** Returns the name of a domain, and skips its UUID and ID. */
-function readDomain(reader: XdrReader): string {
+export function readDomain(reader: XdrReader): string {
   const name = reader.text();
   for (let words = 0; words < 5; words += 1) reader.word();
   return name;

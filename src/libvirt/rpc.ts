@@ -49,7 +49,19 @@ const PING_MS: Millis = 5_000;
 const MAX_PINGS = 6;
 const CLOSING_MS: Millis = 1_000;
 
-export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, path: string): Rpc {
+export interface RpcListener {
+  /** Receives an event that the connection has subscribed to. An exception is treated as a protocol error. */
+  event(procedure: number, content: Uint8Array): void;
+  /** Called when the connection fails or libvirt closes it. */
+  lost(how: string): void;
+}
+
+export function openRpc(
+  dial: Commands['dial'],
+  clock: Pick<Clock, 'after'>,
+  path: string,
+  listener?: RpcListener,
+): Rpc {
   let buffer: Uint8Array = new Uint8Array();
   let serial = 0;
   let awaited: PromiseWithResolvers<Uint8Array> | undefined;
@@ -62,6 +74,7 @@ export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, pat
     lost = new Error(how);
     ping();
     awaited?.reject(lost);
+    listener?.lost(how);
   }
 
   function giveUp(why: string): void {
@@ -95,10 +108,11 @@ export function openRpc(dial: Commands['dial'], clock: Pick<Clock, 'after'>, pat
   }
 
   function take(message: Uint8Array): void {
-    const reader = createXdrReader(message.subarray(16));
-    const [type, number, status] = [reader.word(), reader.word(), reader.word()];
-    if (type !== REPLY || number !== serial) return;
+    const reader = createXdrReader(message);
+    const [, program, , procedure = 0, type, number, status] = Array.from({ length: 7 }, () => reader.word());
     const content = message.subarray(HEADER);
+    if (type === MESSAGE && program === PROGRAM) listener?.event(procedure, content);
+    if (type !== REPLY || number !== serial) return;
     if (status === 0) awaited?.resolve(content);
     else awaited?.reject(refusal(content));
     awaited = undefined;

@@ -42,6 +42,19 @@ export function readTree(xml: string): XmlNode | undefined {
   return broken ? undefined : root;
 }
 
+const MAX_MEMOIZED = 256;
+
+/** Caches the results of a parser, because each guest's definitions are examined repeatedly and rarely change. */
+export function memoized<T>(parse: (xml: string) => T): (xml: string) => T {
+  const results = new Map<string, T>();
+  return (xml) => {
+    const result = results.get(xml) ?? parse(xml);
+    if (results.size >= MAX_MEMOIZED) results.clear();
+    results.set(xml, result);
+    return result;
+  };
+}
+
 /** All elements at that path below `node`: `find(domain, 'devices', 'disk')`. */
 export function find(node: XmlNode | undefined, ...path: readonly string[]): readonly XmlNode[] {
   let found = node === undefined ? [] : [node];

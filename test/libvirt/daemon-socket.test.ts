@@ -2,10 +2,12 @@
  * The libvirt RPC client and its error handling, tested against a simulated daemon.
  * test/integration/guest-agent.test.ts covers the real daemon.
  */
-import { expect, it, test } from 'vitest';
+import { expect, it, test, vi } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock, Commands } from '#src/host/ports.ts';
 import { askDaemon } from '#src/libvirt/daemon-socket.ts';
+import { reuseConnections } from '#src/libvirt/idle-connections.ts';
+import { subscribe } from '#src/libvirt/lifecycle-events.ts';
 import type { Reading } from '#src/libvirt/readings.ts';
 import { createXdrReader, joined, text, textParameter, word } from '#src/libvirt/xdr.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
@@ -18,6 +20,7 @@ const [OPEN, CLOSE, LOOKUP, AUTH_LIST, GET_STATE, JOB_STATS, CREATE, MIGRATE] = 
 /** The reply to a procedure: a payload, an error, no response, a closed connection or malformed data. */
 type Reply = Uint8Array | { readonly error: string; readonly code?: number } | 'silence' | 'end' | 'nonsense';
 
+const REGISTER = 316;
 const KEEPALIVE = 0x6b65_6570;
 const NONE = new Uint8Array();
 /** A domain consists of its name, its UUID and its ID, which is -1 while it is not running. */
@@ -46,12 +49,14 @@ function daemon(
   const asked: Asked[] = [];
   const open = new Set<object>();
   let heard: Parameters<Commands['dial']>[1] | undefined;
+  let disconnect = (): void => {};
   const dial: Commands['dial'] = (to, hear, ended) => {
     if (to !== path) {
       queueMicrotask(() => ended('no such socket'));
       return { send: () => {}, end: () => {} };
     }
     heard = hear;
+    disconnect = () => ended('it closed the connection');
     const stream = {
       send(bytes: Uint8Array) {
         const head = createXdrReader(bytes);
@@ -76,7 +81,7 @@ function daemon(
               )
             : message(1, procedure, serial, 0, reply);
         // An event precedes the reply, and both arrive in fragments.
-        const all = joined(message(2, 318, 0, 0, word(5)), answer);
+        const all = joined(message(2, 319, 0, 0, word(5)), answer);
         queueMicrotask(() => {
           for (let at = 0; at < all.length; at += 9) hear(all.subarray(at, at + 9));
         });
@@ -89,6 +94,10 @@ function daemon(
   const ports = { clock, commands: { dial } };
   return {
     asked,
+    ports,
+    count: (wanted: number) => asked.filter(({ procedure }) => procedure === wanted).length,
+    disconnect: () => disconnect(),
+    emit: (event: number) => heard?.(message(2, 318, 0, 0, joined(word(0), guest(3), word(event), word(0)))),
     pong: () => heard?.(joined(...[28, KEEPALIVE, 1, 2, 2, 0, 0].map(word))),
     open: () => open.size,
     ask: (line: string, cancel?: AbortSignal, timeout = 60_000) =>
@@ -222,4 +231,51 @@ it.each([AUTH_LIST, GET_STATE])('times out if procedure %i gets no reply', async
   abandoned.abort();
   expect(await answer).toMatchObject({ kind: 'cancelled' });
   expect(open()).toBe(0);
+});
+
+it('reuses an idle connection, replaces one that libvirt has closed, and never shares one', async () => {
+  const { ask, ports, count, disconnect } = daemon(
+    { [GET_STATE]: joined(word(1), word(1)) },
+    { clock: manualClock() },
+  );
+  const running = doneWith({ state: { state: 'running', reason: '' } });
+  reuseConnections(ports.commands.dial);
+  expect([await ask('domstate g1'), await ask('domstate g1')]).toEqual([running, running]);
+  expect(count(OPEN)).toBe(1);
+  disconnect();
+  expect(await ask('domstate g1')).toEqual(running);
+  expect([count(OPEN), count(GET_STATE)]).toEqual([2, 3]);
+  await Promise.all([ask('domstate g1'), ask('domstate g1')]);
+  expect(count(OPEN)).toBe(3);
+});
+
+it('does not repeat a request that was sent on a reused connection', async () => {
+  const { ask, ports, count } = daemon(
+    { [GET_STATE]: joined(word(1), word(1)), [MIGRATE]: 'end' },
+    { clock: manualClock() },
+  );
+  reuseConnections(ports.commands.dial);
+  await ask('domstate g1');
+  expect(await ask('migrate g1')).toMatchObject({ code: 1 });
+  expect([count(OPEN), count(MIGRATE)]).toEqual([1, 1]);
+});
+
+it('reports lifecycle events until libvirt closes the connection', async () => {
+  const { ports, count, emit, disconnect } = daemon({ [REGISTER]: word(0) });
+  const subscriber = { event: vi.fn(), ended: vi.fn(), unavailable: vi.fn() };
+  subscribe(ports, URI, subscriber);
+  await expect.poll(() => count(REGISTER)).toBe(1);
+  emit(5);
+  disconnect();
+  expect(subscriber.event.mock.calls).toEqual([[{ guest: 'g1', what: 'Stopped' }]]);
+  expect(subscriber.ended).toHaveBeenCalledOnce();
+  expect(subscriber.unavailable).not.toHaveBeenCalled();
+});
+
+it('reports that events are unavailable if libvirt refuses the subscription', async () => {
+  const { ports, open } = daemon({});
+  await new Promise<void>((unavailable) => {
+    subscribe(ports, URI, { event: () => {}, ended: () => {}, unavailable });
+  });
+  await expect.poll(open).toBe(0);
 });

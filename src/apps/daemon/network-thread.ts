@@ -1,9 +1,23 @@
 /** The worker thread that reads the network state. See network-watch.ts. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { createNetworkReader, type Network } from '#src/host/kernel.ts';
+import { type Network, readNetwork, withCurrentCarriers } from '#src/host/kernel.ts';
+import { keepHeapSmall } from './small-heap.ts';
 
 /** A lost carrier must be known before the peer is declared dead, because it decides the fence race. */
 const INTERVAL_MS = 250;
+/** Addresses, routes and MTUs are less urgent, and cost more to read. */
+const FULL_EVERY = 4;
 
-const read = createNetworkReader(workerData as Network);
-setInterval(() => parentPort?.postMessage(read()), INTERVAL_MS);
+let rounds = 0;
+let last = workerData as Network;
+setInterval(() => {
+  rounds += 1;
+  const network = rounds % FULL_EVERY === 0 ? readNetwork(last) : withCurrentCarriers(last);
+  if (textOf(network) !== textOf(last)) parentPort?.postMessage(network);
+  last = network;
+}, INTERVAL_MS);
+keepHeapSmall();
+
+function textOf({ interfaceOf, routes, states }: Network): string {
+  return JSON.stringify([[...interfaceOf], routes, [...states]]);
+}

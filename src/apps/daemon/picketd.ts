@@ -7,6 +7,7 @@ import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { inSpawnTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
+import { lockCode } from './lock-code.ts';
 import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
 import { type Daemon, runDaemon } from './run.ts';
@@ -47,6 +48,7 @@ async function options(): Promise<DaemonOptions> {
 }
 
 const chosen = await options();
+lockCode();
 const host = createHost({
   logLevel: chosen.logLevel,
   runDirectory: chosen.run,

@@ -17,6 +17,7 @@ import * as sockets from '#src/host/control-socket.ts';
 import { isReadOnly, type Scarcity, scarcity } from '#src/host/free-space.ts';
 import { type Host, pause } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
+import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { createDurableDirectory, type DurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
@@ -106,6 +107,7 @@ export async function runDaemon(
     path: `${options.state}/events.jsonl`,
     start: incarnation.count,
   });
+  reuseConnections(commands.dial);
   const drbd = createDrbd(commands, process.env['PATH']);
   const node = new Node({
     version: VERSION,

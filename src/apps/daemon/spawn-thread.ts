@@ -2,6 +2,7 @@
 import { parentPort } from 'node:worker_threads';
 import { hostError } from '#src/host/host-error.ts';
 import { MissingProgramError, preloadSpawn, type Spawned, spawnGroup } from '#src/host/spawn.ts';
+import { keepHeapSmall } from './small-heap.ts';
 import type { SpawnReport, SpawnRequest, ThreadSpec } from './spawner.ts';
 
 const children = new Map<number, Spawned>();
@@ -24,6 +25,7 @@ async function run(id: number, spec: ThreadSpec): Promise<void> {
 }
 
 await preloadSpawn();
+keepHeapSmall();
 parentPort?.on('message', (request: SpawnRequest) => {
   if (request.kind === 'spawn') void run(request.id, request.spec);
   else children.get(request.id)?.closeInput();

@@ -10,6 +10,7 @@ import * as sockets from '#src/host/control-socket.ts';
 import { createLog, logForm } from '#src/host/log.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
+import { keepHeapSmall } from './small-heap.ts';
 import type { Begun, StatusTask } from './status-thread.ts';
 
 /** Applies only to this thread, so that heartbeats take priority when CPU time is scarce. */
@@ -26,6 +27,7 @@ try {
   // The thread keeps its default priority.
 }
 
+keepHeapSmall();
 const control = remoteControl(channelOf(port));
 const clock = createClock();
 const log = createLog({ level: 'warn', ...logForm(process.env) });
