@@ -3,8 +3,8 @@ import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { runSimulation } from '#src/sim/scenario/run.ts';
 import type { Asked, SeedResult } from './sim/seeds.ts';
 
-process.on('message', ({ seed, nodes, trace }: Asked) => {
-  void runSimulation(randomSimulation(seed, nodes === undefined ? {} : { nodes })).then((outcome) => {
+process.on('message', ({ seed, kind, trace }: Asked) => {
+  void runSimulation(randomSimulation(seed, kind)).then((outcome) => {
     const { log, ...rest } = outcome;
     const result: SeedResult = { seed, ...rest, log: trace || outcome.violation !== undefined ? log : [] };
     process.send?.(result);

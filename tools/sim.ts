@@ -1,7 +1,7 @@
 /**
  * `npm run sim` runs random scenarios or scenario files in the simulator.
  *
- *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
+ *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--fast-failover] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- [--update] test/scenarios/*.scenario
  *   npm run sim -- --readiness --seeds 500 --from 1 [--trace]
  *   npm run sim -- --sabotage NAME|all [--jobs J]
@@ -15,7 +15,7 @@ import { runFiles } from './sim/files.ts';
 import { runReadiness } from './sim/readiness.ts';
 import { runSeeds, WrongArguments } from './sim/seeds.ts';
 
-const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
+const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--fast-failover] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- [--update] [FILE.scenario ..]
 npm run sim -- --readiness [--seeds N] [--from SEED] [--trace]
 npm run sim -- --sabotage NAME|all [--jobs J]`;
@@ -26,6 +26,7 @@ function read(): Promise<number> {
       seeds: { type: 'string' },
       from: { type: 'string' },
       nodes: { type: 'string' },
+      'fast-failover': { type: 'boolean' },
       with: { type: 'string', multiple: true },
       minutes: { type: 'string' },
       jobs: { type: 'string' },
@@ -56,7 +57,7 @@ function read(): Promise<number> {
     // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
-    nodes: whole('nodes', values.nodes, [2, 16]),
+    kind: { nodes: whole('nodes', values.nodes, [2, 16]), fastFailover: values['fast-failover'] === true },
     only: values.with ?? [],
     minutes,
     jobs,

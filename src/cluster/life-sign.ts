@@ -2,6 +2,8 @@
  * Timestamps that a daemon leaves for its successor in the same boot, as evidence that it was recently alive in a view
  * that could act. The peer needs a deadtime to declare this node dead and continue alone. A daemon that restarts sooner
  * therefore has the same information as its predecessor, and has the same right to fence and take over.
+ *
+ * With fast_failover the peer may declare this node dead sooner, but it still cannot continue without fencing this host.
  */
 import type { Cancel, Clock, Files, Millis } from '#src/host/ports.ts';
 

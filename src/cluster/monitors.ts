@@ -20,6 +20,7 @@ import {
 } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createUnfenceNotes } from '#src/cluster/fence-devices/unfence-note.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
+import { createEvidenceWatch, type EvidenceWatch } from '#src/cluster/fencing/evidence-watch.ts';
 import { createHostWatch, type HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import { createLivenessChecks, type LivenessChecks } from '#src/cluster/fencing/liveness.ts';
 import { createLoopGuard, type LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
@@ -50,7 +51,8 @@ import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { powerOnOnce } from '#src/fencing/one-round.ts';
+import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
+import { powerOnWith } from '#src/fencing/one-round.ts';
 import { readPower } from '#src/fencing/power-state.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Files, type Kernel, type Millis, type Probes, pause } from '#src/host/ports.ts';
@@ -65,6 +67,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly catalog: AgentCatalog;
   readonly boot: string;
   readonly quorate: () => boolean;
+  readonly reachesWitness: () => boolean;
   /** See QuorumController.mayAct. */
   readonly mayAct: () => boolean;
   readonly runDirectory: string;
@@ -75,6 +78,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   } & HealthWatchDeps['ports'] &
     FenceTestsDeps['ports'] &
     NotifierDeps['ports'];
+  readonly readBmcTimer: ReadBmcTimer;
   readonly dmiDirectory: string | undefined;
   readonly conditions: NotifierDeps['conditions'];
   readonly rpc: () => Pick<ClusterRpc, 'sendReport' | 'forward' | 'ask'>;
@@ -96,6 +100,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   readinessChanged(): void;
   /** The current warnings, except those about fence devices. */
   warnings(): readonly Condition[];
+  readonly evidence: EvidenceWatch['of'];
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly guestChecked: FitnessWatch['guestChecked'];
   readonly devices: OwnDevices;
@@ -132,7 +137,8 @@ export function createWatches(deps: WatchesDeps): Watches {
     catalog: deps.catalog,
     ports,
     emit,
-    beingFenced: (node) => nodeRecord(ledger(), node).standing === 'lost',
+    // Without a view, this node fences no other node, and a faulty device may be why it cannot power one on.
+    beingFenced: (node) => epoch() !== undefined && nodeRecord(ledger(), node).standing === 'lost',
     alive: (node) => {
       const peer = membership()
         .peers()
@@ -233,13 +239,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     config,
     ports,
     emit,
-    wouldFence(node) {
-      const view = membership().agreement.activeView;
-      if (view === undefined) return undefined;
-      const others = view.members.map(({ id }) => id).filter((id) => id !== node);
-      const fencer = view.epoch.proposer === node ? Math.min(...others) : view.epoch.proposer;
-      return others.length < view.members.length && fencer === self;
-    },
+    wouldFence,
     checkDevices: ({ name }) => devices.checkNow(name, false),
     mayRead: ({ id, name }, label) =>
       membership().peer(id)?.state === 'up' &&
@@ -313,12 +313,24 @@ export function createWatches(deps: WatchesDeps): Watches {
     clock,
     peer: (node) => membership().peer(node),
     isSuspect: (node) =>
-      membership().peer(node)?.state !== 'up' &&
+      (membership().peer(node)?.state !== 'up' || evidence.isInvestigating(node)) &&
       ['member', 'lost'].includes(nodeRecord(ledger(), node).standing),
     ping: hosts.ask,
     contradicted: devices.contradicted,
   });
   const agents = { ...ports, catalog: deps.catalog };
+  const evidence: EvidenceWatch = createEvidenceWatch({
+    self,
+    config,
+    membership,
+    ports: agents,
+    readTimer: deps.readBmcTimer,
+    wouldFence,
+    reachesWitness: deps.reachesWitness,
+    liveness,
+    openSessions: devices.logIn,
+    closeSessions: devices.checkOpen,
+  });
   const powerUp = createPowerUp({
     self,
     config,
@@ -334,10 +346,10 @@ export function createWatches(deps: WatchesDeps): Watches {
     wasLeaving: (node) => membership().peer(node)?.heartbeat?.state === 'leaving',
     isHeard,
     readPower: (node, cancel, doubted) => readPower(agents, node, cancel, doubted, liveness.of(node.id)),
-    powerOn({ id, name, fence: methods }, method) {
+    powerOn({ id, name, fence: methods }, method, limits) {
       // The action is always `reboot`, because a device that is configured to leave nodes off would not power one on.
       const request = { id: 'start-up', target: { id, name }, methods, action: 'reboot' } as const;
-      return powerOnOnce(request, method, agents, new AbortController().signal);
+      return powerOnWith(request, method, agents, limits);
     },
   });
 
@@ -349,6 +361,15 @@ export function createWatches(deps: WatchesDeps): Watches {
     mayAct: () => epoch() !== undefined && deps.mayAct(),
     silence: () => silenceOf(config().heartbeat),
   });
+
+  /** Whether this node would fence that member if it were lost. Undefined while there is no view. */
+  function wouldFence(node: NodeId): boolean | undefined {
+    const view = membership().agreement.activeView;
+    if (view === undefined) return undefined;
+    const others = view.members.map(({ id }) => id).filter((id) => id !== node);
+    const fencer = view.epoch.proposer === node ? Math.min(...others) : view.epoch.proposer;
+    return others.length < view.members.length && fencer === self;
+  }
 
   /** The other members' warnings about themselves. */
   function peerWarnings(): readonly Condition[] {
@@ -413,6 +434,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       unfence.follow();
       powerUp.start();
       hosts.start();
+      evidence.start();
       deps.strays.start();
       void lifeSign.start();
     },
@@ -492,6 +514,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     powerUp,
     hosts,
     liveness: liveness.of,
+    evidence: evidence.of,
     powerObservations() {
       const answers = [...hosts.answering()].map(
         ([id, address]) => [id, `it replies to ping at ${address}`] as const,
@@ -504,6 +527,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     stop() {
       powerUp.stop();
       hosts.stop();
+      evidence.stop();
       liveness.stop();
       deps.strays.stop();
       lifeSign.stop();

@@ -3,9 +3,13 @@ import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { buildStatus } from '#src/cluster/status/builder.ts';
+import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
+import { speedups } from '#src/cluster/status/speedups.ts';
 import { timingStatus } from '#src/cluster/status/timing.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
 import type { NodeParts } from './parts.ts';
@@ -96,12 +100,18 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     ...(lockspaces.length > 0 && { lockspaces }),
     // Computed only on access.
     get timing() {
-      return timingStatus({
-        heartbeat: config.heartbeat,
-        links: membership.timings,
-        traffic: membership.traffic,
-        nodeName,
-      });
+      const { timings: links, traffic } = membership;
+      const feedsBmc = (id: NodeId): boolean =>
+        (id === node.self.id
+          ? parts.quorum.watchdog?.feedsBmc()
+          : membership.peer(id)?.heartbeat?.feedsBmc) === true;
+      const coordinator = agreement.activeView?.epoch.proposer;
+      const input = { config, ledger: agreement.ledger, coordinator, feedsBmc };
+      return {
+        ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
+        failover: expectedFailovers(input),
+        speedups: speedups(input, nodesWithout('fast-failover', config.nodes, membership)),
+      };
     },
     get readiness() {
       return parts.readiness.current();

@@ -268,8 +268,9 @@ export class Node implements ClusterControl {
   }
 
   #peerChanged(change: PeerChange): void {
-    const { watches, operators, membership } = this.#parts;
+    const { watches, quorum, operators, membership } = this.#parts;
     watches.peerChanged(change);
+    quorum.peerChanged(change);
     if (change.to === 'up') operators.seen(change.id, membership.peer(change.id)?.incarnation);
     this.#leaversChanged();
   }

@@ -15,7 +15,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { bmcTimerReader } from '#src/fencing/bmc-watchdog.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { startFence } from '#src/fencing/fencer.ts';
-import { powerOnOnce } from '#src/fencing/one-round.ts';
+import { powerOnWith } from '#src/fencing/one-round.ts';
 import { showEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -91,10 +91,9 @@ export function coordinate(
     reportMigrationProgress: (service, text) =>
       parts.migrations.progress(service, { percent: undefined, words: text }),
     startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
-    powerOn: (request, method) =>
-      // A node that is recorded as fenced is powered on again even if the view ends.
-      powerOnOnce(request, method, fencerPorts, new AbortController().signal),
+    powerOn: (request, method, limits) => powerOnWith(request, method, fencerPorts, limits),
     readBmcTimer: parts.node.readBmcTimer ?? bmcTimerReader(fencerPorts),
+    evidence: parts.watches.evidence,
     agentsGone: parts.fences.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,

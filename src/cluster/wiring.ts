@@ -10,6 +10,7 @@ import {
   PORTS_QUESTION,
   REPORT_QUESTION,
   USE_DATA_QUESTION,
+  YIELD_QUESTION,
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
@@ -35,6 +36,7 @@ import { createRunningMigrations, migrationTarget } from '#src/cluster/services/
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { bmcTimerReader, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
@@ -242,6 +244,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     catalog: node.catalog,
     checkRequirements: node.checkRequirements,
     dmiDirectory: node.dmiDirectory,
+    readBmcTimer: node.readBmcTimer ?? bmcTimerReader(ports),
     events: node.events,
     runDirectory,
     strays,
@@ -255,6 +258,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ],
     quorate: () => quorum.now().quorate,
     mayAct: () => quorum.mayAct(),
+    reachesWitness: () => quorum.witness()?.reachable === true,
   });
   const readiness = createReadinessWatch({
     ...context,
@@ -280,6 +284,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
   async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
+    if (question === YIELD_QUESTION) return drbd.yielded(argument);
     if (question === REPORT_QUESTION) return report.answer(argument);
     // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
@@ -329,6 +334,7 @@ function membershipConfig(config: ClusterConfig, self: NodeId): MembershipConfig
     initdead,
     restartHold,
     fastDeath,
+    ...(config.heartbeat.fastFailover && { unfedLimit: unfedLimit(config.heartbeat) }),
     links: links.map((name, index) => {
       const address = (node: (typeof config.nodes)[number]): { host: string; port: number } => {
         const found = node.addresses[index];

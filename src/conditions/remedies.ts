@@ -1,12 +1,15 @@
 /** Remedies that several conditions and commands share. */
 
 import { type Advice, advise, alternatives } from './advise.ts';
+import { listed } from './format.ts';
 import { picket, startDaemon } from './picket.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Ending } from './types.ts';
 
 /** Advice on bringing an offline node back. `boots` means that it was fenced or is rebooting, and should rejoin. */
-export function rejoinAdvice(node: string, boots: boolean): Advice {
+export function rejoinAdvice(node: string, boots: boolean, powerOn?: 'pending' | 'manual'): Advice {
+  if (powerOn === 'pending') return advise`Picket is powering it on`;
+  if (powerOn === 'manual') return advise`to bring it back, power it on with its BMC or power button`;
   const start = startDaemon(node);
   // A host without power, a failed picketd and a broken network cannot be distinguished from this node.
   const status = { ...picket('status'), on: node };
@@ -22,6 +25,11 @@ export function toRun(commands: Step | Advice): Ending {
 
 /** Follows an instruction that changes cluster.xml. */
 export const APPLY_CHANGE = 'then increase config_version and apply the file with picket config push';
+
+/** Precedes an instruction to restart the daemons with fast_failover, which an older version rejects. */
+export function upgradeFirst(nodes: readonly string[]): string {
+  return `first upgrade Picket on ${listed(nodes)}, because the version there does not start with fast_failover in cluster.xml`;
+}
 
 /** The remedy for a mistake in cluster.xml, such as a wrong address or path. `apply` activates the corrected file. */
 export function correctFile(

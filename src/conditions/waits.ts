@@ -26,6 +26,8 @@ export interface LostNode {
   /** The remedy if all of this node's own links are down; otherwise empty. */
   readonly ownLinks: Advice;
   readonly remedies: readonly Advice[];
+  /** Set if the node has devices and also `<method name="self">`: the seconds of silence that prove it off. */
+  readonly resetSeconds?: number | undefined;
 }
 
 export const WAITS = {
@@ -155,7 +157,7 @@ export const WAITS = {
       const { node, cause, attempts, seconds, isUnreachable } = facts;
       const progress = `failed ${times(attempts)} so far${seconds === undefined ? ', retrying now' : ''}`;
       const check: Ending = {
-        ...advise`check the power supply, cables and switch ports of ${node} and its fence device`,
+        ...advise`restore the power or the network of ${node}; its services are recovered once its fence device responds`,
         manual: true,
       };
       const remedies = isUnreachable ? [check, ...facts.remedies] : facts.remedies;
@@ -588,10 +590,21 @@ function confirmsOff({ node, fencer }: LostNode): string {
 function failoverOnHold({ node }: Facts): string {
   return `no services are started or recovered until ${node} is confirmed off`;
 }
-function lost({ signs, ownLinks, remedies }: LostNode, state: string, end: string): Wording {
+function lost(
+  { node, signs, ownLinks, remedies, resetSeconds }: LostNode,
+  state: string,
+  end: string,
+): Wording {
   // If this node's own links are down, that is the likely cause, so it is listed first.
   const parts = ownLinks.text === '' ? [state, ...signs] : [...signs, state];
-  return { cause: parts.filter((part) => part !== '').join('; '), ends: [ownLinks, end, ...remedies] };
+  const reset =
+    resetSeconds === undefined
+      ? []
+      : [`the watchdog timeout proves that ${node} is off, ${resetSeconds} s after its last heartbeat`];
+  return {
+    cause: parts.filter((part) => part !== '').join('; '),
+    ends: [ownLinks, end, ...reset, ...remedies],
+  };
 }
 
 function retryStart(facts: Retry): readonly Advice[] {

@@ -116,6 +116,17 @@ export const WARNINGS = {
       remedies: [advise`power off ${node} manually, and check its fence device`],
     }),
   },
+  'watchdog.depends-on-bmc': {
+    area: 'fencing',
+    meaning: 'The watchdog stops when the BMC restarts, so the fence method `self` is not used.',
+    render: (_: object) => ({
+      summary:
+        'the fence method "self" cannot be used with the BMC watchdog, which stops if the BMC restarts',
+      remedies: [
+        advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node (docs/watchdog.md)`,
+      ],
+    }),
+  },
   'watchdog.not-armed': {
     area: 'fencing',
     meaning: 'The configured watchdog is not armed.',
@@ -188,6 +199,16 @@ export const WARNINGS = {
     render: ({ node, resource, proof, cause }: Named<'node' | 'resource' | 'proof' | 'cause'>) => ({
       summary: `DRBD ${resource} is still suspended although ${proof}: ${cause}. Correct the error, then run: drbdadm resume-io ${resource}`,
       action: run(node, 'drbdadm', 'resume-io', resource),
+    }),
+  },
+  'drbd.handler-failed': {
+    area: 'storage',
+    meaning: 'DRBD needed a fence, but its fence-peer handler did not contact picketd.',
+    render: ({ node, resource }: Named<'node' | 'resource'>) => ({
+      summary: `DRBD's fence-peer handler did not contact picketd for ${resource} on ${node}, so ${node} cannot promote ${resource} without its peer`,
+      remedies: [
+        advise`check the handler's path and SELinux with ${picket('doctor')}, and correct the fault`,
+      ],
     }),
   },
   'drbd.copy-unusable': {
@@ -307,6 +328,15 @@ export const WARNINGS = {
           '; ',
         )}`,
       ],
+    }),
+  },
+  'power.not-restored': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'A fenced node could not be powered on again.',
+    title: ({ node }) => `${node} could not be powered on after it was fenced`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({
+      remedies: [advise`power on ${node} with its BMC or power button`],
     }),
   },
   'node.standby': {

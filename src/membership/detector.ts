@@ -11,7 +11,7 @@ import { type Candidate, candidateHeardAt, hearCandidate } from './candidate.ts'
 import { compareIncarnations, sameIncarnation } from './epoch.ts';
 import { createTimings, type Timings } from './link-timing.ts';
 import { isRefused, type Link, latest, newLinks, wasHeard } from './peer-links.ts';
-import { nextPeerState, type PeerState } from './peer-machine.ts';
+import { isHeard, nextPeerState, type PeerState } from './peer-machine.ts';
 import type { LinkView, PeerView } from './peer-view.ts';
 import type { Incarnation, NodeId } from './types.ts';
 
@@ -35,6 +35,8 @@ export interface PeerChange {
   readonly deafFor?: Millis;
   /** On every working link, the peer's kernel reported that no daemon is listening. */
   readonly refused?: true;
+  /** Why the peer was declared dead before the deadtime. */
+  readonly evidence?: string;
 }
 
 /** The result of processing a heartbeat. `greet` requests an immediate reply, which speeds up peer discovery. */
@@ -223,6 +225,18 @@ export class Detector {
     peer.state = nextPeerState(peer.state, 'silent-warntime');
     const silentFor = at - latest(peer.links, 'heardAt');
     return { id, from: 'up', to: peer.state, renewed: false, silentFor, refused: true };
+  }
+
+  /** Declares a silent peer dead on independent evidence, unless it has announced a stall or a restart. */
+  declareDead(id: NodeId, evidence: string, at: Millis): PeerChange | undefined {
+    const peer = this.#peers.get(id);
+    if (peer === undefined || !isHeard(peer.state) || at < Math.max(peer.excusedUntil, peer.heldUntil))
+      return undefined;
+    this.#touched(peer);
+    const from = peer.state;
+    peer.state = nextPeerState(from, 'silent-deadtime');
+    const silentFor = at - latest(peer.links, 'heardAt');
+    return { id, from, to: peer.state, renewed: false, silentFor, evidence };
   }
 
   /** Returns the echoes to send on `link`: the last heartbeat received there from each peer. */

@@ -44,13 +44,18 @@ const MAX_PREDECESSORS = 10;
  * at a time, so the incarnations that were recorded before this one joined have exited. Anything that they left running
  * is covered by a later proof, because a fence stops the whole host, and a daemon probes all services before it joins and
  * stops them before it leaves. An older version that copies or drops the list can only make it incomplete.
+ *
+ * `unrecorded` lists the incarnations that the joining daemon found on its own disk. They may have promised a view that
+ * never formed, so that another node knows them although no record does.
  */
-export function predecessorsOf(before: NodeRecord, joining: Incarnation): Pick<NodeRecord, 'predecessors'> {
-  const last = before.incarnation;
-  const all = [
-    ...(before.predecessors ?? []),
-    ...(last === undefined || succeeds(before, last) ? [] : [last]),
-  ];
+export function predecessorsOf(
+  before: NodeRecord,
+  joining: Incarnation,
+  unrecorded: readonly Incarnation[] = [],
+): Pick<NodeRecord, 'predecessors'> {
+  const all = [...(before.predecessors ?? [])];
+  for (const one of [before.incarnation, ...unrecorded])
+    if (one !== undefined && !all.some((other) => sameIncarnation(other, one))) all.push(one);
   const predecessors = all.filter((one) => !sameIncarnation(one, joining)).slice(-MAX_PREDECESSORS);
   return predecessors.length === 0 ? {} : { predecessors };
 }

@@ -17,6 +17,8 @@ export interface MembershipConfig
   /** Provides node names for messages. The default form is `node 2`. */
   readonly nodeName?: (id: NodeId) => string;
   readonly fastDeath?: boolean;
+  /** See Heartbeat. */
+  readonly unfedLimit?: number;
   readonly links: readonly HeartbeatLink[];
   readonly votes: Votes;
   readonly startupFencing: boolean;

@@ -91,6 +91,7 @@ export class Membership {
           ready: this.#ready,
           toLeave: delegate.toLeave?.() === true,
           feedsBmc: delegate.feedsBmc?.() === true,
+          unfedLimit: config.unfedLimit,
           lacksWitness: delegate.lacksWitness?.() === true,
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
@@ -333,6 +334,13 @@ export class Membership {
   confirmDown(id: NodeId): void {
     this.#confirmedDown.add(id);
     this.consider();
+  }
+
+  /** See Detector. Returns whether the peer was declared dead. */
+  declareDead(id: NodeId, evidence: string): boolean {
+    const change = this.#detector.declareDead(id, evidence, this.#now());
+    if (change !== undefined) this.#changed(change);
+    return change !== undefined;
   }
 
   get confirmedDown(): readonly NodeId[] {

@@ -19,6 +19,7 @@ export interface OwnHeartbeatDeps {
     readonly ready: boolean;
     readonly toLeave: boolean;
     readonly feedsBmc: boolean;
+    readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;
     readonly configVersion: number;
     /** Fingerprints of the keys that this node accepts. */
@@ -38,6 +39,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       ready,
       toLeave,
       feedsBmc,
+      unfedLimit,
       lacksWitness,
       configVersion,
       keys,
@@ -54,6 +56,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       ready,
       toLeave,
       feedsBmc,
+      unfedLimit,
       lacksWitness,
       view: agreement.activeView?.epoch,
       highestEpoch: agreement.highestEpoch,

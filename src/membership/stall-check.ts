@@ -2,6 +2,9 @@
  * A node that has stalled for longer than a deadtime may have been dropped from the cluster. It neither executes nor
  * issues commands until its view is confirmed.
  *
+ * With fast_failover, a shorter stall can have that effect too, but needs no check. The node is then in the position of
+ * one that has not detected a partition yet: its peers start nothing until it is fenced, and it cannot commit a change.
+ *
  * A member queries its coordinator, and the coordinator queries every member. Each replies whether that exact view is
  * active. A stalled coordinator replies only after its own check. The view is abandoned unless all replies confirm it.
  */

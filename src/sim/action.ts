@@ -22,6 +22,10 @@ export type DeviceMode =
   | 'wrong-password'
   /** Reports success but does not switch the power. Its status is accurate. */
   | 'does-nothing'
+  /** After a power-off, acknowledges power-on commands but discards them for a while. */
+  | 'drops-on'
+  /** After a power-off, rejects power-on commands for a while. */
+  | 'refuses-on'
   /** Switches the power correctly, but its status always reads on. */
   | 'reads-on'
   /** Reports success but switches seconds later, as many BMCs do. Its status is accurate. */
@@ -58,6 +62,8 @@ export type Action =
   | { readonly kind: 'pause'; readonly node: At; readonly ms: Millis }
   /** Only the daemon stalls, as after SIGSTOP. */
   | { readonly kind: 'stop-daemon'; readonly node: At; readonly ms: Millis }
+  /** Whether the node's next daemon applies `fast_failover`. It does not yet during a rolling restart. */
+  | { readonly kind: 'fast-failover'; readonly node: At; readonly on: boolean }
   /** Cuts the cables between two nodes, on all links unless `link` names one. */
   | {
       readonly kind: 'cut';
@@ -68,6 +74,14 @@ export type Action =
     }
   /** Cuts a node off from all others, on all links unless `link` names one. */
   | { readonly kind: 'isolate'; readonly node: At; readonly link?: number }
+  /** Isolates a node for `down` and heals the network for `up`, repeatedly. */
+  | {
+      readonly kind: 'flap';
+      readonly node: At;
+      readonly down: Millis;
+      readonly up: Millis;
+      readonly times: number;
+    }
   /** Partitions the network into groups. A node in no group is isolated. */
   | { readonly kind: 'split'; readonly groups: readonly (readonly At[])[] }
   | { readonly kind: 'heal' }
@@ -93,6 +107,16 @@ export type Action =
   | { readonly kind: 'latency'; readonly ms: Millis }
   /** Sets how long each write to the node's watchdog and each close takes. */
   | { readonly kind: 'watchdog-latency'; readonly node: At; readonly ms: Millis }
+  /** Sets the resolution of the countdown in the node's BMC, and the fraction by which its clock runs fast or slow. */
+  | {
+      readonly kind: 'watchdog-clock';
+      readonly node: At;
+      readonly tick: Millis;
+      readonly drift: number;
+      readonly isFast: boolean;
+    }
+  /** The node's BMC loses its watchdog timer until the next feeding, as it does when it restarts. */
+  | { readonly kind: 'watchdog-lost'; readonly node: At }
   /** All sessions of the node break now; new ones may be opened. */
   | { readonly kind: 'break-sessions'; readonly node: At }
   /** Replays datagrams that this node sent in earlier runs of its daemon, or in this one, to their receivers. */
@@ -131,6 +155,8 @@ export type Action =
   | { readonly kind: 'unit'; readonly service: string; readonly node: At; readonly missing: boolean }
   /** A disk under DRBD fails and is detached, or an operator replaces and attaches it. Only an in-sync copy can fail. */
   | { readonly kind: 'drbd-disk'; readonly resource: string; readonly node: At; readonly dead: boolean }
+  /** The time that DRBD needs to detect a lost peer, which depends on its `ping-int`. */
+  | { readonly kind: 'drbd-timeout'; readonly ms: Millis }
   /** Operator commands, sent to the daemon on `node`. */
   | {
       readonly kind: 'operator';

@@ -43,6 +43,11 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return changes(world.host(what.node), 'paused', (host) => host.pause(what.ms));
     case 'stop-daemon':
       return changes(world.host(what.node), 'still', (host) => host.stopDaemon(what.ms));
+    case 'fast-failover':
+      world.host(what.node).appliesFastFailover = what.on;
+      return true;
+    case 'flap':
+      return flap(parts, what);
     case 'cut':
       return network.cut(what.from, what.to, where(what));
     case 'isolate':
@@ -70,6 +75,11 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'watchdog-latency':
       world.host(what.node).setWatchdogLatency(what.ms);
       return true;
+    case 'watchdog-clock':
+      world.host(what.node).bmcWatchdog.setClock(what.tick, 1 + (what.isFast ? what.drift : -what.drift));
+      return true;
+    case 'watchdog-lost':
+      return world.host(what.node).bmcWatchdog.loseTimer();
     case 'break-sessions':
       return breakSessions(parts, what);
     case 'replay':
@@ -111,6 +121,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return world.services.setUnitMissing(what.service, what.node, what.missing);
     case 'drbd-disk':
       return world.drbd.setDiskDead(what.resource, what.node, what.dead);
+    case 'drbd-timeout':
+      world.drbd.setLossTime(what.ms);
+      return true;
     case 'operator':
       return operator(parts, what);
     case 'standby':
@@ -167,6 +180,14 @@ function where({ oneWay, link }: Of<'cut'>): { readonly oneWay: boolean; readonl
 function isolate({ hosts, network }: World, { node, link }: Of<'isolate'>): boolean {
   const others = hosts.filter(({ id }) => id !== node);
   return others.map(({ id }) => network.cut(node, id, link === undefined ? {} : { link })).includes(true);
+}
+
+function flap({ world, after }: ActionParts, { node, down, up, times }: Of<'flap'>): boolean {
+  for (let cycle = 0; cycle < times; cycle++) {
+    after(cycle * (down + up), () => isolate(world, { kind: 'isolate', node }));
+    after(cycle * (down + up) + down, () => world.network.heal());
+  }
+  return times > 0;
 }
 
 function split({ hosts, network }: World, { groups }: Of<'split'>): boolean {

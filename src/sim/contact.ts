@@ -15,6 +15,8 @@ export interface Contact extends ContactHistory {
   impaired(node: number): void;
   /** Records a power loss, which the peers may detect before a deadtime has passed. */
   powerLost(node: number): void;
+  /** When the latest datagram that has arrived from one node at the other was sent. */
+  lastHeard(from: number, to: number): Millis;
   /** Call this several times per second. */
   sample(): void;
 }
@@ -128,6 +130,7 @@ export function createContact({ config, hosts, network, now }: ContactDeps): Con
         for (const { id: to } of config.nodes)
           if (from !== to && isBlocked(from, to)) direction(from, to).lastBlocked = now();
     },
+    lastHeard: (from, to) => direction(from, to).arrived.reduce((a, b) => Math.max(a, b), -Infinity),
     lastBlank: (node) => blankAt.get(node) ?? -Infinity,
     lastSilent: (one, other) =>
       Math.max(lastSilent(direction(one, other)), lastSilent(direction(other, one))),

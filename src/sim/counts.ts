@@ -12,6 +12,8 @@ export interface Counts {
   readonly fences: number;
   /** The fences to which no exemption from L2 applied. */
   readonly fencesJudged: number;
+  /** Hosts that were sent a power-off command before the deadtime, including those that were already off. */
+  readonly earlyFences: number;
   /** Hosts reset by their watchdog. */
   readonly bites: number;
   /** Services that an operator had to clean up at the end because a stop had failed. */
@@ -24,6 +26,7 @@ export interface Counter {
   readonly counts: Counts;
   started(): void;
   fenced(isJudged: boolean): void;
+  fencedEarly(): void;
   bitten(): void;
   migrated(): void;
   freed(services: number): void;
@@ -41,6 +44,7 @@ export function createCounter(): Counter {
     startsRefused: 0,
     fences: 0,
     fencesJudged: 0,
+    earlyFences: 0,
     bites: 0,
     freed: 0,
     migrations: 0,
@@ -54,6 +58,7 @@ export function createCounter(): Counter {
       counts.fences++;
       if (isJudged) counts.fencesJudged++;
     },
+    fencedEarly: () => void counts.earlyFences++,
     bitten: () => void counts.bites++,
     migrated: () => void counts.migrations++,
     freed(services) {

@@ -74,6 +74,7 @@ export interface DaemonParts extends WorldParts {
   readonly disk: Disk;
   readonly processes: Processes;
   readonly bootId: string;
+  readonly appliesFastFailover: boolean;
   readonly wallAtStart: () => Millis;
   readonly log: Log;
   readonly watchdogs: Watchdogs;
@@ -135,6 +136,8 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
       random: dice.fork(),
       commands,
       datagrams: parts.witness.reachedBy(self.id, life, createDatagrams(parts.wires, self.id, life)),
+      // Simulated fence devices are programs.
+      https: { connect: async () => ({ kind: 'unreachable', reason: 'the simulator has no HTTPS servers' }) },
       sessions: createSessions(parts.sessions, self.id, life),
       files,
       kernel: {
@@ -182,7 +185,7 @@ async function openConfiguration(
   files: Files,
   log: Log,
   directory: string,
-  { config, configured }: WorldParts,
+  { config, configured, appliesFastFailover }: DaemonParts,
   { records }: DurableState,
 ): Promise<ConfigurationSource> {
   const store = createConfigStore(files, directory, log);
@@ -201,8 +204,10 @@ async function openConfiguration(
   const digest = configRecord(toLedger(records))?.digest;
   const kept = digest === undefined ? undefined : await store.get(digest);
   const file = await readFile();
+  const first = (kept === undefined ? undefined : parse(kept).configuration) ?? file.configuration ?? given;
+  const { fastFailover: _, ...heartbeat } = first.config.heartbeat;
   return {
-    first: (kept === undefined ? undefined : parse(kept).configuration) ?? file.configuration ?? given,
+    first: appliesFastFailover ? first : { ...first, config: { ...first.config, heartbeat } },
     file,
     store,
     path: PATH,

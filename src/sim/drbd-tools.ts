@@ -111,7 +111,7 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
   const peer = world.side(device, 3 - node);
   if (mine.role === 'Primary') return undefined;
   const wasConnected = device.connected;
-  const isAlone = !wasConnected || !world.ping(device);
+  const isAlone = !wasConnected || !(await world.ping(device));
   if (
     !mine.up ||
     mine.disk === 'Inconsistent' ||

@@ -39,8 +39,10 @@ export interface DrbdWorld {
   side(device: Device, node: number): Side;
   /** Calls the fence-peer handler as the kernel does. Resolves with true if the peer is off. */
   ask(device: Device, node: number): Promise<boolean>;
-  /** Pings the peer, as DRBD does before a promotion. Returns false if it is unreachable. */
-  ping(device: Device): boolean;
+  /** Pings the peer, as DRBD does before a promotion. Resolves with false after the ping timeout if it is unreachable. */
+  ping(device: Device): Promise<boolean>;
+  /** From now on, DRBD needs this long to detect a lost peer, unless a promotion pings it. */
+  setLossTime(ms: Millis): void;
   /** Whether a guest that executes on the node uses the device. */
   isUsed(device: Device, node: number): boolean;
   /** The node continues without its peer, and starts a new data generation. */
@@ -72,6 +74,8 @@ const TICK_MS: Millis = 100;
 const LOSS: readonly [Millis, Millis] = [500, 4_000];
 const QUIET_LOSS: readonly [Millis, Millis] = [7_000, 20_000];
 const CONNECT: readonly [Millis, Millis] = [300, 3_000];
+/** A promotion sleeps for `ping-timeout` plus 100 ms if the peer appears to be Primary (drbd_set_role). */
+const PING_WAIT_MS: Millis = 600;
 /** Percent of a resync in one tick. */
 const RESYNC_STEP = 2;
 const HANDLER_MS: Millis = 60_000;
@@ -82,6 +86,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const { timeline, dice } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
   const all = [...devices].map(([name, use]) => newDevice(name, use));
+  let lossTime: Millis | undefined;
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
   const writer = ({ services }: Device, node: number): string | undefined =>
@@ -275,7 +280,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       }
       const writes = device.sides.some(({ up, role }) => up && role === 'Primary');
       const until = reaches ? CONNECT : writes ? LOSS : QUIET_LOSS;
-      device.noticesAt ??= timeline.now + dice.between(...until);
+      device.noticesAt ??= timeline.now + ((reaches ? undefined : lossTime) ?? dice.between(...until));
       if (timeline.now < device.noticesAt) continue;
       device.handshaking = reaches && !device.handshaking && parts.handshakeMs > 0;
       device.noticesAt = device.handshaking ? timeline.now + parts.handshakeMs : undefined;
@@ -291,11 +296,16 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     devices: all,
     side,
     ask,
-    ping(device) {
+    async ping(device) {
       if (parts.reaches() && !device.broken && device.sides.every(({ up }) => up)) return true;
-      if (device.connected) lose(device);
+      const { era } = device;
+      await new Promise<void>((resolve) => timeline.after(PING_WAIT_MS, resolve));
+      if (device.connected && device.era === era) lose(device);
       changed();
-      return false;
+      return device.connected;
+    },
+    setLossTime(ms) {
+      lossTime = ms;
     },
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => continueAlone(device, side(device, node)),

@@ -254,7 +254,8 @@ function waitsForOperator(world: World, id: string, phase: 'L1' | 'freed'): bool
   const nodes = own === undefined ? [] : mayRunOn(own);
   const isBlocked = dependentsOf(world.config.services, id).some((dependent) => {
     const entry = entryOf(world, dependent);
-    if (entry === undefined || !mayRunOn(entry).some((node) => nodes.includes(node))) return false;
+    if (entry === undefined) return false;
+    if (entry.state !== 'error' && !mayRunOn(entry).some((node) => nodes.includes(node))) return false;
     return entry.frozen || (phase === 'L1' && NEEDS_OPERATOR.has(entry.state));
   });
   return isBlocked && isReported(world, id, 'service.stop-delayed');

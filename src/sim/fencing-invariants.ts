@@ -4,6 +4,7 @@
  * - With three or more nodes, only a quorate view that all of its members have stored may fence.
  * - A running host is fenced only if it recently lost contact with a member, or could not work with it. A shorter
  *   interruption is sufficient if the host has not been a member since it lost contact.
+ * - With `fast_failover`, evidence of a host's death is also sufficient, unless the host has rejoined since.
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
  * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
  */
@@ -38,6 +39,8 @@ export interface FencingInvariantsDeps {
   readonly isRequested: (target: number) => boolean;
   /** When the node's storage last needed a fence, because it lost its replication link or withdrew. */
   readonly lastStorageFault: (node: number) => Millis;
+  /** See EarlyFences. */
+  readonly lastEvidence: (by: number, target: number) => Millis;
   readonly now: () => Millis;
   readonly report: ReportViolation;
   /** See ViewInvariants. */
@@ -71,6 +74,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   const startedAt = new Map<number, Millis>();
   /** For each node, when each peer was last a member of its active view. */
   const lastMember = new Map(config.nodes.map(({ id }) => [id, new Map<number, Millis>()]));
+  /** For each node, when each peer last became a member of its active view. */
+  const admittedAt = new Map(config.nodes.map(({ id }) => [id, new Map<number, Millis>()]));
   const lastHit = new Map<number, Hit>();
   /** The longest time that each node's device has taken to power it off. */
   const measured = new Map<number, Millis>();
@@ -116,6 +121,19 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   }
 
   /**
+   * Drops the proofs that the first view after a start cannot use. If its coordinator holds no proof, as after a boot, the
+   * other members vouch for a departure only if they have a majority.
+   */
+  function dropMinorityProofs(node: number): void {
+    const view = host(node).daemon?.activeView;
+    if (view?.epoch.proposer !== node || joined.has(node)) return;
+    for (const [id, { holders }] of proofs) {
+      const present = view.members.flatMap((member) => (holders.has(member.id) ? member.id : []));
+      if (!holders.has(node) && 2 * votesOf(present) <= config.quorum.expectedVotes) proofs.delete(id);
+    }
+  }
+
+  /**
    * Whether the target failed again before it could rejoin. It is excluded until the commands of a failed fence can no
    * longer take effect, which may be long after its heartbeats have resumed.
    */
@@ -128,12 +146,21 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   /** Reports a needless fence. Returns false if a fault of the host or its sessions prevents a verdict. */
   function judgeNeed(by: number, target: number): boolean {
     const members = host(by).daemon?.activeView?.members.map(({ id }) => id) ?? [by];
+    dropMinorityProofs(by);
     const holder = findProof(members, target);
     if (holder !== undefined)
       report('L2', `node ${by} is fencing node ${target} although node ${holder} saw it leave cleanly`);
     const since = now() - DEADTIMES_TO_RECOVER * deadtime;
     const others = members.filter((id) => id !== target);
-    if (others.some((id) => contact.lastSilent(id, target) >= since)) return true;
+    // An old fault that the target has recovered from would otherwise hide an early fence without evidence.
+    const rejoinedAt = config.heartbeat.fastFailover === true ? admittedAt.get(by)?.get(target) : undefined;
+    const faultSince = Math.max(since, rejoinedAt ?? -Infinity);
+    if (
+      others.some(
+        (id) => Math.max(contact.lastSilent(id, target), deps.lastEvidence(id, target)) >= faultSince,
+      )
+    )
+      return true;
     if (deps.lastStorageFault(target) >= since || hasRelapsed(by, target)) return true;
     if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
     report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
@@ -161,9 +188,14 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       for (const { id } of config.nodes) {
         const view = host(id).daemon?.activeView;
         if (view === undefined) continue;
+        dropMinorityProofs(id);
         joined.add(id);
         const members = view.members.map((member) => member.id);
-        for (const member of members) lastMember.get(id)?.set(member, now());
+        for (const member of members) {
+          const wasAbsent = now() - (lastMember.get(id)?.get(member) ?? -Infinity) > keepalive;
+          if (wasAbsent) admittedAt.get(id)?.set(member, now() - keepalive);
+          lastMember.get(id)?.set(member, now());
+        }
         if (proofs.size > 0 && !deps.hasQuorum(id)) dropContestedProofs(members);
       }
       // Stored proof is not trusted after a boot or a long absence, because the departed node may have returned since.

@@ -14,7 +14,7 @@ import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
 import { createProcesses } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
-import { createSimWatchdog } from './watchdog.ts';
+import { type BmcWatchdog, createSimWatchdog } from './watchdog.ts';
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
@@ -34,6 +34,9 @@ export interface SimHost extends Powered {
   readonly losses: number;
   /** Key file of the host; a daemon reads it when it starts. */
   keyFile: KeyFile;
+  /** Whether the next daemon applies `fast_failover` from cluster.xml. */
+  appliesFastFailover: boolean;
+  readonly bmcWatchdog: BmcWatchdog;
   /** Whether the last daemon read the cluster's key. */
   readonly hasClusterKey: boolean;
   /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
@@ -146,6 +149,7 @@ export function createHost(deps: HostDeps): SimHost {
       disk,
       processes,
       bootId,
+      appliesFastFailover: host.appliesFastFailover,
       wallAtStart: () => wallAtStart,
       log: log.of(self.name),
       watchdogs: watchdog.port(mine),
@@ -196,6 +200,8 @@ export function createHost(deps: HostDeps): SimHost {
     name: self.name,
     disk,
     keyFile: 'shared',
+    appliesFastFailover: true,
+    bmcWatchdog: watchdog,
     bmcTimer: watchdog.timer,
     setWatchdogLatency: watchdog.setLatency,
     get powered() {

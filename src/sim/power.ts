@@ -2,6 +2,9 @@
  * Simulates host power, fence devices and the fence agent. A device executes a command even if the agent that sent it
  * has exited. A device can be slow, fail, hang, reject the password, falsely report success, report the wrong power
  * state, restart, or lose power together with its host.
+ *
+ * A device with `outlet="1/2"` is the first of two PDU outlets that supply the host. It always works, and reports its own
+ * state instead of the host's.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -31,7 +34,7 @@ export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => 
 
 export interface PowerWorld {
   /**
-   * Sets a device's mode and returns true if it changed. `late` is the delay for `late` or the outage for `restarts`.
+   * Sets a device's mode and returns true if it changed. `late` is the duration of a mode's delay or outage.
    */
   setMode(node: number, mode: DeviceMode, late?: Millis): boolean;
   mode(node: number): DeviceMode;
@@ -41,6 +44,8 @@ export interface PowerWorld {
   isSwitching(node: number): boolean;
   /** All commands sent to the devices, such as `off node1`, in order and whether or not they were executed. */
   readonly powerCommands: readonly string[];
+  /** How often the node's BMC has been asked for its power state or its watchdog timer. */
+  queries(node: number): number;
   /** The fence agent as that host runs it. */
   program(by: number): Program;
   timerReader(by: number): ReadTimer;
@@ -59,6 +64,8 @@ export interface PowerWitness {
 }
 
 export const FENCE_PROGRAM = 'fence_sim';
+/** The same agent, under a name that the daemon treats as a storage fence. */
+export const STORAGE_FENCE_PROGRAM = 'fence_scsi';
 /** Time until the agent has reached the device. */
 const FASTEST_MS = 50;
 const SLOWEST_MS = 400;
@@ -96,6 +103,8 @@ interface AgentCall {
 export interface PowerParts {
   readonly timeline: Timeline;
   readonly dice: Dice;
+  /** Times the readings that verify a power-on, so that their number does not affect any other call. */
+  readonly verifyDice: Dice;
   readonly hosts: () => readonly Powered[];
   readonly witness: PowerWitness;
 }
@@ -105,12 +114,16 @@ function deviceOf({ command }: Run): string {
   return (command.input ?? '').replace(/^action=.*$/m, '');
 }
 
-export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts): PowerWorld {
+export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }: PowerParts): PowerWorld {
   const modes = new Map<number, DeviceMode>();
   const delays = new Map<number, Millis>();
   const blocked = new Set<string>();
   const switching = new Set<number>();
   const commands: string[] = [];
+  const queries = new Map<number, number>();
+  const countQuery = (node: number): void => void queries.set(node, (queries.get(node) ?? 0) + 1);
+  /** The outlets that are off, for each host. */
+  const offOutlets = new Map<number, Set<string>>();
   /** For each restarting BMC, when it responds again and which devices each daemon has found unresponsive. */
   const restarts = new Map<
     number,
@@ -118,6 +131,10 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
   >();
   /** When a device last acknowledged a power-off command, by sender and target. */
   const commandedAt = new Map<string, Millis>();
+  /** When each device last received a power-off command or changed its mode. */
+  const offAt = new Map<number, Millis>();
+  /** The senders and targets of power-on commands that no reading has confirmed yet. */
+  const poweringOn = new Set<string>();
   const daemonOf = (node: number): object | undefined => hosts().find(({ id }) => id === node)?.daemon;
   const wasCommanded = (by: number, target: number): boolean =>
     timeline.now - (commandedAt.get(`${by}>${target}`) ?? -Infinity) < AFTER_COMMAND_MS;
@@ -150,13 +167,37 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     if (took <= LONGEST_SWITCH_MS) run.after(dice.chance(0.5) ? took + 1 : 0, () => run.exit(0));
   }
 
+  function useOutlet({ run, target, action, isQuery, landed }: AgentCall, outlet: string): void {
+    const off = offOutlets.get(target.id) ?? new Set<string>();
+    offOutlets.set(target.id, off);
+    const areAllOff = (): boolean => off.size === Number(outlet.split('/')[1]);
+    // An operator who has powered the host on must have switched its outlets on.
+    if (areAllOff() && target.powered) off.clear();
+    if (isQuery) {
+      if (areAllOff() && !target.powered) witness.readOff(target.id);
+      run.exit(off.has(outlet) ? 2 : 0, `Status: ${off.has(outlet) ? 'OFF' : 'ON'}\n`);
+      return;
+    }
+    if (action !== 'on') off.add(outlet);
+    const wasCut = areAllOff();
+    if (wasCut && action !== 'on' && target.powered) {
+      landed?.();
+      target.powerOff('shot');
+    }
+    if (action !== 'off') {
+      off.delete(outlet);
+      if (wasCut && target.mains) target.powerOn();
+    }
+    run.exit(0);
+  }
+
   function isSilent(by: number, target: Powered): boolean {
     return blocked.has(`${by}>${target.id}`) || (mode(target.id) === 'shares-power' && !target.mains);
   }
 
   /** The additional delay of a slow device. */
-  function slowness(node: number): Millis {
-    return mode(node) === 'slow' ? dice.between(SLOW_MS, VERY_SLOW_MS) : 0;
+  function slowness(node: number, draw = dice): Millis {
+    return mode(node) === 'slow' ? draw.between(SLOW_MS, VERY_SLOW_MS) : 0;
   }
 
   function act(call: AgentCall): void {
@@ -174,6 +215,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     }
     if (action === 'off' && !MUTE.includes(mode(target.id)))
       commandedAt.set(`${by}>${target.id}`, timeline.now);
+    if (action === 'off') offAt.set(target.id, timeline.now);
     BEHAVIORS[mode(target.id)](call);
   }
 
@@ -193,6 +235,16 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     else switchPower(call);
   };
 
+  /** Behaves correctly, except that `fail` handles the power-on commands that arrive too soon after a power-off. */
+  const deaf =
+    (fail: (run: Run) => void) =>
+    (call: AgentCall): void => {
+      const { id } = call.target;
+      const isEarly = timeline.now < (offAt.get(id) ?? -Infinity) + (delays.get(id) ?? LATE_MS);
+      if (call.action === 'on' && isEarly) fail(call.run);
+      else honest(call);
+    };
+
   const BEHAVIORS: Readonly<Record<DeviceMode, (call: AgentCall) => void>> = {
     ok: honest,
     slow: honest,
@@ -209,6 +261,8 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       switchPower(call, took);
       if (took > LONGEST_SWITCH_MS) run.exit(0);
     },
+    'drops-on': deaf((run) => run.exit(0)),
+    'refuses-on': deaf((run) => run.exit(1, '', 'Failed: the server is busy\n')),
     'reads-on': (call) => (call.isQuery ? call.run.exit(0, 'Status: ON\n') : switchPower(call)),
     'does-nothing': ({ run, target, isQuery }) => (isQuery ? answer(run, target) : run.exit(0)),
   };
@@ -218,6 +272,7 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       const before = mode(node);
       modes.set(node, next);
       delays.set(node, late);
+      offAt.set(node, timeline.now);
       if (next === 'restarts') restarts.set(node, { backAt: timeline.now + late, seenBy: new Map() });
       else restarts.delete(node);
       if (next === 'lies' || next === 'restarts') witness.lies(node);
@@ -233,9 +288,12 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
     },
     isSwitching: (node) => switching.has(node),
     powerCommands: commands,
+    queries: (node) => queries.get(node) ?? 0,
     timerReader: (by) => (node, answer) => {
+      countQuery(node);
       const target = hosts().find(({ id }) => id === node);
-      if (target === undefined || isSilent(by, target) || [...MUTE, 'restarts'].includes(mode(node))) {
+      const isRestarting = timeline.now < (restarts.get(node)?.backAt ?? -Infinity);
+      if (target === undefined || isSilent(by, target) || isRestarting || MUTE.includes(mode(node))) {
         timeline.after(TIMEOUT_MS, () => answer(undefined));
         return;
       }
@@ -259,9 +317,16 @@ export function createPowerWorld({ timeline, dice, hosts, witness }: PowerParts)
       const isQuery = action === 'status' || action === 'monitor';
       if (!isQuery) commands.push(`${action} ${target.name}`);
       const landed = action === 'off' || action === 'reboot' ? witness.fired(by, target.id) : undefined;
-      const more = slowness(target.id);
-      run.after(dice.between(FASTEST_MS, SLOWEST_MS) + more, () =>
-        act({ run, target, by, action, isQuery, landed }),
+      const call = { run, target, by, action, isQuery, landed };
+      const outlet = given.get('outlet');
+      if (isQuery && outlet === undefined) countQuery(target.id);
+      const path = `${by}>${target.id}`;
+      const draw = isQuery && poweringOn.has(path) ? verifyDice : dice;
+      if (action === 'on') poweringOn.add(path);
+      else if (!isQuery || target.powered) poweringOn.delete(path);
+      const more = outlet === undefined ? slowness(target.id, draw) : 0;
+      run.after(draw.between(FASTEST_MS, SLOWEST_MS) + more, () =>
+        outlet === undefined ? act(call) : useOutlet(call, outlet),
       );
     },
   };

@@ -16,7 +16,9 @@ export interface Requests {
   lastStop(service: string): Millis;
   /** Like `lastStop`, for a standby, reboot or shutdown of the node. */
   lastEvacuation(node: number): Millis;
-  /** Whether a fence of the node was requested since it last lost power, and was neither refused nor dropped. */
+  /** Records that a fence device is cutting the node's power. */
+  fenced(node: number): void;
+  /** Whether a fence of the node was requested, and was neither executed, refused nor dropped. */
   isFenceRequested(node: number): boolean;
   /** When DRBD's fence-peer handler last waited for a daemon. */
   lastHandlerCall(): Millis;
@@ -51,6 +53,8 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
   /** The subjects of nodes that may be in standby. */
   const standby = new Set<string>();
   const last = new Map<string, Millis>();
+  /** When a fence device last cut each node's power. */
+  const fences = new Map<number, Millis>();
   const isWhole = (): boolean => hosts().every((host) => membersOf(host).length === hosts().length);
   const isOpen = (subject: string): boolean =>
     [...open].some((one) => one.subject === subject && !one.isVoid());
@@ -112,7 +116,10 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       // A request with a reason comes from Picket itself.
       if (command.why !== undefined) return fence(command);
       const target = named(command.node);
-      const isDone = powerCycle(target);
+      const [hasLostPower, before] = [powerCycle(target), fences.get(target.id)];
+      // A reset for another reason does not fulfill the request, which remains in effect until the node has rejoined.
+      const isDone = (): boolean =>
+        fences.get(target.id) !== before || (hasLostPower() && membersOf(target).length > 0);
       return record(`fence ${target.id}`, fence(command), (answer, isOver) => {
         const isRefused = answer?.code === 'INVAL' || answer?.code === 'QUORUM';
         return isDone() || isRefused || (isOver && membersOf(host).includes(target.id));
@@ -162,6 +169,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     },
     lastEvacuation: (node) => lastOf(`node ${node}`),
     lastHandlerCall: () => lastOf('drbd handler'),
+    fenced: (node) => void fences.set(node, now()),
     isFenceRequested: (node) => isOpen(`fence ${node}`),
   };
 }

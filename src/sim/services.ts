@@ -52,6 +52,8 @@ export interface ServiceWorld {
 /** Observes the real state changes of services. */
 export interface ServiceWitness {
   startBegins(service: string, node: number): void;
+  /** An agent is called to stop a service that is migrating, and must wait for the migration. */
+  stopWaits(service: string, node: number): void;
   /** An agent begins to stop a service whose resources are all active. */
   stopBegins(service: string, node: number): void;
   /** An operation has failed, or the service was started or moved without Picket. */
@@ -358,7 +360,10 @@ export function createServiceWorld(
         );
       else if (op === 'resume') resume(run, service, node);
       else if (op === 'abort') guests.abort(run, guest);
-      else settled(run, service, node, () => stop(run, service, node, resource));
+      else {
+        if (guests.isBusy(service, node)) witness.stopWaits(service, node);
+        settled(run, service, node, () => stop(run, service, node, resource));
+      }
     },
     powerLost(node) {
       guests.powerLost(node);

@@ -11,8 +11,10 @@ import type { Invariants } from './invariants.ts';
 import type { Requests } from './requests.ts';
 
 export interface StopInvariants {
-  /** A start or a migration begins a new run of the service on that node. */
+  /** A start begins a new run of the service on that node. */
   began(service: string, node: number): void;
+  /** A migration begins a new run too. A justified stop that it has overtaken on the source may continue on the target. */
+  migrated(service: string, from: number, to: number): void;
   /** An operation has failed, or the service was started or moved without Picket. */
   failed(service: string, node: number): void;
   /** A monitor has found a resource of the service running. */
@@ -26,6 +28,8 @@ export interface StopInvariants {
   configured(config: ClusterConfig): void;
   /** Call this several times per second. */
   sample(): void;
+  /** An agent is called to stop a service that is migrating, and must wait for the migration. */
+  stopWaits(service: string, node: number): void;
   /** An agent begins to stop a service whose resources are all active. */
   stopBegins(service: string, node: number): void;
   /** The node's watchdog is about to reset it. */
@@ -38,7 +42,7 @@ export interface StopInvariantsDeps {
   readonly now: () => Millis;
   readonly invariants: Pick<Invariants, 'where' | 'report' | 'excused'>;
   readonly contact: ContactHistory;
-  readonly requests: Pick<Requests, 'lastStop' | 'lastEvacuation'>;
+  readonly requests: Pick<Requests, 'lastStop' | 'lastEvacuation' | 'isFenceRequested'>;
   /** Whether the node's active view has quorum. */
   readonly hasQuorum: (node: number) => boolean;
   /** Whether only a reset can recover the node's kernel. */
@@ -89,7 +93,12 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     const witness = config.quorum.witness?.votes ?? 0;
     const hasLeft = (id: number): boolean =>
       id !== node && requests.lastEvacuation(id) >= since && !isInView(node, id);
-    const present = sum(config.nodes.filter(({ id }) => !isApart(id) && !hasLeft(id)));
+    // A node cannot join the view while it is out of contact with any of its members.
+    const isExcluded = (id: number): boolean =>
+      id !== node &&
+      !isInView(node, id) &&
+      config.nodes.some((member) => isInView(node, member.id) && contact.lastSilent(member.id, id) >= since);
+    const present = sum(config.nodes.filter(({ id }) => !isApart(id) && !hasLeft(id) && !isExcluded(id)));
     const expected = Math.max(config.quorum.expectedVotes, sum(config.nodes) + witness);
     return 2 * (present + (last(`no witness ${node}`) >= since ? 0 : witness)) <= expected;
   }
@@ -151,11 +160,18 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     });
   }
 
+  function began(service: string, node: number): void {
+    record(`began ${service} ${node}`);
+    const nodes = disabledOn.get(service);
+    for (const other of nodes ?? []) if (other === node || isInView(node, other)) nodes?.delete(other);
+  }
+
   return {
-    began(service, node) {
-      record(`began ${service} ${node}`);
-      const nodes = disabledOn.get(service);
-      for (const other of nodes ?? []) if (other === node || isInView(node, other)) nodes?.delete(other);
+    began,
+    migrated(service, from, to) {
+      began(service, to);
+      if (last(`stopping ${service} ${from}`) > last(`began ${service} ${from}`))
+        record(`failed ${service} ${to}`);
     },
     failed(service, node) {
       record(`failed ${service} ${node}`);
@@ -186,6 +202,10 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
         for (const node of nodes) record(`active ${id} ${node}`);
       }
     },
+    stopWaits(service, node) {
+      if (hasReason(service, node, last(`began ${service} ${node}`), new Set()))
+        record(`stopping ${service} ${node}`);
+    },
     stopBegins(service, node) {
       // After a false "off", the cluster acts on a state that is not the real one.
       if (deps.invariants.excused.size > 0) return;
@@ -201,7 +221,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     watchdogExpired(node) {
       const running = config.services.find(({ id }) => where(id).includes(node));
       const host = hosts().find(({ id }) => id === node);
-      if (running === undefined || host === undefined) return;
+      // A node that an operator is fencing has been removed from the view, and may lose its quorum with it.
+      if (running === undefined || host === undefined || requests.isFenceRequested(node)) return;
       const since =
         Math.min(now() - (config.watchdog?.timeout ?? 0), last(`quorum ${node}`)) -
         DEADTIMES_TO_RECOVER * deadtime;

@@ -10,10 +10,20 @@ import type { Life } from './life.ts';
 
 /** The device for the BMC's watchdog. Any other path is an onboard watchdog. */
 export const BMC_WATCHDOG = '/dev/watchdog-bmc';
-/** The resolution of a BMC's countdown. */
+/** The default resolution of a BMC's countdown. */
 const TICK_MS = 100;
 
-export interface SimWatchdog {
+/** The aspects of a watchdog that apply only if it is the BMC's. */
+export interface BmcWatchdog {
+  /** The real time since the last feeding, or 0 while no timer runs in the BMC. */
+  unfedFor(): Millis;
+  /** Sets the resolution and the speed of the countdown that the BMC reports. */
+  setClock(tick: Millis, speed: number): void;
+  /** Stops the timer until the next feeding. Returns true if it was running. */
+  loseTimer(): boolean;
+}
+
+export interface SimWatchdog extends BmcWatchdog {
   /** The timer as the BMC shows it; undefined while none runs there. */
   timer(): BmcTimer | undefined;
   /** The watchdog as one run of the daemon sees it. */
@@ -30,6 +40,7 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
   let holder: Life | undefined;
   let inBmc: { readonly fedAt: Millis; readonly timeout: Millis } | undefined;
   let latency: Millis = 0;
+  let bmcClock = { tick: TICK_MS, speed: 1 };
   /** The calls to the device, in order. The first one is in progress. */
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
@@ -65,8 +76,18 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
     timer() {
       if (inBmc === undefined) return undefined;
       // The BMC's ticks are not aligned with the time at which it was fed.
-      const ticks = Math.floor(timeline.now / TICK_MS) - Math.floor(inBmc.fedAt / TICK_MS);
-      return { initialMs: inBmc.timeout, remainingMs: inBmc.timeout - ticks * TICK_MS };
+      const { tick, speed } = bmcClock;
+      const ticks = Math.floor((timeline.now * speed) / tick) - Math.floor((inBmc.fedAt * speed) / tick);
+      return { initialMs: inBmc.timeout, remainingMs: Math.max(0, inBmc.timeout - ticks * tick) };
+    },
+    unfedFor: () => timeline.now - (inBmc?.fedAt ?? timeline.now),
+    setClock(tick, speed) {
+      bmcClock = { tick: Math.max(1, tick), speed };
+    },
+    loseTimer() {
+      const wasRunning = inBmc !== undefined;
+      if (wasRunning) stop();
+      return wasRunning;
     },
     port: (life) => ({
       async open(device, timeout) {

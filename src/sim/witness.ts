@@ -3,7 +3,7 @@
  * it. `setUp` controls which nodes can reach it.
  */
 import type { Address, Clock, Datagrams, Log, Random } from '#src/host/ports.ts';
-import { sameEpoch } from '#src/membership/epoch.ts';
+import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
 import type { View } from '#src/membership/types.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
 import { createWitnessServer, type WitnessServer } from '#src/membership/witness/server.ts';
@@ -21,6 +21,8 @@ export interface SimWitness {
   restart(): void;
   /** Whether the view holds the witness's vote, or held it so recently that the grant is still valid. */
   granted(view: View): boolean;
+  /** Whether the vote has passed to a newer view, which need not have become active. */
+  hasRevoked(view: View | undefined): boolean;
   /** Adds a route to the witness to a host's datagram port. */
   reachedBy(node: number, life: Life, datagrams: Datagrams): Datagrams;
 }
@@ -66,6 +68,7 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
     },
     granted: ({ epoch }) =>
       held.some(({ vote, until }) => sameEpoch(vote.epoch, epoch) && timeline.now <= until),
+    hasRevoked: (view) => compareEpochs(disk?.epoch, view?.epoch) > 0,
     reachedBy(node, life, datagrams) {
       if (address === undefined) return datagrams;
       return {

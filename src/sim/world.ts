@@ -21,6 +21,7 @@ import { createDirectiveInvariants } from './directive-invariants.ts';
 import { createDrbdWorld } from './drbd.ts';
 import type { DeviceUse } from './drbd-device.ts';
 import { drbdPrograms } from './drbd-tools.ts';
+import { createEarlyFences } from './early-fences.ts';
 import { meet, repair, settle } from './ending.ts';
 import { answersPing, createFalseReadings } from './false-readings.ts';
 import { createFencingInvariants } from './fencing-invariants.ts';
@@ -37,7 +38,7 @@ import { createNetwork } from './network.ts';
 import { outsider } from './outsider.ts';
 import { createPeerInvariants } from './peer-invariants.ts';
 import { createPingTarget, PING_PROGRAM } from './ping-target.ts';
-import { createPowerWorld, FENCE_PROGRAM } from './power.ts';
+import { createPowerWorld, FENCE_PROGRAM, type ReadTimer, STORAGE_FENCE_PROGRAM } from './power.ts';
 import type { Program } from './processes.ts';
 import { createDice } from './random.ts';
 import { createRelationInvariants } from './relation-invariants.ts';
@@ -55,6 +56,7 @@ const LOG_TAIL = 150;
 /** Guests use a separate random generator, so that worlds without guests are unaffected. */
 const GUESTS_SALT = 0x9e57;
 const DRBD_SALT = 0xd4bd;
+const POWER_ON_SALT = 0x90e4;
 const LOCKS_SALT = 0x10c5;
 /** The interval for checking that nodes without a daemon are no longer considered up. */
 const PEERS_EVERY_MS = 1_000;
@@ -68,8 +70,12 @@ export type MorePrograms = (node: number) => ReadonlyMap<string, Program>;
 export interface WorldOptions {
   /** The resource agents, by default those in agents.ts. Overriding them disables the DRBD simulation. */
   readonly agents?: AgentRegistry;
+  /** Set to false if the hosts get DRBD's programs from `more`. */
+  readonly simulatesDrbd?: boolean;
   /** The host check of each node. By default, hosts are not checked. */
   readonly hostCheckOf?: (node: number) => HostCheck;
+  /** How each node reads the watchdog timers of BMCs, if its devices are not those of power.ts. */
+  readonly timerReader?: (by: number) => ReadTimer;
   /** The duration of the next boot. Random by default. */
   readonly bootTime?: () => Millis;
   /** Called when the service's first resource on a node starts or its last one stops. */
@@ -91,7 +97,17 @@ export function createWorldFrom(
   config: ClusterConfig,
   seed: number,
   more?: MorePrograms,
-  { agents, hostCheckOf, bootTime, activeChanged, heard, judged = true, ignored }: WorldOptions = {},
+  {
+    agents,
+    simulatesDrbd = agents === undefined,
+    hostCheckOf,
+    timerReader,
+    bootTime,
+    activeChanged,
+    heard,
+    judged = true,
+    ignored,
+  }: WorldOptions = {},
 ): World {
   const timeline = createTimeline();
   const dice = createDice(seed);
@@ -134,6 +150,7 @@ export function createWorldFrom(
         memory.arrives(service, node);
         counter.started();
       },
+      stopWaits: (service, node) => stops.stopWaits(service, node),
       stopBegins: (service, node) => stops.stopBegins(service, node),
       failed: (service, node) => stops.failed(service, node),
       seenRunning: (service, node) => stops.seenRunning(service, node),
@@ -166,7 +183,7 @@ export function createWorldFrom(
           switched(service, from, to) {
             counter.migrated();
             memory.arrives(service, to);
-            stops.began(service, to);
+            stops.migrated(service, from, to);
             views.comesTo(service, to);
             recordEvent(
               'world',
@@ -178,15 +195,19 @@ export function createWorldFrom(
       }),
   );
   const falseReadings = createFalseReadings({ config, timeline, network, host, invariants });
+  const early = createEarlyFences({ config, network, host, contact, now });
   const power = createPowerWorld({
     timeline,
     dice: dice.fork(),
+    verifyDice: createDice(seed ^ POWER_ON_SALT),
     hosts: () => hosts,
     witness: {
       fired(by, target) {
+        if (!requests.isFenceRequested(target) && early.fired(by, target)) counter.fencedEarly();
         const landed = fencing.fired(by, target);
         return () => {
           counter.fenced(landed());
+          requests.fenced(target);
           recordEvent(
             'world',
             `the fence device powers off ${host(target).name}, requested by ${host(by).name}`,
@@ -195,7 +216,10 @@ export function createWorldFrom(
       },
       readOff: (target) => invariants.nodeProven(target),
       lies: falseReadings.watch,
-      readFalseOff: falseReadings.read,
+      readFalseOff(by, target, isFence) {
+        early.readFalseOff(by, target);
+        falseReadings.read(by, target, isFence);
+      },
     },
   });
   const replicates = (): boolean =>
@@ -214,7 +238,7 @@ export function createWorldFrom(
       isActive: (service, node) => invariants.where(service).includes(node),
       excused: () => invariants.excused.size > 0,
     },
-    agents === undefined ? devicesOf(config) : new Map(),
+    simulatesDrbd ? devicesOf(config) : new Map(),
   );
   const locks = createLockWorld({
     timeline,
@@ -278,9 +302,10 @@ export function createWorldFrom(
       witness,
       locks,
       memory,
-      readTimer: power.timerReader(self.id),
+      readTimer: (timerReader ?? power.timerReader)(self.id),
       programs: new Map([
         [FENCE_PROGRAM, power.program(self.id)],
+        [STORAGE_FENCE_PROGRAM, power.program(self.id)],
         [SERVICE_PROGRAM, services.program(self.id)],
         [MOUNT_PROGRAM, locks.program(self.id, services.program(self.id))],
         [PING_PROGRAM, pings.program(self.id)],
@@ -357,6 +382,7 @@ export function createWorldFrom(
     contact,
     hasQuorum,
     isRequested: requests.isFenceRequested,
+    lastEvidence: early.lastEvidence,
     lastStorageFault: (node) =>
       services.needsReset(node)
         ? now()
@@ -372,7 +398,8 @@ export function createWorldFrom(
     invariants,
     contact,
     requests,
-    hasQuorum,
+    hasQuorum: (node) =>
+      views.hasQuorum(node, reachesWitness(node) && !witness.hasRevoked(host(node).daemon?.activeView)),
     needsReset: services.needsReset,
     reachesWitness,
     reachesPingTarget: pings.isReachable,
@@ -425,7 +452,7 @@ export function createWorldFrom(
       const isDisconnected = drbd.devices.length > 0 && hasDrbd(id) && !replicates();
       if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
     }
-    for (const part of [contact, requests, fencing, stops]) part.sample();
+    for (const part of [contact, early, requests, fencing, stops]) part.sample();
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
   if (judged) sample();

@@ -8,9 +8,15 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   undefined,
   'short-first-turn',
   'controls-guests',
+  'fast-failover',
 ];
 
-export const OWN_ABILITIES: readonly Ability[] = ['refuses-unknown', 'short-first-turn', 'controls-guests'];
+export const OWN_ABILITIES: readonly Ability[] = [
+  'refuses-unknown',
+  'short-first-turn',
+  'controls-guests',
+  'fast-failover',
+];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {
   return abilities.map((ability) => ABILITIES.indexOf(ability));

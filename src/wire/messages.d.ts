@@ -312,6 +312,9 @@ export namespace picket {
         /** Heartbeat firewall. */
         firewall: string;
 
+        /** Heartbeat unfedLimitMs. */
+        unfedLimitMs: number;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -410,6 +413,9 @@ export namespace picket {
 
             /** Heartbeat firewall */
             firewall?: (string|null);
+
+            /** Heartbeat unfedLimitMs */
+            unfedLimitMs?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -932,7 +938,10 @@ export namespace picket {
         SHORT_FIRST_TURN = 3,
 
         /** CONTROLS_GUESTS value */
-        CONTROLS_GUESTS = 4
+        CONTROLS_GUESTS = 4,
+
+        /** FAST_FAILOVER value */
+        FAST_FAILOVER = 5
     }
 
     /**

@@ -549,6 +549,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [lacksWitness] Heartbeat lacksWitness
          * @property {Array.<picket.BlockedLink.$Properties>|null} [blocked] Heartbeat blocked
          * @property {string|null} [firewall] Heartbeat firewall
+         * @property {number|null} [unfedLimitMs] Heartbeat unfedLimitMs
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -787,6 +788,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.firewall = "";
 
         /**
+         * Heartbeat unfedLimitMs.
+         * @member {number} unfedLimitMs
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.unfedLimitMs = 0;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -854,6 +863,8 @@ export const picket = $root.picket = (() => {
                     $root.picket.BlockedLink.encode(message.blocked[i], writer.uint32(/* id 24, wireType 2 =*/194).fork(), _depth + 1).ldelim();
             if (message.firewall != null && $Object.hasOwnProperty.call(message, "firewall") && message.firewall !== "")
                 writer.uint32(/* id 25, wireType 2 =*/202).string(message.firewall);
+            if (message.unfedLimitMs != null && $Object.hasOwnProperty.call(message, "unfedLimitMs") && message.unfedLimitMs !== 0)
+                writer.uint32(/* id 26, wireType 0 =*/208).uint32(message.unfedLimitMs);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1133,6 +1144,15 @@ export const picket = $root.picket = (() => {
                             message.firewall = value;
                         else
                             delete message.firewall;
+                        continue;
+                    }
+                case 26: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.unfedLimitMs = value;
+                        else
+                            delete message.unfedLimitMs;
                         continue;
                     }
                 }
@@ -2469,6 +2489,7 @@ export const picket = $root.picket = (() => {
      * @property {number} REFUSES_UNKNOWN=1 REFUSES_UNKNOWN value
      * @property {number} SHORT_FIRST_TURN=3 SHORT_FIRST_TURN value
      * @property {number} CONTROLS_GUESTS=4 CONTROLS_GUESTS value
+     * @property {number} FAST_FAILOVER=5 FAST_FAILOVER value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2476,6 +2497,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[1] = "REFUSES_UNKNOWN"] = 1;
         values[valuesById[3] = "SHORT_FIRST_TURN"] = 3;
         values[valuesById[4] = "CONTROLS_GUESTS"] = 4;
+        values[valuesById[5] = "FAST_FAILOVER"] = 5;
         return values;
     })();
 

@@ -79,7 +79,7 @@ export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restar
  * An optional capability. `refuses-unknown`: unknown requests are refused without closing the session.
  * `short-first-turn`: see fencing/race.ts. `controls-guests`: guests can be paused and resumed on request.
  */
-export type Ability = 'refuses-unknown' | 'short-first-turn' | 'controls-guests';
+export type Ability = 'refuses-unknown' | 'short-first-turn' | 'controls-guests' | 'fast-failover';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';
@@ -117,6 +117,8 @@ export interface Heartbeat {
   readonly toLeave?: boolean;
   /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */
   readonly feedsBmc?: boolean;
+  /** The sender's `unfedLimit` (fencing/bmc-watchdog.ts). Present only if it runs with fast_failover. */
+  readonly unfedLimit?: number | undefined;
   /** Whether the cluster has a witness that the sender does not reach. Absent in older versions. */
   readonly lacksWitness?: boolean;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */

@@ -2,8 +2,8 @@
 
 export interface Check {
   readonly name: string;
-  /** picket.pml checks safety (S1, S3), and rest.pml checks convergence on one view (L1). */
-  readonly model: 'picket.pml' | 'rest.pml';
+  /** picket.pml checks safety (S1, S3), rest.pml convergence on one view (L1), and race.pml the two-node race (L2). */
+  readonly model: 'picket.pml' | 'rest.pml' | 'race.pml';
   /** -D options of the model. */
   readonly options: readonly string[];
   /** `exact` stores every state. `bits` stores one bit per state, so it may skip some. */
@@ -107,6 +107,19 @@ function redundant(switches: string, bounds: Bounds = {}): Check {
   return { ...broken(switches, bounds), search: 'exact', expect: 'second line' };
 }
 
+function race(name: string, bounds: Bounds, quick = false): Check {
+  return {
+    ...two(name, bounds, quick),
+    name: `fence race, ${name}`,
+    model: 'race.pml',
+    options: options(bounds),
+  };
+}
+
+function brokenRace(switches: string, bounds: Bounds): Check {
+  return { ...race(switches, bounds), options: options(bounds, switches), expect: 'violation' };
+}
+
 /** Node 0 is lost and confirmed down on the isolated node 2. Node 0 boots and joins 1. Later, 1 alone meets 2. */
 const STALE_PROOF: Bounds = { ...script('26 24 13 12 16'), CRASHES: 0, VOUCHES: 1, WORDS: 1 };
 /**
@@ -188,4 +201,32 @@ export const CHECKS: readonly Check[] = [
   redundant('NO_WAIT'),
   redundant('SAME_EPOCH'),
   redundant('POOR_START', BLANK),
+  race('1 cut, 2 pauses', { PAUSES: 2 }),
+  race('2 cuts, 1 pause', { CUTS: 2, PAUSES: 1 }),
+  race('1 cut, 1 stall, 1 crash or power loss', { STALLS: 1, DEATHS: 1 }),
+  race('1 cut, 1 pause, a false off for the first node', { PAUSES: 1, LIAR: 0 }, true),
+  race('1 cut, 1 pause, a false off for the second node', { PAUSES: 1, LIAR: 1 }),
+  race('2 cuts, a false off', { CUTS: 2, LIAR: 0 }),
+  race('fast_failover on the first node only', { PAUSES: 1, LIAR: 1, FAST: 1 }),
+  race('fast_failover on the second node only', { PAUSES: 1, LIAR: 0, FAST: 2 }),
+  race('brief cuts cause no fence', { BRIEF: 1, CUTS: 3 }),
+  race('brief daemon stalls cause no fence', { BRIEF: 1, CUTS: 0, STALLS: 3 }),
+  race('a dead node is fenced', { PROMPT: 1, CUTS: 0, DEATHS: 1 }),
+  brokenRace('NO_PROBE', { BRIEF: 1, CUTS: 0, STALLS: 1 }),
+  brokenRace('NO_LIMIT', { BRIEF: 1 }),
+  brokenRace('EXACT_TIMER', { PAUSES: 1 }),
+  brokenRace('FED_SINCE', { PAUSES: 1 }),
+  brokenRace('OWN_GAP', { PAUSES: 2 }),
+  brokenRace('NO_YIELD', { PAUSES: 1 }),
+  brokenRace('STALE', { PAUSES: 1 }),
+  brokenRace('ANY_VIEW', { PAUSES: 1 }),
+  brokenRace('EARLY_TURN', { PAUSES: 2 }),
+  brokenRace('OFF_LATE', { LIAR: 0 }),
+  brokenRace('OFF_BY_SILENCE', { CUTS: 2, LIAR: 0 }),
+  brokenRace('OFF_AFTER_GAP', { PAUSES: 1, LIAR: 0 }),
+  brokenRace('NO_LEAD', { CUTS: 2, PAUSES: 1 }),
+  brokenRace('SLOW_FIRST', {}),
+  brokenRace('ANY_PEER', { FAST: 2 }),
+  brokenRace('STALL_AFTER_OFF', { PAUSES: 1, LIAR: 0 }),
+  brokenRace('REVERSED', { CUTS: 2, PAUSES: 1 }),
 ];

@@ -68,6 +68,7 @@ const WORLD: Witnessed = {
   services: ['service:web', 'service:db'],
   where: (service) => (service === 'service:web' ? [2] : []),
   powerCommands: ['off node3', 'reboot node3', 'on node3'],
+  queries: (node) => node,
   events: [
     { who: 'node1', name: 'node.lost' },
     { who: 'node2', name: 'node.lost' },
@@ -96,6 +97,7 @@ describe('a check', () => {
     'daemon of node3 is-down',
     'fences of node3 2',
     'fences of node1 0',
+    'queries of node2 at most 2',
     'node3 is lost',
     'node1 reports node2 is member',
     'view is node2 node1',
@@ -131,6 +133,7 @@ describe('a check', () => {
     ['daemon of node3 runs', 'the daemon is down'],
     ['daemon of node1 is-down', 'the daemon is running'],
     ['fences of node3 1', '2'],
+    ['queries of node3 at most 2', '3'],
     ['fences: none', 'off node3, reboot node3'],
     ['node3 is fenced', 'node1 reports lost; node2 reports lost'],
     ['node1 reports node3 is left', 'lost'],

@@ -38,8 +38,13 @@ describe('random scenarios', () => {
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
-    // Only written scenarios have a slow watchdog, a missing unit or a dead DRBD disk.
+    // Only written scenarios have a missing unit or a dead DRBD disk.
+    // Flapping links and watchdog faults occur only in the seeds for fast failover.
     type Never =
+      | 'fast-failover'
+      | 'flap'
+      | 'watchdog-clock'
+      | 'watchdog-lost'
       | 'watchdog-latency'
       | 'manual-migration'
       | 'manual-start'
@@ -49,6 +54,7 @@ describe('random scenarios', () => {
       | 'memory'
       | 'kernel'
       | 'unit'
+      | 'drbd-timeout'
       | 'drbd-disk';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       'power-on': true,

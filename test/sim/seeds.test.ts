@@ -18,6 +18,7 @@ interface Summary {
   readonly failovers: number;
   readonly startsRefused: number;
   readonly judgedShare: number;
+  readonly earlyFences: number;
 }
 
 interface Ended {
@@ -56,6 +57,12 @@ describe('random scenarios', () => {
     expect(Object.keys(summary.faults).length).toBeGreaterThanOrEqual(28);
     // S7 needs stops that really fail, which happens in about every second scenario.
     expect(summary.faults['stop-failed']).toBeGreaterThan(summary.seeds / 4);
+  });
+
+  test('violate no rule with fast failover, and cause early fences', { timeout: DEADLINE_MS }, async () => {
+    const ended = await sim('--fast-failover', '--seeds', '10', '--from', '1001', '--jobs', '2');
+    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+    expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
   });
 
   test('produce the same trace on every run', async () => {

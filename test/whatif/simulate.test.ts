@@ -1,7 +1,9 @@
 /** The predictions of `picket simulate` for small clusters: where services end up, and what an operator must do. */
 
 import { describe, expect, test } from 'vitest';
+import { readEvents } from '#src/sim/whatif/event-text.ts';
 import { whatIf } from '#src/sim/whatif/question.ts';
+import { simulate } from '#src/sim/whatif/simulate.ts';
 import type { Today } from '#src/sim/whatif/today.ts';
 import { clusterXml, read, serviceOf, simulated, timelineText } from './support.ts';
 
@@ -165,4 +167,12 @@ describe('memory', () => {
   test('rejects a size that is not a number', async () => {
     await expect(whatIf({ text, file: 'cluster.xml', memory: 'lots' }, [])).rejects.toThrow('invalid memory');
   });
+});
+
+test('a built-in agent is shown under its name in cluster.xml', async () => {
+  const config = read(clusterXml({}).replaceAll('agent="fence_ipmilan"', 'agent="fence_ipmi" timeout="1s"'));
+  const events = readEvents(['fence of node1 fails', 'node1 crashes at 5s'], config);
+  const shown = JSON.stringify(await simulate({ config, today: undefined, events }));
+  expect(shown).toContain(': fence_ipmi timed out');
+  expect(shown).not.toContain('/fence_ipmi');
 });

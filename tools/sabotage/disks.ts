@@ -75,7 +75,7 @@ export const DISKS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/drbd/facts.ts',
-        find: 'if (at < (deps.connectedSince(note.resource) ?? 0)) return undefined;',
+        find: 'if (at < (deps.connectedSince(note.resource, peer.id) ?? 0)) return undefined;',
         replace: 'void at;',
       },
       {

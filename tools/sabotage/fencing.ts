@@ -103,7 +103,7 @@ export const FENCING: readonly Sabotage[] = [
     what: 'A fence that began in one view continues in the next view, and its result is accepted there.',
     rules: ['L2', 'S1', 'S2', 'S8'],
     patches: [
-      { file: 'cluster/fencing/controller.ts', find: 'if (stopped) return;', replace: '' },
+      { file: 'cluster/fencing/controller.ts', find: 'if (stopped && progress.type', replace: 'if (!run && progress.type' },
       {
         file: 'cluster/fencing/controller.ts',
         find: 'await Promise.all(open.map(async ({ job }) => job?.cancel()));',
@@ -187,7 +187,7 @@ export const FENCING: readonly Sabotage[] = [
       },
       {
         file: 'fencing/race.ts',
-        find: 'return Math.max(0, second - savedMs(pace) - elapsed);',
+        find: 'return Math.max(0, second - savedMs(pace) - aheadMs(pace, pace.peerChecksAhead) - elapsed);',
         replace: 'return 0;',
       },
     ],

@@ -2,6 +2,7 @@
 import { ADVICE } from './advice.ts';
 import { AGREEMENT } from './agreement.ts';
 import { DISKS } from './disks.ts';
+import { EVIDENCE } from './evidence.ts';
 import { FENCING } from './fencing.ts';
 import { HARM } from './harm.ts';
 import { HEARING } from './hearing.ts';
@@ -30,6 +31,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...ADVICE,
   ...WAITING,
   ...WATCHDOGS,
+  ...EVIDENCE,
   ...HARM,
   ...READINESS,
 ];

@@ -22,8 +22,8 @@ export const WATCHDOGS: readonly Sabotage[] = [
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/fencing/race-controller.ts',
-        find: 'knowsFor: times.unheardFor - silenceOf(config().heartbeat)',
+        file: 'cluster/fencing/race-weights.ts',
+        find: 'knowsFor: unheardFor - silenceOf(timing)',
         replace: 'knowsFor: 0',
       },
     ],

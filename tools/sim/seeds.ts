@@ -1,8 +1,7 @@
 /** Runs random scenarios in worker processes, collects statistics, and reports each scenario that violates a rule. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import type { Simulation } from '#src/sim/action.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
+import { randomSimulation, type SeedKind } from '#src/sim/scenario/random.ts';
 import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
 import { shrink } from '#src/sim/scenario/shrink.ts';
 import { printSimulation } from '#src/sim/scenario/text.ts';
@@ -12,7 +11,7 @@ export class WrongArguments extends Error {}
 export interface SeedOptions {
   readonly seeds: number;
   readonly from: number;
-  readonly nodes: number | undefined;
+  readonly kind: SeedKind;
   /** Selects scenarios whose cluster.xml contains all these texts. */
   readonly only: readonly string[];
   /** The wall-clock time limit. */
@@ -26,7 +25,7 @@ export interface SeedOptions {
 /** The message to a worker. */
 export interface Asked {
   readonly seed: number;
-  readonly nodes: number | undefined;
+  readonly kind: SeedKind;
   readonly trace: boolean;
 }
 
@@ -62,6 +61,7 @@ interface Totals {
   startsRefused: number;
   fences: number;
   fencesJudged: number;
+  earlyFences: number;
   readonly faults: Map<string, number>;
   readonly broken: SeedResult[];
 }
@@ -77,6 +77,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
     startsRefused: 0,
     fences: 0,
     fencesJudged: 0,
+    earlyFences: 0,
     faults: new Map(),
     broken: [],
   };
@@ -84,7 +85,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   const end = options.minutes === undefined ? Infinity : began + options.minutes * 60_000;
   const { only } = options;
   const isWanted = (seed: number): boolean =>
-    only.every((text) => simulationOf(seed, options.nodes).xml.includes(text));
+    only.every((text) => randomSimulation(seed, options.kind).xml.includes(text));
   let next = options.from;
   let taken = 0;
   const take = (): number | undefined => {
@@ -106,6 +107,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   for (const result of totals.broken.slice(0, SHOWN)) await show(result, options);
   const percent = Math.round(100 * judgedShare(totals));
   console.log(`L2 judged ${totals.fencesJudged} of ${totals.fences} fences (${percent}%).`);
+  if (options.kind.fastFailover === true) console.log(`${totals.earlyFences} fences began before the deadtime.`);
   console.log(summary(totals, wallSeconds));
   return totals.broken.length === 0 ? 0 : 1;
 }
@@ -120,13 +122,13 @@ async function work(options: SeedOptions, take: () => number | undefined, totals
       worker = undefined;
     }
     worker ??= fork(new URL('../sim-worker.ts', import.meta.url), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
-    const result = await ask(worker, { seed, nodes: options.nodes, trace: options.trace });
+    const result = await ask(worker, { seed, kind: options.kind, trace: options.trace });
     if (result.violation?.rule === 'hang') {
       worker.kill('SIGKILL');
       worker = undefined;
     }
     count(totals, result);
-    if (options.trace) console.log(simulation(result, options.nodes));
+    if (options.trace) console.log(simulation(result, options.kind));
     if (result.violation === undefined) continue;
     const { rule, at, detail: what } = result.violation;
     console.log(`seed ${seed}: ${rule} broken at ${(at / 1000).toFixed(1)}s: ${what}`);
@@ -175,7 +177,7 @@ function hung(seed: number, what: string): SeedResult {
     violation: { rule: 'hang', at: 0, detail: what },
     log: [],
     faults: {},
-    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, fencesJudged: 0, bites: 0, freed: 0, migrations: 0 },
+    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, fencesJudged: 0, earlyFences: 0, bites: 0, freed: 0, migrations: 0 },
     simulatedMs: 0,
   };
 }
@@ -187,6 +189,7 @@ function count(totals: Totals, { faults, counts, simulatedMs, ...result }: SeedR
   totals.migrations += counts.migrations;
   totals.startsRefused += counts.startsRefused;
   totals.fences += counts.fences;
+  totals.earlyFences += counts.earlyFences;
   totals.fencesJudged += counts.fencesJudged;
   for (const [kind, number] of Object.entries(faults)) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + number);
@@ -218,23 +221,20 @@ function summary(totals: Totals, wallSeconds: number): string {
     startsRefused: totals.startsRefused,
     fences: totals.fences,
     fencesJudged: totals.fencesJudged,
+    earlyFences: totals.earlyFences,
     judgedShare: round(judgedShare(totals)),
   });
 }
 
-function simulationOf(seed: number, nodes: number | undefined): Simulation {
-  return randomSimulation(seed, nodes === undefined ? {} : { nodes });
-}
-
-function simulation({ seed, log }: SeedResult, nodes: number | undefined): string {
-  return `${printSimulation(simulationOf(seed, nodes), `Seed ${seed}.`)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
+function simulation({ seed, log }: SeedResult, kind: SeedKind): string {
+  return `${printSimulation(randomSimulation(seed, kind), `Seed ${seed}.`)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
 }
 
 /** Prints the smallest scenario found that violates the same rule, and the end of its log. */
-async function show({ seed, violation }: SeedResult, { nodes, shrinkSeconds }: SeedOptions): Promise<void> {
+async function show({ seed, violation }: SeedResult, { kind, shrinkSeconds }: SeedOptions): Promise<void> {
   if (violation === undefined || violation.rule === 'hang') return;
   const end = performance.now() + 1_000 * shrinkSeconds;
-  const small = await shrink(simulationOf(seed, nodes), {
+  const small = await shrink(randomSimulation(seed, kind), {
     brokeAt: violation.at,
     mayGoOn: () => performance.now() < end,
     breaks: async (candidate) => (await runSimulation(candidate)).violation?.rule === violation.rule,

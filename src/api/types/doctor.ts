@@ -37,6 +37,17 @@ const hostFacts = schemaOf<HostFacts>()(
         'Missing programs that would detect a duplicate service address',
       ),
     ),
+    volumes: optional(
+      list(
+        object({
+          kind: oneOf(['lvm', 'gfs2']),
+          name: text(),
+          size: number('Bytes'),
+          refresh: list(list(text())),
+        }),
+        'Shared volumes in use, each with the commands that make the host detect a new size',
+      ),
+    ),
     silent: list(text(), 'Checks that timed out'),
     silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
   }),

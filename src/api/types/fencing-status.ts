@@ -31,6 +31,55 @@ export const NodeFencing = object({
   why: text('Obstacles and the nodes that report them; can accompany `yes` if another method works'),
   alone: optional(onlyTrue('The only obstacle is that no other node is in the view')),
   proven: nullable(FencingProof),
+  powerLoss: optional(
+    object({
+      survives: oneOf(
+        ['yes', 'no', 'unknown'],
+        'Whether a working method can fence the node after it has lost all power; `unknown` with a custom agent',
+      ),
+      method: optional(text('The first such method')),
+    }),
+  ),
+});
+
+export type FailureKind = Infer<typeof FailureKind>;
+const FailureKind = oneOf(
+  ['power-off', 'kernel-crash', 'daemon-hang', 'links-down', 'power-loss'],
+  'The BMC keeps running after `power-off`, but not after `power-loss`',
+);
+
+export type ExpectedFailover = Infer<typeof ExpectedFailover>;
+export const ExpectedFailover = object({
+  node: text('The node that fails'),
+  bmcWatchdog: oneOf(['yes', 'no', 'unreadable'], 'Whether it feeds a BMC watchdog that its peers can read'),
+  assumedFence: optional(duration('The assumed time of a power-off, until a fence has measured it')),
+  failures: list(
+    object({
+      kind: FailureKind,
+      time: nullable(
+        object(
+          {
+            detect: duration('From the failure until the node is declared dead'),
+            wait: duration('Fence delays and watchdog timeouts'),
+            fence: duration('From the power-off command to the proof'),
+            total: duration(),
+          },
+          'Null if an operator must confirm that the node is down',
+        ),
+      ),
+    }),
+  ),
+});
+
+/** A change that would shorten a failover, with the times of the slowest node. */
+export type Speedup = Infer<typeof Speedup>;
+export const Speedup = object({
+  change: oneOf(['fast-failover', 'keepalive', 'built-in-agent', 'bmc-watchdog']),
+  failure: FailureKind,
+  nodes: list(text()),
+  from: duration(),
+  to: duration('The time with this change and those that it depends on'),
+  outdated: optional(list(text(), 'The nodes that must be upgraded before this change')),
 });
 
 export type WatchdogStatus = Infer<typeof WatchdogStatus>;
@@ -50,6 +99,7 @@ export const FenceStatus = object({
   method: text(),
   device: optional(text('The last device that received a power command; empty if none is known')),
   why: optional(text('Why the node was considered lost')),
+  early: optional(text('The evidence on which fast failover declared the node dead before the deadtime')),
   asked: optional(flag('An operator requested the fence')),
   agentMs: optional(nullable(duration('Time that the successful attempt spent in fence agents'))),
   began: time(),
@@ -72,6 +122,7 @@ export const FailoverStatus = object({
   mute: optional(flag('The fence device was also unreachable for some time')),
   foundOff: optional(flag('The power was off before any fence device received a command')),
   confirmed: optional(flag('An operator, not a fence device, confirmed that the node was off')),
+  rejoinedAgain: optional(flag('The node has left and rejoined again since it returned from this failure')),
   back: optional(time('When the node returned, if it rebooted before any fence succeeded')),
   why: optional(text('Why the node was lost, if not only because of missing heartbeats')),
   deaf: optional(flag('The node kept sending heartbeats but did not receive any')),

@@ -1,7 +1,14 @@
 /** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
 import * as v from 'valibot';
 import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
-import { FailoverStatus, FenceStatus, NodeFencing, WatchdogStatus } from './fencing-status.ts';
+import {
+  ExpectedFailover,
+  FailoverStatus,
+  FenceStatus,
+  NodeFencing,
+  Speedup,
+  WatchdogStatus,
+} from './fencing-status.ts';
 import { Readiness } from './readiness.ts';
 import {
   described,
@@ -103,6 +110,10 @@ export const TimingStatus = object({
   proposal: nullable(
     object({ warntime: duration(), deadtime: duration() }, 'Values that fit the measurements'),
   ),
+  failover: optional(
+    list(ExpectedFailover, 'Expected time from a failure until the services start elsewhere'),
+  ),
+  speedups: optional(list(Speedup, 'Changes that would shorten those times')),
 });
 
 /** A pending reboot or required reset. It lasts until the node rejoins after booting, or until `picket online`. */
@@ -142,6 +153,9 @@ export const NodeStatus = object({
   why: text(),
   summary: optional(text('`why` without its remedy; absent if it has none')),
   steps: optional(steps),
+  powerOn: optional(
+    oneOf(['pending', 'manual'], 'A fenced node is being powered on, or an operator must power it on'),
+  ),
   health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
   memory: optional(described(NodeMemory, 'Last reported figures; only in a cluster with guests')),
   watchdog: optional(WatchdogStatus),

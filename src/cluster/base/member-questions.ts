@@ -16,6 +16,8 @@ export const STORE_QUESTION = 'guest-store';
 export const SYNC_QUESTION = 'guest-sync';
 /** Passes an operator's decision about DRBD data to the node that has the copy; see drbd/use-data.ts. */
 export const USE_DATA_QUESTION = 'drbd-use-data';
+/** Asks a member to have the sender fenced, because it has lost most DRBD copies; see drbd/lost-majority.ts. */
+export const YIELD_QUESTION = 'drbd-yield';
 /** Asks a member to perform a lockspace operation; see lockspaces/orders.ts. */
 export const LOCKSPACES_QUESTION = 'lockspaces';
 /** Asks for the health of the member and its host; see node-doctor.ts. */
@@ -31,6 +33,7 @@ const MEMBER_QUESTIONS = [
   ...(['fence-test-from-here', 'who-are-you', 'guests-here', 'guests-fit-here'] as const),
   ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
   ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, DEVICES_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
+  YIELD_QUESTION,
 ] as const;
 export type MemberQuestion = (typeof MEMBER_QUESTIONS)[number];
 

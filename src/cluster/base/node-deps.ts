@@ -39,7 +39,7 @@ export interface NodeDeps
   readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
-    Pick<Host, 'commands' | 'files'> &
+    Pick<Host, 'commands' | 'files' | 'https'> &
     Partial<Pick<Host, 'webhooks' | 'probes' | 'lockManager' | 'watchdogs'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;

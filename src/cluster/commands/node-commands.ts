@@ -97,9 +97,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const record = nodeRecord(ledger, node.id);
     if (record.standing !== 'member' && record.standing !== 'lost' && record.standing !== 'held') {
       const standing = `${record.standing}: ${record.why}`;
+      const isStopped = wish === 'off' && deps.coordinator()?.fences.leaveOff(node.id) === true;
       const remedy =
         record.standing === 'fenced'
-          ? 'It is recorded as off; power it on with its BMC or power button'
+          ? `It is recorded as off${isStopped ? ', and Picket has stopped trying to power it on' : ''}; power it on with its BMC or power button`
           : 'Its power state was not changed';
       return result('INVAL', `${node.name} is not a member (${standing}). ${remedy}`);
     }
@@ -224,6 +225,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (alive !== undefined) return alive;
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
     const renew = isInherited(node);
+    coordinator.fences.leaveOff(node.id);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew)
       return recordedAsDown(node, recorded.why);
     const why = confirmationReason(command);

@@ -19,9 +19,11 @@ export interface DiffInput {
   readonly next: ReadFile;
   readonly ledger: Ledger;
   readonly agents: AgentRegistry;
+  /** See `restartObjections`. */
+  readonly outdated?: readonly string[];
 }
 
-export function diffConfig({ inUse, running, next, ledger, agents }: DiffInput): ConfigDiff {
+export function diffConfig({ inUse, running, next, ledger, agents, outdated }: DiffInput): ConfigDiff {
   const from = { version: inUse.config.version, digest: inUse.digest };
   const { configuration, problems, errors = problems } = next;
   if (configuration === undefined)
@@ -35,7 +37,7 @@ export function diffConfig({ inUse, running, next, ledger, agents }: DiffInput):
     ...(config.version > from.version
       ? []
       : [`config_version must be higher than the active version, ${from.version}`]),
-    ...restartObjections(running, config),
+    ...restartObjections(running, config, outdated),
     ...plan.objections.map(({ text }) => text),
   ];
   return {

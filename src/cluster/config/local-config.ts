@@ -35,6 +35,8 @@ export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly ledger: () => Ledger;
   /** Whether this node is a member, so that versions can be applied. */
   readonly inView: () => boolean;
+  /** The nodes whose version of Picket rejects fast_failover. */
+  readonly outdated: () => readonly string[];
   /** Fetches the text with that digest from another member; undefined if no member has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
   /** Returns the reasons why this host cannot use that version, one per line. Never rejects. */
@@ -206,7 +208,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
           `${deps.nodeName}: masked values (${MASK}) would replace the real ones: put the real values in the file`,
         ];
       const objections = [
-        ...restartObjections(running, configuration.config),
+        ...restartObjections(running, configuration.config, deps.outdated()),
         ...(await deps.hostObjections(configuration.config)),
       ];
       if (objections.length > 0) return objections.map((message) => `${deps.nodeName}: ${message}`);

@@ -27,6 +27,7 @@ import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -90,7 +91,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   let managed:
     | { readonly config: ClusterConfig; readonly ledger: Ledger; readonly all: ClusterConfig }
     | undefined;
+  const outdated = (): readonly string[] =>
+    nodesWithout('fast-failover', localConfig.config.nodes, deps.membership());
   const localConfig = createLocalConfig({
+    outdated,
     source,
     nodeName,
     ledger: () => committedLedger(deps.membership().agreement),
@@ -343,7 +347,14 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const { agreement } = deps.membership();
       const next = await localConfig.complete(text, name);
       const { current, config } = localConfig;
-      return diffConfig({ inUse: current, running: config, next, ledger: agreement.ledger, agents });
+      return diffConfig({
+        inUse: current,
+        running: config,
+        next,
+        ledger: agreement.ledger,
+        agents,
+        outdated: outdated(),
+      });
     },
     check: (text, name) => checkOthers({ text, name }),
     async push(command) {

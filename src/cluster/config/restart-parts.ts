@@ -3,14 +3,23 @@
  * module detects changes to them that block a new version, and combines a version with the settings that a daemon
  * started with.
  */
+import { upgradeFirst } from '#src/conditions/remedies.ts';
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 
-/** Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy. */
-export function restartObjections(running: ClusterConfig, next: ClusterConfig): readonly string[] {
+/**
+ * Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy.
+ * `outdated` names the nodes whose version of Picket rejects fast_failover.
+ */
+export function restartObjections(
+  running: ClusterConfig,
+  next: ClusterConfig,
+  outdated: readonly string[] = [],
+): readonly string[] {
   const objections: string[] = [];
-  const restart =
-    'copy the file to all nodes as cluster.xml, restart picket on each (picket restart-daemon), then push the file';
+  const upgrade =
+    next.heartbeat.fastFailover && outdated.length > 0 ? `${upgradeFirst(outdated)}. Then ` : '';
+  const restart = `${upgrade}copy the file to all nodes as cluster.xml, restart picket on each (picket restart-daemon), then push the file`;
   if (running.name !== next.name) {
     objections.push(
       'the cluster name changed: stop picket on all nodes, copy the file to each, and start picket again',
@@ -61,6 +70,7 @@ export function atStart(active: ClusterConfig, file: ClusterConfig): ClusterConf
 const LOGIN: ReadonlySet<string> = new Set([
   ...['login', 'username', 'user', 'passwd', 'password', 'passwd_script', 'password_script'],
   ...['auth', 'cipher', 'lanplus', 'privlvl', 'identity_file', 'secure', 'ssh', 'ssl', 'ssl_insecure'],
+  ...['ssl_fingerprint', 'ssl_ca_file'],
 ]);
 
 function withoutLogin(fence: readonly FenceMethod[]): unknown {

@@ -11,6 +11,7 @@ import {
   type FenceController,
   type FenceControllerDeps,
 } from '#src/cluster/fencing/controller.ts';
+import type { EvidenceWatch } from '#src/cluster/fencing/evidence-watch.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
@@ -75,6 +76,7 @@ export interface CoordinatorDeps
   /** Reports why a migration has not finished yet, for the status. */
   readonly reportMigrationProgress: (service: string, text: string) => void;
   readonly readBmcTimer: ReadBmcTimer;
+  readonly evidence?: EvidenceWatch['of'];
   readonly fenceAsked: (node: NodeId) => RequestedFenceAction | undefined;
   /** See DurableBox.knowsPast. */
   readonly knowsPast: () => boolean;
@@ -182,6 +184,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     startFence: deps.startFence,
     powerOn: deps.powerOn,
     agentsGone: deps.agentsGone,
+    evidence: (node) => deps.evidence?.(node),
     ready: async () => race?.recheck(),
     delay: (node) => race?.delay() ?? grace(node),
     permit: (node) => race?.permit ?? deps.quorum.permit(node),
@@ -347,6 +350,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
         return { knownFor, silentFor: silent, unheardFor, restarted };
       },
       lastHeard: () => deps.membership.peer(peer)?.heartbeat,
+      evidence: () => deps.evidence?.(peer),
       async readPeerTimer(cancel) {
         const node = config().nodes.find(({ id }) => id === peer);
         return node === undefined ? 'cluster.xml has no such node' : deps.readBmcTimer(node, cancel);

@@ -17,6 +17,7 @@ import {
   serviceEntry,
 } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** `time` excludes clock steps, so only differences between two values are meaningful. */
@@ -59,10 +60,12 @@ export function lastFailover(
   const silence =
     lost === undefined ? { ms: recordedSilence(record) } : silenceBefore(lost, record.asked, all);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
+  const { standing, before } = nodeRecord(ledger, record.node);
   return {
     id,
     node,
     asked: record.asked,
+    ...(standing === 'member' && before === undefined && { rejoinedAgain: true }),
     ...(record.answered !== undefined && { hostAnswered: true }),
     ...(record.hostSilent === true && { hostSilent: true }),
     ...(isMute(record) && { mute: true }),

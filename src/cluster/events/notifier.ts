@@ -70,7 +70,7 @@ export interface Notification {
 /** The condition codes that belong to each event. Events that are named after their condition code are not listed. */
 const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'drbd.frozen': ['drbd.suspended'],
-  'fence.power-on-failed': ['power.failed'],
+  'fence.power-on-failed': ['power.failed', 'power.not-restored'],
   'hardware.fault': [
     'hardware.raid',
     'hardware.bond',

@@ -8,7 +8,7 @@ import type { NodeId, View } from '#src/membership/types.ts';
 
 /** `stalledFor`: how long this node itself was stalled just before the change. */
 export function peerEvent(change: PeerChange, node: string, self: string, stalledFor?: Millis): EventFields {
-  const { to, renewed, silentFor, refused, deafFor } = change;
+  const { to, renewed, silentFor, refused, deafFor, evidence } = change;
   const silent = Math.round(silentFor);
   const messages = {
     unknown: `no heartbeat received from ${node} yet`,
@@ -17,6 +17,10 @@ export function peerEvent(change: PeerChange, node: string, self: string, stalle
     dead: `${node} is dead: no heartbeat for ${silent} ms on any link`,
     left: `${node} announced that it has left the cluster`,
   };
+  if (evidence !== undefined) {
+    const message = `${messages.dead}, its host does not respond, and ${evidence}`;
+    return { name: 'peer.dead', node, message, data: { silentFor: silent, evidence } };
+  }
   if (refused) {
     const message = `${node} is suspect: its host is reachable, but picketd is not listening`;
     return { name: 'peer.suspect', node, message, data: { silentFor: silent } };

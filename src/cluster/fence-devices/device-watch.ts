@@ -5,7 +5,12 @@ import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import { checkDevice, type DeviceCheck } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { fenceDevices, type ListedDevice, sameDevice } from '#src/fencing/agents/device-list.ts';
+import {
+  deviceMethods,
+  fenceDevices,
+  type ListedDevice,
+  sameDevice,
+} from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
 import { ASSUMED_OFF_MS, CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
@@ -21,6 +26,8 @@ export interface DeviceWatch {
    * node would do the fencing. It then logs in to the devices now and keeps the sessions until the node is back.
    */
   checkNow(node: string, ahead: boolean): void;
+  /** Opens sessions with the node's first working device as `checkNow` does, but reads nothing. */
+  logIn(node: string): Promise<void>;
   /**
    * Checks all devices that were not just checked, and waits at most `limit` for the results. Returns the devices that
    * have not responded for half of that time or longer.
@@ -154,16 +161,22 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
    * them. No further logins are attempted on a failing device.
    */
   async function getReady(due: Due, ahead: boolean): Promise<void> {
-    const { key, device } = due;
-    const sessions = ahead
-      ? driverOf(device.agent).keepSessions?.(deps.ports, device, deps.config().heartbeat.deadtime + KEPT_MS)
-      : undefined;
+    const { key } = due;
+    const sessions = ahead ? keepSessions(due) : undefined;
+    // The result decides with which method a fence begins (method-order.ts), so it must not predate the failure.
+    const hasChoice = ahead && deviceMethods(due.node).length > 1;
+    if (ageOf(key) >= (hasChoice ? deps.config().heartbeat.keepalive : FRESH_MS)) await check(due);
+    if (!failing.has(key)) await sessions?.open();
+  }
+
+  function keepSessions({ key, device }: Due): KeptSessions | undefined {
+    const duration = deps.config().heartbeat.deadtime + KEPT_MS;
+    const sessions = driverOf(device.agent).keepSessions?.(deps.ports, device, duration);
     if (sessions !== undefined) {
       kept.get(key)?.release();
       kept.set(key, sessions);
     }
-    if (ageOf(key) >= FRESH_MS) await check(due);
-    if (!failing.has(key)) await sessions?.open();
+    return sessions;
   }
 
   function conclude({ key, label, node }: Due, result: CheckResult): void {
@@ -180,10 +193,18 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       deps.changed();
       return;
     }
+    const notPassword = result.notPassword && { notPassword: result.notPassword };
     if (before?.why === result.reason) return;
     const since = before?.since ?? clock.wall();
     const saysOff = isDoubted ? { saysOff: true as const } : {};
-    failing.set(key, { node: node.name, device: label, since, why: result.reason, ...saysOff });
+    failing.set(key, {
+      node: node.name,
+      device: label,
+      since,
+      why: result.reason,
+      ...saysOff,
+      ...notPassword,
+    });
     const message = `fence device ${label} of ${node.name} is not working: ${result.reason}`;
     deps.emit({ name: 'fence.device-failed', node: node.name, message });
     deps.changed();
@@ -250,6 +271,10 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     checkNow(node, ahead) {
       for (const due of named(node)) void getReady(due, ahead);
     },
+    async logIn(node) {
+      const due = named(node).find(({ key }) => !failing.has(key));
+      if (due !== undefined) await keepSessions(due)?.open();
+    },
     async refresh(limit) {
       const all = deps.config().nodes.flatMap(devicesOf);
       const over = new AbortController();
@@ -271,8 +296,8 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       for (const due of named(node)) {
         const test = tests.find(({ device }) => device === due.label);
         if (test === undefined) continue;
-        const { ok, why: reason, power, ms } = test;
-        conclude(due, ok ? { ok, power, ms } : { ok, reason, ms });
+        const { ok, why: reason, power, ms, notPassword } = test;
+        conclude(due, ok ? { ok, power, ms } : { ok, reason, ms, ...(notPassword && { notPassword }) });
       }
     },
     contradicted(node, devices, evidence) {

@@ -5,7 +5,7 @@
 
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
-import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
+import { fenceDevices, sameDevice, sharesBmc } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
@@ -23,5 +23,5 @@ export function doubtedDevices(
       .map(({ device }) => device),
   );
   const doubted = fenceDevices(target).filter(({ label }) => labels.has(label));
-  return (device) => doubted.some((one) => sameDevice(one.device, device));
+  return (device) => doubted.some((one) => sameDevice(one.device, device) || sharesBmc(one.device, device));
 }

@@ -6,7 +6,7 @@ import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** The parts of a test result that the device watch needs. */
-export type Tried = Pick<DeviceTest, 'device' | 'ok' | 'why' | 'power' | 'ms'>;
+export type Tried = Pick<DeviceTest, 'device' | 'ok' | 'why' | 'power' | 'ms' | 'notPassword'>;
 
 /**
  * Returns a passed test for each device that node `by` used in the last fence of `node`. Returns none if that fence did

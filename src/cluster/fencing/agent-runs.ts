@@ -84,6 +84,7 @@ export function fenceAgentRunsOf({
     clock,
     confirmed,
     liveness,
+    silentFor: (id) => membership().peer(id)?.silentFor ?? Infinity,
     agreement: () => membership().agreement,
     restarting: () => membership().state === 'restarting',
     ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), confirmed, log, catalog },

@@ -12,6 +12,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type FenceRecord, fenceId, fenceKey, isOpen, readFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import type { Evidence } from '#src/fencing/evidence.ts';
 import type {
   Comeback,
   FenceHelp,
@@ -21,15 +22,16 @@ import type {
   FenceRequest,
   RequestedFenceAction,
 } from '#src/fencing/fence-types.ts';
+import { responsiveFirst } from '#src/fencing/method-order.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Epoch, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
-import { fenceEvent, fromWhom, lettingIn } from './messages.ts';
+import { evidenceText, fenceEvent, fromWhom, lettingIn } from './messages.ts';
 import { supersededFences } from './off-times.ts';
-import { type RestoringDeps, restoreAll } from './power-restore.ts';
+import { createPowerRestorer, type RestoringDeps } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
 
@@ -39,6 +41,8 @@ export interface Turns {
   untilPowerOff(isRequested: boolean): Millis;
   /** Resolves with whether a requested fence needs no turn, which takes a few keepalives at most. */
   isUncontested(cancel: AbortSignal): Promise<boolean>;
+  /** Resolves with true at the deadtime if the peer was declared dead earlier and this node must still wait. */
+  waitsAtDeadtime(cancel: AbortSignal): Promise<boolean>;
   /** See WatchdogController. */
   feedBeforeFence(): Promise<void>;
 }
@@ -64,6 +68,8 @@ export interface FenceControllerDeps
   readonly asked: (node: NodeId) => RequestedFenceAction | undefined;
   /** The time since the node's last heartbeat. */
   readonly silentFor: (node: NodeId) => Millis;
+  /** The evidence on which the node was declared dead before the deadtime, if it was. */
+  readonly evidence?: (node: NodeId) => Evidence | undefined;
   readonly answersPing: (node: NodeId) => Promise<string | undefined>;
   /** Whether the host failed to respond to a recent ping. */
   readonly isHostSilent?: (node: NodeId) => boolean;
@@ -87,6 +93,8 @@ export interface FenceController {
    * With `renew`, the confirmation replaces an earlier fence.
    */
   confirmDown(node: NodeId, why: string, renew?: boolean): Promise<boolean> | undefined;
+  /** Stops powering on a fenced node. Returns true if that was in progress. */
+  leaveOff(node: NodeId): boolean;
   /** Records that the node's watchdog must have reset it. Resolves with false if the node is no longer lost. */
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
   /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceRecord for `unanswered`. */
@@ -110,6 +118,9 @@ interface Run {
   orderedAt?: Millis | undefined;
   /** Whether the node was sending heartbeats at that time. */
   wasHeard?: boolean;
+  powerOnError?: string;
+  /** Whether the job is being canceled only so that a new one can replace it. */
+  isReplacing?: boolean;
 }
 
 /**
@@ -127,7 +138,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   const proofs = new Map<NodeId, Promise<boolean>>();
   /** When each node was confirmed off, monotonic ms. */
   const offAt = new Map<NodeId, Millis>();
+  const restorer = createPowerRestorer(deps);
   let stopped = false;
+  const viewEnded = new AbortController();
   /** Whether the agents of earlier views have exited. */
   let quiet = false;
   const begun = deps.clock.now();
@@ -164,13 +177,36 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       throw new Error(`node ${node} is lost, but the view has no fence record for it`);
     const run: Run = { id, record, job: undefined };
     runs.set(node, run);
-    void recordPingReply(node, run);
+    const early = record.asked ? undefined : deps.evidence?.(node);
+    // The evidence includes that the host did not respond. A later ping reply would come from its next boot.
+    if (early === undefined) void recordPingReply(node, run);
+    else run.record = { ...record, early: evidenceText(early), hostSilent: true };
     // The agents of earlier views must exit before the device receives another command.
     await deps.agentsGone;
     quiet = true;
+    await launchWhenReady(node, run);
+    if ((await deps.turns?.waitsAtDeadtime(viewEnded.signal)) === true) await startOver(node, run);
+  }
+
+  async function launchWhenReady(node: NodeId, run: Run): Promise<void> {
     await deps.ready?.();
     // An operator may have confirmed the node down during the wait.
     if (!stopped && run.record.state !== 'fenced') launch(node, run);
+  }
+
+  /**
+   * Replaces a job that has sent no command since an early verdict. The new job repeats the checks that can shorten the
+   * wait, so that an early verdict never makes a failover slower.
+   */
+  async function startOver(node: NodeId, run: Run): Promise<void> {
+    const { job, record, orderedAt } = run;
+    if (stopped || record.attempts > 0 || orderedAt !== undefined) return;
+    // A postponed command is shown as `shooting`.
+    if (job?.state.what !== 'waiting' && job?.state.what !== 'shooting') return;
+    run.isReplacing = true;
+    await job.cancel();
+    run.isReplacing = false;
+    await launchWhenReady(node, run);
   }
 
   /** Records whether the host still responds to ping. If it does, the host is up and only its daemon has failed. */
@@ -199,7 +235,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const request: FenceRequest = {
       id: run.id,
       target: { id: node, name: nameOf(node) },
-      methods,
+      methods: run.record.asked ? methods : responsiveFirst(deps.clock, methods, nameOf(node)),
       action: wishFor(node, run),
       ...wait,
       delayWhy: why,
@@ -210,6 +246,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       },
       ...(turns && { untilTurn: () => turns.untilPowerOff(asked !== undefined) }),
       resumed: run.record.resumed === true,
+      powerOnLimits: restorer.limits(node),
       ...(asked === undefined
         ? { ...withPermit(deps.permit(node)), comeback: comebackOf(node) }
         : withPermit(turns && permitForRequest(node, run, turns))),
@@ -257,7 +294,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const { helpers, askToFence: ask, emit } = deps;
     const note = (helper: NodeId): Promise<boolean> =>
       update(run, { state: 'running', retryAt: null, helper });
-    return createHelp({ id: run.id, node, action, helpers, nameOf, ask, note, emit });
+    const isPowerOnOver = restorer.limits(id).isOver;
+    return createHelp({ id: run.id, node, action, helpers, nameOf, ask, note, emit, isPowerOnOver });
   }
 
   function update(run: Run, change: Partial<FenceRecord>): Promise<boolean> {
@@ -266,7 +304,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   }
 
   async function observe(node: NodeId, run: Run, progress: FenceProgress): Promise<void> {
-    if (stopped) return;
+    // The node may rejoin, and thereby end the view, before the result of its power-on is known.
+    if (stopped && progress.type !== 'powered-on' && progress.type !== 'power-on-failed') return;
+    if (progress.type === 'cancelled' && run.isReplacing === true) return;
     const name = nameOf(node);
     const isRepeat = progress.type === 'held-back' && run.record.lastError === progress.why;
     const agentOf = (method: string, device: string): string => agent(node, method, device);
@@ -299,12 +339,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
         run.orderedAt = undefined;
         break;
       case 'attempt-failed': {
-        const { method, device, reason, unreachable, retryAt } = progress;
+        const { method, device, reason, unreachable, notPassword = false, retryAt } = progress;
         run.orderedAt = undefined;
         const state = retryAt === null ? 'running' : 'retrying';
         const attempts = run.record.attempts + 1;
         const lastError = `${method}/${device}: ${reason}`;
-        void update(run, { state, method, device, attempts, lastError, unreachable, retryAt });
+        void update(run, { state, method, device, attempts, lastError, unreachable, notPassword, retryAt });
         break;
       }
       case 'unhelped': {
@@ -316,9 +356,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       }
       case 'confirmed':
         return confirmed(node, run, progress);
-      case 'delay-skipped':
-      case 'powered-on':
       case 'power-on-failed':
+        run.powerOnError = progress.reason;
+        return;
+      case 'powered-on':
+        return;
+      case 'delay-skipped':
       case 'cancelled':
         break;
     }
@@ -334,7 +377,12 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const now = deps.clock.now();
     offAt.set(node, now);
     const why = `fenced by ${nameOf(deps.self)}${fromWhom(progress)} with ${method}: ${evidence}`;
-    const due = progress.powerOn ? { restore: wishFor(node, run) } : {};
+    // An operator may have requested `off` since the job began.
+    const wish = wishFor(node, run);
+    const due =
+      progress.powerOn && wish !== 'off'
+        ? { restore: wish }
+        : progress.verified && { leftOff: true as const };
     const found = progress.alreadyOff ? ({ alreadyOff: true } as const) : {};
     const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - checkMs - run.orderedAt) };
     const measured = wasOn(run) ? ({ wasOn: true } as const) : undefined;
@@ -346,12 +394,17 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     );
     const superseded = measured && supersededFences(deps.ledger, node, method);
     if (superseded?.size) void deps.submit(superseded);
-    // The node is powered on only now, so that it cannot return before all members have stored that it was off.
-    if (!(await stored)) return;
-    const later = deps.powerOnAfter?.() ?? 0;
-    if (later > 0) await pause(deps.clock, later);
-    await run.job?.powerOn();
-    restored(run);
+    const { restore, ...record } = run.record;
+    if (restore === undefined) return run.job?.cancel();
+    await restorer.track(run.id, run.record, async () => {
+      run.record = record;
+      // The node is powered on only now, so that it cannot return before all members have stored that it was off.
+      if (!(await stored)) return void restorer.stop();
+      const later = deps.powerOnAfter?.() ?? 0;
+      if (later > 0) await pause(deps.clock, later);
+      await (restorer.isLeftOff(node) ? run.job?.cancel() : run.job?.powerOn());
+      return run.powerOnError;
+    });
   }
 
   /** Whether the node showed a sign of life at the time of the command that powered it off. */
@@ -364,12 +417,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
 
   function isRecent(age: Millis): boolean {
     return age <= MISSED_KEEPALIVES * deps.config().heartbeat.keepalive;
-  }
-
-  function restored(run: Run): void {
-    const { restore, ...record } = run.record;
-    run.record = record;
-    if (restore !== undefined && !stopped) void update(run, {});
   }
 
   function prove(
@@ -395,7 +442,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     begin() {
       if (deps.forbidden !== undefined) return;
       for (const node of lost()) void begin(node);
-      restoreAll({ ...deps, isFenced: (node) => recordOf(node).standing === 'fenced', over: () => stopped });
+      restorer.resume((node) => recordOf(node).standing === 'fenced');
     },
     lost,
     shooting(node) {
@@ -410,6 +457,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       return at === undefined ? undefined : deps.clock.now() - at;
     },
     job: (node) => runs.get(node)?.job,
+    leaveOff: restorer.leaveOff,
     confirmDown(node, why, renew = false) {
       const record = recordOf(node);
       if (!mayBeConfirmed(record) && !(renew && record.standing === 'fenced')) return proofs.get(node);
@@ -432,7 +480,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
         ...(run && { failover: run.id }),
         message: `${name} is recorded as off: ${evidence}`,
       });
-      return prove(node, run, { method: 'self', evidence }, why, { byTime: true });
+      return prove(node, run, { method: 'self', device: '', evidence }, why, { byTime: true });
     },
     awaitingTimeout(node, why, until, unanswered) {
       const run = runs.get(node);
@@ -450,7 +498,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     async stop() {
       stopped = true;
-      // A confirmed fence is already recorded, and its job only has to power the target on again.
+      viewEnded.abort();
+      restorer.stop();
+      // The job of a confirmed fence may still send its first power-on command, but does not repeat it.
       const open = [...runs.values()].filter(({ record }) => record.state !== 'fenced');
       await Promise.all(open.map(async ({ job }) => job?.cancel()));
     },

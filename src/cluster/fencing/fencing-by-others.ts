@@ -7,6 +7,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { FenceHelp, HelpAnswer, RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { longestRound } from '#src/fencing/one-round.ts';
+import { POWER_ON_TIMEOUT } from '#src/fencing/power-on.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { FenceStep, Reply, Request } from '#src/wire/frames.ts';
@@ -28,6 +29,8 @@ export interface AskingDeps {
   readonly ask: AskToFence;
   /** Stores the current helper on all members. Resolves with false if the view has ended. */
   readonly note: (helper: NodeId) => Promise<boolean>;
+  /** Whether the node no longer has to be powered on, in which case the member stops too. */
+  readonly isPowerOnOver: () => boolean;
   readonly emit: (event: EventFields) => void;
 }
 
@@ -37,7 +40,7 @@ export function createHelp(deps: AskingDeps): FenceHelp {
 
   /** Requests a step from a member. The member enforces the agents' deadlines, and the timeout only bounds the wait. */
   function requestStep(helper: NodeId, step: FenceStep, method: string): Promise<Reply | Error> {
-    const timeout = longestRound(node.fence);
+    const timeout = longestRound(node.fence) + (step === 'power-on' ? POWER_ON_TIMEOUT : 0);
     return deps.ask(helper, { id, node: node.id, step, action: deps.action, method }, timeout);
   }
 
@@ -75,9 +78,11 @@ export function createHelp(deps: AskingDeps): FenceHelp {
     },
     async powerOn({ by, name, confirmation }) {
       const reply = await requestStep(by, 'power-on', confirmation.method);
-      if (reply instanceof Error) return `${name}: ${reply.message}`;
-      if (reply.type === 'fenced') return reply.ok ? undefined : `${name}: ${reply.reason}`;
-      return `${name}: ${reply.type === 'refused' ? reply.reason : reply.type}`;
+      if (!(reply instanceof Error) && reply.type === 'fenced' && reply.ok)
+        return { kind: 'on', verified: reply.verified };
+      if (deps.isPowerOnOver()) return { kind: 'stopped' };
+      const reason = reply instanceof Error ? reply.message : 'reason' in reply ? reply.reason : reply.type;
+      return { kind: 'failed', reason: `${name}: ${reason}` };
     },
   };
 }

@@ -12,7 +12,8 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
-import { fenceOnce, powerOnOnce, type RoundRequest, type RoundResult } from '#src/fencing/one-round.ts';
+import { fenceOnce, powerOnWith, type RoundRequest, type RoundResult } from '#src/fencing/one-round.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
@@ -29,12 +30,14 @@ export interface FenceHelperDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly restarting: () => boolean;
   readonly ports: FencerPorts;
   readonly liveness: (node: NodeId) => Liveness;
+  /** The time since the node's last heartbeat. */
+  readonly silentFor: (node: NodeId) => Millis;
 }
 
 export interface FenceHelper {
   /** Executes one step of the fence. Never rejects, and is bounded by the agents' deadlines. */
   answer(from: Member, command: FenceCommand): Promise<Reply>;
-  /** Cancels the attempts on nodes that are no longer lost. Must be called after each ledger change. */
+  /** Cancels the steps that the ledger no longer calls for. Must be called after each ledger change. */
   follow(): void;
   /** Cancels all attempts because the view has ended. Resolves when all agents have exited. */
   viewEnded(): Promise<void>;
@@ -48,6 +51,8 @@ interface Attempt {
 
 export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
   const attempts = new Set<Attempt>();
+  /** The power-on steps in progress, with the IDs of their fences. */
+  const poweringOn = new Map<AbortController, string>();
 
   function refuse(reason: string): Reply {
     return { type: 'refused', reason, promised: deps.agreement().highestEpoch };
@@ -98,6 +103,18 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     }
   }
 
+  async function turnOn(request: RoundRequest, command: FenceCommand): Promise<Reply> {
+    const { clock } = deps.ports;
+    const began = clock.now();
+    const stop = new AbortController();
+    poweringOn.set(stop, request.id);
+    const isOver = (): boolean => deps.silentFor(command.node) < clock.now() - began;
+    const result = await powerOnWith(request, command.method, deps.ports, { stop: stop.signal, isOver });
+    poweringOn.delete(stop);
+    if (result.kind === 'on') return { ...emptyReply(command), ok: true, verified: result.verified };
+    return { ...emptyReply(command), reason: result.kind === 'failed' ? result.reason : 'canceled' };
+  }
+
   return {
     async answer(from, command) {
       await deps.confirmed();
@@ -115,11 +132,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
         action: command.action,
         doubted,
       };
-      if (command.step === 'power-on') {
-        // Powering on is not canceled when the view ends, because the node remains recorded as fenced.
-        const reason = await powerOnOnce(request, command.method, deps.ports, new AbortController().signal);
-        return { ...emptyReply(command), ok: reason === undefined, reason: reason ?? '' };
-      }
+      if (command.step === 'power-on') return turnOn(request, command);
       const by = nameOfNode(nodes, from.id);
       const result = await turnOff(node, request, by);
       if (result.kind === 'failed') return { ...emptyReply(command), ok: false, ...failureOf(result) };
@@ -130,8 +143,11 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
       const { ledger } = deps.agreement();
       for (const { node, cancel } of attempts)
         if (nodeRecord(ledger, node).standing !== 'lost') cancel.abort();
+      for (const [stop, id] of poweringOn)
+        if (readFence(ledger.get(fenceKey(id))?.value)?.restore === undefined) stop.abort();
     },
     async viewEnded() {
+      for (const stop of poweringOn.keys()) stop.abort();
       for (const { cancel } of attempts) cancel.abort();
       await Promise.allSettled([...attempts].map(({ over }) => over));
     },

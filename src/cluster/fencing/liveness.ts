@@ -15,6 +15,8 @@ import { exclusiveAddresses, type HostWatch } from './host-watch.ts';
 export interface LivenessChecks {
   /** Starts pinging a late node, so that the result is already known by the time the node is fenced. */
   watch(node: NodeId): void;
+  /** Resolves with any sign that the host is alive. Settles within seconds, and never rejects. */
+  signOfLife(node: NodeConfig, cancel: AbortSignal): Promise<string | undefined>;
   of(node: NodeId): Liveness;
   stop(): void;
 }
@@ -31,7 +33,7 @@ export interface LivenessDeps extends Pick<NodeContext, 'clock' | 'config'> {
 
 const PING_EVERY: Millis = 1_000;
 /** If a host has not replied to continuous pings for this long, it is not pinged again after its device reports off. */
-const SILENT_AFTER: Millis = 250;
+export const SILENT_AFTER: Millis = 250;
 /**
  * How long beyond the deadtime a silent host is pinged continuously. A fence after that takes a second longer, because
  * it needs a new ping.
@@ -104,6 +106,7 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
 
   return {
     watch: (node) => void watch(node),
+    signOfLife: check,
     stop: () => stopped.abort(),
     of(id) {
       const find = (): NodeConfig | undefined => config().nodes.find((node) => node.id === id);

@@ -1,6 +1,7 @@
 /** Converts the progress of a fence job into events. The fence controller writes the ledger. */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { Evidence } from '#src/fencing/evidence.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
@@ -80,16 +81,23 @@ export function fenceEvent(
       return event('fence.succeeded', message, { method, evidence, agentMs, shotMs, ...from });
     }
     case 'powered-on':
-      return event('fence.powered-on', `${node} has been powered on again`);
+      return event('fence.powered-on', poweredOn(node, progress.verified, ' again'));
     case 'power-on-failed':
-      return event(
-        'fence.power-on-failed',
-        `${node} is fenced, but could not be powered on again: ${progress.reason}`,
-      );
+      return event('fence.power-on-failed', stayedOff(node, progress.reason));
     case 'unhelped':
     case 'cancelled':
       return undefined;
   }
+}
+
+export function poweredOn(node: string, verified: boolean, again = ''): string {
+  return verified
+    ? `${node} has been powered on${again}`
+    : `the power-on command for ${node} was accepted, but the power state was not verified`;
+}
+
+export function stayedOff(node: string, reason: string): string {
+  return `${node} is fenced, but could not be powered on again: ${reason}`;
 }
 
 export function lettingIn(node: string, reading: string): string {
@@ -99,4 +107,10 @@ export function lettingIn(node: string, reading: string): string {
 /** Returns ' from node3' if another member confirmed the fence. */
 export function fromWhom({ helper }: Extract<FenceProgress, { type: 'confirmed' }>): string {
   return helper === undefined ? '' : ` from ${helper.name}`;
+}
+
+export function evidenceText(evidence: Evidence): string {
+  return evidence.kind === 'off'
+    ? `${evidence.devices.map(({ name }) => name).join(' and ')} reports that its power is off`
+    : `it has not fed its BMC watchdog for ${inSeconds(evidence.unfedFor)}`;
 }

@@ -15,12 +15,14 @@ import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
+import type { PowerOnLimits, PowerOnResult } from '#src/fencing/fence-types.ts';
 import type { Power } from '#src/fencing/power-state.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { poweredOn } from './messages.ts';
 
 export interface PowerUpDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
   readonly self: NodeId;
@@ -39,8 +41,8 @@ export interface PowerUpDeps extends Pick<NodeContext, 'clock' | 'config' | 'emi
     cancel: AbortSignal,
     doubted: (device: FenceDevice) => boolean,
   ) => Promise<Power>;
-  /** Powers the node on with the given fence method. Resolves with the reason if that fails. Never rejects. */
-  readonly powerOn: (node: NodeConfig, method: string) => Promise<string | undefined>;
+  /** Powers the node on with the given fence method. Never rejects. */
+  readonly powerOn: (node: NodeConfig, method: string, limits: PowerOnLimits) => Promise<PowerOnResult>;
 }
 
 export interface PowerUp {
@@ -61,7 +63,7 @@ const READ_EVERY: Millis = 10_000;
 const BOOT_TIMEOUT: Millis = 10 * 60_000;
 
 /** Outcome of powering on a node. */
-interface PowerOnResult {
+interface Outcome {
   /** Wall-clock ms. */
   readonly at: Millis;
   readonly failure: string | undefined;
@@ -69,7 +71,7 @@ interface PowerOnResult {
 
 export function createPowerUp(deps: PowerUpDeps): PowerUp {
   const { clock, config } = deps;
-  const results = new Map<NodeId, PowerOnResult>();
+  const results = new Map<NodeId, Outcome>();
   const powered = new Map<NodeId, string>();
   /** Nodes that are being powered on, and since when (wall-clock ms). */
   const inProgress = new Map<NodeId, Millis>();
@@ -130,15 +132,18 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     if (!results.has(id))
       report('fence.restoring', `powering on ${name}: it is off, and this node cannot continue without it`);
     inProgress.set(id, clock.wall());
-    let failure: string | undefined = `${name} has no fence method`;
+    const isOver = (): boolean => deps.isHeard(id) || !missing().some((one) => one.id === id);
+    let result: PowerOnResult = { kind: 'failed', reason: `${name} has no fence method` };
     for (const method of fence) {
-      failure = await deps.powerOn(node, method.name);
-      if (failure === undefined) break;
+      result = await deps.powerOn(node, method.name, { stop: stopped.signal, isOver, failFast: true });
+      if (result.kind !== 'failed' || stopped.signal.aborted || isOver()) break;
     }
-    if (failure === undefined) report('fence.powered-on', `${name} has been powered on`);
+    inProgress.delete(id);
+    if (result.kind === 'stopped') return void results.delete(id);
+    const failure = result.kind === 'failed' ? result.reason : undefined;
+    if (result.kind === 'on') report('fence.powered-on', poweredOn(name, result.verified));
     else if (results.get(id)?.failure !== failure)
       report('fence.power-on-failed', `${name} could not be powered on: ${failure}`);
-    inProgress.delete(id);
     results.set(id, { at: clock.wall(), failure });
   }
 

@@ -4,6 +4,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
+import type { Evidence } from '#src/fencing/evidence.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import {
   firstTurnEnds,
@@ -14,6 +15,7 @@ import {
   stepOf,
   type Turn,
   untilCommand,
+  untilPeerHasActed,
   untilTurn,
 } from '#src/fencing/race.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
@@ -22,14 +24,24 @@ import type { Heartbeat } from '#src/wire/types.ts';
 import type { Delay, Turns } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
 import { inSeconds } from './messages.ts';
-import { type LossTimes, paceOf, type RaceInput, raceTurn, silenceOf, sinceLoss } from './race-weights.ts';
+import {
+  type LossTimes,
+  paceOf,
+  peerSilence,
+  type RaceInput,
+  raceTurn,
+  silenceOf,
+  sinceLoss,
+} from './race-weights.ts';
 
 export interface RaceControllerDeps
   extends Pick<NodeContext, 'clock' | 'config'>,
     Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'mayBeOutdated'> {
   /** The timing of the loss. Undefined if this daemon has never received a heartbeat from the peer. */
   readonly times: () => LossTimes | undefined;
-  readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc'> | undefined;
+  readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc' | 'unfedLimit'> | undefined;
+  /** The evidence on which the peer was declared dead before the deadtime. See evidence-watch.ts. */
+  readonly evidence?: () => Evidence | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
   /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
@@ -79,9 +91,23 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   /** Whether a ping target has just responded, so that an urgent power-off command need not wait for another ping. */
   let isFresh = false;
   /** The time of the BMC query that showed that the peer cannot fence, monotonic ms. */
-  let unopposedAt: Millis = -Infinity;
+  let unopposedAt: Millis = earlyEvidence('unfed')?.askedAt ?? -Infinity;
   /** See Sender. */
   let permittedAt: Millis = -Infinity;
+
+  /** A delay that cluster.xml sets applies regardless of the evidence. */
+  function earlyEvidence(kind: Evidence['kind']): Evidence | undefined {
+    const evidence = deps.evidence?.();
+    return evidence?.kind === kind && deps.grace() === 0 ? evidence : undefined;
+  }
+
+  /** The time since the earliest moment at which the peer's first turn can have begun. Negative before then. */
+  function peerElapsed(): Millis {
+    return (deps.times()?.unheardFor ?? Infinity) - silenceOf(config().heartbeat) - deps.grace();
+  }
+
+  /** Whether the peer runs with fast_failover. */
+  const peerMayActEarly = (): boolean => deps.lastHeard()?.unfedLimit !== undefined;
 
   function elapsed(place: Place): Millis {
     const times = deps.times();
@@ -91,7 +117,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 
   function pace(): Pace {
     const peerIsQuick = deps.lastHeard()?.abilities?.includes('short-first-turn') === true;
-    return { ...paceOf(config(), ledger), peerIsQuick };
+    return { ...paceOf(config(), ledger), peerIsQuick, peerChecksAhead: peerMayActEarly() };
   }
 
   function left(place: Place): Millis {
@@ -107,18 +133,36 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   /**
+   * If contact returned for a while, the peer may have tried to form a common view. It then counts its turns from the
+   * second loss, while this node still counts from the first one. Returns the time until that turn of the peer is over.
+   * There is no second loss while the contact lasts, for example with a peer that is fenced because its disk failed.
+   */
+  function delayAfterContact(place: Place): Millis {
+    const { knownFor = 0, unheardFor = Infinity } = deps.times() ?? {};
+    const isLostAgain = unheardFor > echoTimeout() && unheardFor < knownFor;
+    return isLostAgain ? untilPeerHasActed(pace(), place, peerElapsed()) : 0;
+  }
+
+  /**
    * Whether this node may skip its fence delay. It must have fed its own watchdog continuously since before it queried
-   * the peer's BMC, so that the peer cannot reach the same conclusion.
+   * the peer's BMC, so that the peer cannot reach the same conclusion. A reading of off may be false, so it applies only
+   * while a command would take effect before the peer's first turn.
    */
   function isUnopposed(allowance: Millis = 0): boolean {
-    return clock.now() <= unopposedAt + MARGIN + allowance && deps.stalledUntil() <= unopposedAt;
+    // See peerSilence for the keepalive.
+    const landsInTime = peerElapsed() + config().heartbeat.keepalive + pace().offMs <= 0;
+    if (earlyEvidence('off') !== undefined && delayAfterStall() === 0 && landsInTime) return true;
+    const earlyCommand = peerMayActEarly() ? stepOf(pace()) : 0;
+    return (
+      clock.now() <= unopposedAt + MARGIN + allowance && deps.stalledUntil() + earlyCommand <= unopposedAt
+    );
   }
 
   /** Whether a command takes effect before the peer can send one, given the last heartbeat that the peer acknowledged. */
   function landsFirst(place: Place): boolean {
-    const peerElapsed = (deps.times()?.unheardFor ?? Infinity) - silenceOf(config().heartbeat) - deps.grace();
+    if (peerMayActEarly() && delayAfterStall() > 0) return false;
     const isFirst = place === 'first' && sign === undefined && delayAfterStall() === 0;
-    return Math.max(peerElapsed, elapsed(place)) + pace().offMs <= (isFirst ? firstTurnEnds(pace()) : 0);
+    return Math.max(peerElapsed(), elapsed(place)) + pace().offMs <= (isFirst ? firstTurnEnds(pace()) : 0);
   }
 
   /** The maximum age of an acknowledged heartbeat while the nodes are in contact. */
@@ -135,24 +179,28 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 
   function untilPowerOff(isRequested: boolean): Millis {
     const { place } = turn();
-    if (isRequested ? needsNoTurn() : place === 'first' && landsFirst(place)) return 0;
+    // Before the deadtime, only evidence shows that the peer is not acting on evidence of its own.
+    const hasBegun = !peerMayActEarly() || elapsed(place) >= 0;
+    if (isRequested ? needsNoTurn() : place === 'first' && hasBegun && landsFirst(place)) return 0;
     if (isUnopposed(isolationCheckMs(pace()))) return 0;
     const sender = { place, hasLowerId: deps.self < deps.peer, permittedAt };
-    return Math.max(delayAfterStall(), untilCommand(pace(), sender, elapsed(place)));
-  }
-
-  function peerSilence(): PeerSilence | undefined {
-    const times = deps.times();
-    if (deps.lastHeard()?.feedsBmc !== true || times?.unheardFor === undefined || times.restarted)
-      return undefined;
-    return { silentFor: times.silentFor, knowsFor: times.unheardFor - silenceOf(config().heartbeat) };
+    return Math.max(
+      delayAfterStall(),
+      delayAfterContact(place),
+      untilCommand(pace(), sender, elapsed(place)),
+    );
   }
 
   async function shortcut(cancel: AbortSignal): Promise<string | undefined> {
     const grace = -elapsed(turn().place);
     if (deps.grace() > 0 && grace > 0) await pause(clock, grace, cancel);
     const timing = (): ClusterConfig['heartbeat'] => config().heartbeat;
-    const found = await findUnfed({ read: deps.readPeerTimer, silence: peerSilence, timing, clock }, cancel);
+    const silence = (): PeerSilence | undefined => {
+      const known = peerSilence(timing(), deps.lastHeard(), deps.times());
+      // The shorter limit applies only to a peer that fell silent in the shared view.
+      return known && deps.evidence?.() === undefined ? { ...known, unfedLimit: undefined } : known;
+    };
+    const found = await findUnfed({ read: deps.readPeerTimer, silence, timing, clock }, cancel);
     unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
     if (typeof found === 'object' && isUnopposed())
       return `it has not fed its BMC watchdog for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
@@ -177,6 +225,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       isFresh = found.reached;
     },
     delay() {
+      if (isUnopposed()) return { delay: 0, why: '' };
       const mine = turn();
       const [owed, inTurn] = [delayAfterStall(), left(mine.place)];
       const why = owed > inTurn ? STALLED : whyWait(mine, inTurn);
@@ -184,6 +233,12 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       return { delay, why, ...(delay > 0 && { shortcut }) };
     },
     untilPowerOff,
+    async waitsAtDeadtime(cancel) {
+      const early = silenceOf(config().heartbeat) - (deps.times()?.silentFor ?? Infinity);
+      if (deps.evidence?.() === undefined || deps.grace() > 0 || early <= 0) return false;
+      await pause(clock, Math.ceil(early), cancel);
+      return deps.evidence() !== undefined && Math.max(delayAfterStall(), left(turn().place)) > 0;
+    },
     feedBeforeFence: deps.feedBeforeFence,
     async isUncontested(cancel) {
       while (untilPowerOff(true) > 0 && clock.now() - begun < echoTimeout() && !cancel.aborted)

@@ -6,10 +6,13 @@
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import type { PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
 import { type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
 import { offTime } from './off-times.ts';
 import { pingTargets } from './ping-watch.ts';
 
@@ -71,7 +74,14 @@ export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
       Math.max(longestPowerWait(nodes), offTime(config, ledger)),
     ),
     asksPings: pingTargets(config).length > 0,
+    checksAhead: heartbeat.fastFailover === true,
   };
+}
+
+/** Returns the pace of a race in which both nodes run this version of Picket with this configuration. */
+export function expectedPace(config: ClusterConfig, ledger: Ledger): Pace {
+  const pace = paceOf(config, ledger);
+  return { ...pace, peerIsQuick: true, peerChecksAhead: pace.checksAhead === true };
 }
 
 function skewOf({ keepalive }: HeartbeatConfig): Millis {
@@ -121,4 +131,19 @@ export function sinceLoss(heartbeat: HeartbeatConfig, place: Place, times: LossT
   const peerKnowsFor = (unheardFor ?? Infinity) - silenceOf(heartbeat);
   const isSame = unheardFor === undefined || Math.abs(peerKnowsFor - knownFor) <= skewOf(heartbeat);
   return isSame ? knownFor : Math.max(peerKnowsFor, least);
+}
+
+/** Returns the times that `judgeTimer` needs, or undefined if the peer's BMC watchdog shows nothing about its daemon. */
+export function peerSilence(
+  timing: HeartbeatConfig,
+  lastHeard: Pick<Heartbeat, 'feedsBmc' | 'unfedLimit'> | undefined,
+  times: (Pick<PeerView, 'silentFor' | 'unheardFor'> & { readonly restarted?: boolean }) | undefined,
+): PeerSilence | undefined {
+  const { silentFor, unheardFor, restarted = false } = times ?? {};
+  if (lastHeard?.feedsBmc !== true || silentFor === undefined || unheardFor === undefined || restarted)
+    return undefined;
+  const { unfedLimit } = lastHeard;
+  // After an early verdict, the peer counts from its own acknowledged heartbeat, which may be a keepalive older.
+  const lead = unfedLimit === undefined ? 0 : timing.keepalive;
+  return { silentFor, knowsFor: unheardFor - silenceOf(timing) + lead, unfedLimit };
 }

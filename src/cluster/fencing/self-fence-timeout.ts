@@ -73,7 +73,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     const terms = countedOn(ledger, node);
     const name = deps.nodeName(node);
     if (terms === undefined) {
-      const message = `${name} has not reported an armed watchdog, so a timeout cannot prove that it is off`;
+      const message = `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`;
       fences.awaitingTimeout(node, message, null, false);
       return;
     }

@@ -98,14 +98,16 @@ export function signOfLife(id: NodeId, observed: Observation): SignOfLife | unde
 }
 
 /** This node's observations about a node that sends no heartbeats. Empty if nothing else is known. */
-export function observationsOf(id: NodeId, observed: Observation): readonly string[] {
+export function observationsOf(id: NodeId, observed: Observation, isDeviceSilent = false): readonly string[] {
   const power = signOfPower(id, observed);
   if (power !== undefined) return [power.what];
   const name = nameOfNode(observed.config.nodes, id);
   const own = nameOfNode(observed.config.nodes, observed.self);
   const deaf = deafLinks(observed).join(', ');
   if (isCutOff(observed)) return [`all links on ${own} are down (${deaf}), so ${own} itself may be cut off`];
-  const silent = `its host does not respond to ping: ${name} has lost power, has crashed, or is still running but unreachable`;
+  const silent = isDeviceSilent
+    ? `its host does not respond to ping either, so ${name} has probably lost all power, or is still running but cut off from all networks`
+    : `its host does not respond to ping: ${name} has lost power, has crashed, or is still running but unreachable`;
   return [
     ...(observed.silent?.has(id) === true ? [silent] : []),
     ...(deaf === '' ? [] : [`${own} itself cannot use some links (${deaf})`]),

@@ -9,6 +9,7 @@ import {
   lossReason,
 } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { countedOn, fencesItself, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { correctFile, correctPassword } from '#src/conditions/remedies.ts';
@@ -48,6 +49,7 @@ export function fenceHistory({
       method: record.method,
       device: record.device ?? '',
       why: lossReason(record),
+      ...(record.early !== undefined && { early: record.early }),
       asked: record.asked,
       agentMs: record.agentMs ?? null,
       began: record.began,
@@ -65,6 +67,15 @@ export function fenceWaits(input: FenceStatusInput): readonly Condition[] {
   return lost.map((node) => fenceWait(node, input));
 }
 
+/** One warning per fenced node that could not be powered on, until it is heard again. */
+export function powerOnWarnings(input: FenceStatusInput): readonly Condition[] {
+  return input.config.nodes.flatMap(({ id, name }) => {
+    if (nodeRecord(input.ledger, id).standing !== 'fenced' || signOfLife(id, input) !== undefined) return [];
+    const cause = lastFenceOf(input.ledger, id)?.record.powerOnError;
+    return cause === undefined ? [] : [condition('power.not-restored', { node: name, cause })];
+  });
+}
+
 function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Condition {
   const { ledger, config, now } = input;
   const run = lastFenceOf(ledger, id)?.record;
@@ -73,14 +84,21 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   const hasFailed = fence.length > 0 && run !== undefined && run.attempts > 0;
   // A fence in progress will show whether the node has power.
   const isOpen = run === undefined || run.attempts > 0 || run.state === 'waiting';
+  // With the watchdog as the only method, the fence record itself describes the wait.
+  const terms = fence.length > 1 && fencesItself(config.nodes, id) ? countedOn(ledger, id) : undefined;
   const facts = {
     node: name,
     alive: isAlive ? [name] : undefined,
     since: nodeRecord(ledger, id).since,
     fencer: run && nameOfNode(config.nodes, run.by),
     hasServices: servicesOn(id, config, ledger).length > 0,
-    signs: isOpen ? observationsOf(id, input) : power === undefined ? [] : [power.what],
+    signs: isOpen
+      ? observationsOf(id, input, run !== undefined && isMute(run))
+      : power === undefined
+        ? []
+        : [power.what],
     ownLinks: repairOwnLinks(input),
+    resetSeconds: terms && Math.ceil(resetWithin(terms) / 1_000),
     remedies: [
       ...(hasFailed && !isAlive ? correctDevice(fence, run, input) : []),
       ...manualSteps(id, run, input),
@@ -115,13 +133,14 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   });
 }
 
-/** The remedies for a misconfigured fence device. The password cannot be the cause if the device did not respond. */
+/** The remedies for a misconfigured fence device. The password is mentioned only if it can be the cause. */
 export function correctDevice(
   fence: NodeConfig['fence'],
   run: FenceRecord | undefined,
   input: Observation,
 ): readonly Advice[] {
-  return [...(run === undefined || isMute(run) ? [] : correctPassword(fence)), correctFile(input)];
+  const mayBePassword = run !== undefined && !isMute(run) && run.notPassword !== true;
+  return [...(mayBePassword ? correctPassword(fence) : []), correctFile(input)];
 }
 
 /** The operator's options: reconnect the nodes, or confirm that the lost node is off. */

@@ -7,9 +7,9 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
-import { libvirtFiles, libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
-import { checksum } from '#src/wire/checksum.ts';
+import { createLibvirtFiles } from './libvirt-files.ts';
 import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';
 
@@ -57,6 +57,7 @@ interface Tracked {
 export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   const { clock, files } = deps.ports;
   const tracked = new Map<string, Tracked>();
+  const libvirtFiles = createLibvirtFiles(files);
   let timer: Cancel = () => {};
   let isReconciling = false;
 
@@ -107,15 +108,14 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     return result;
   }
 
-  /** Returns a checksum that changes whenever libvirt's files or the ledger's records for the guest change. */
+  /** Returns a text that changes whenever libvirt's files or the ledger's records for the guest change. */
   async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
     const ledger = deps.ledger();
     const entry = serviceEntry(ledger, service);
     const records = (['definition', 'usage'] as const).map(
       (kind) => ledger.get(guestKey(guest, kind))?.value,
     );
-    const contents = await libvirtFiles(files, guest);
-    return checksum(JSON.stringify([entry?.state, entry?.owner, records, contents]));
+    return JSON.stringify([entry?.state, entry?.owner, records, await libvirtFiles.digest(guest)]);
   }
 
   async function poll(guest: string, kept: KeptGuest, state: Tracked): Promise<void> {
@@ -154,6 +154,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       deps.polled(guest);
       void deps.baselines.forget(guest);
     }
+    if (guests.size > 0) libvirtFiles.check();
     for (const [guest, kept] of guests) pollOnce(guest, kept);
     if (isReconciling) return;
     isReconciling = true;

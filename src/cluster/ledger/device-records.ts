@@ -13,6 +13,8 @@ export interface DeviceFault {
   readonly why: string;
   /** The device reported the node as off while the node was alive. */
   readonly saysOff?: true;
+  /** The device is known to fail for another reason than the password. */
+  readonly notPassword?: true;
 }
 
 /** The value of the record. A node without a record has no faults. */

@@ -260,7 +260,9 @@ function nodeChanges(input: Merge, context: MergeContext, base: Ledger): Readonl
   for (const { id, incarnation } of input.members) {
     const before = nodeRecord(base, id);
     if (before.standing === 'member' && sameIncarnation(before.incarnation, incarnation)) continue;
-    const past = { ...predecessorsOf(before, incarnation), ...goneBefore(id, base) };
+    const stored = input.acceptances.find(({ member }) => member.id === id)?.known ?? [];
+    const earlier = stored.flatMap((member) => (member.id === id ? member.incarnation : []));
+    const past = { ...predecessorsOf(before, incarnation, earlier), ...goneBefore(id, base) };
     changes.set(id, { standing: 'member', incarnation, since, why: JOINED, ...past });
   }
   if (!context.mayFence) {

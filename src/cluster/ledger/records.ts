@@ -1,6 +1,7 @@
 /** The ledger records of services and fences. */
 import { legacy, SILENT_LOSS } from '#src/conditions/legacy.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -25,6 +26,8 @@ export interface FenceRecord {
   readonly silent?: boolean;
   /** For each link, the ms since the last heartbeat when the node was lost. Null if the link never received one. */
   readonly silence?: Readonly<Record<string, number | null>>;
+  /** The evidence on which fast failover declared the node dead before the deadtime. Only for display. */
+  readonly early?: string;
   /** The address at which the host responded to ping after the loss. */
   readonly answered?: string;
   /** The host did not respond to ping after the loss. */
@@ -42,6 +45,8 @@ export interface FenceRecord {
   readonly lastError: string;
   /** The device did not respond in the last attempt. Read it with `isMute`. */
   readonly unreachable?: boolean;
+  /** The last attempt is known to have failed for another reason than the password. */
+  readonly notPassword?: boolean;
   /** The time of the next attempt in wall-clock ms, or null if none is scheduled. */
   readonly retryAt: number | null;
   readonly evidence: string;
@@ -51,6 +56,10 @@ export interface FenceRecord {
   readonly resumed?: boolean;
   /** The action of the fence, set until the fenced node has been powered on again. */
   readonly restore?: RequestedFenceAction;
+  /** Why the node could not be powered on again. */
+  readonly powerOnError?: string;
+  /** Picket does not power the node on again, because of the fence action or an operator's command. */
+  readonly leftOff?: true;
   /** The member that is attempting or has confirmed the fence after the coordinator's own attempts failed. */
   readonly helper?: NodeId;
   /** The fence was canceled because the node had rebooted in the meantime. */
@@ -145,6 +154,13 @@ export function lastFenceOf(
   node: NodeId,
 ): ReturnType<typeof fenceRecords>[number] | undefined {
   return fenceRecords(ledger).findLast(({ record }) => record.node === node);
+}
+
+/** Whether a fenced node still has to be powered on, and whether Picket is doing that or an operator must. */
+export function powerOnOf(ledger: Ledger, node: NodeId): 'pending' | 'manual' | undefined {
+  const last = nodeRecord(ledger, node).standing === 'fenced' ? lastFenceOf(ledger, node)?.record : undefined;
+  if (last?.restore !== undefined) return 'pending';
+  return last?.leftOff === true || last?.powerOnError !== undefined ? 'manual' : undefined;
 }
 
 /** The key of a service record is the service ID: `service:web`, `vm:web1`. */

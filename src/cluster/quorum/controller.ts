@@ -9,11 +9,10 @@
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
-import { createPingWatch, pingTargets } from '#src/cluster/fencing/ping-watch.ts';
+import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/isolation-check.ts';
+import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { FenceRequest } from '#src/fencing/fence-types.ts';
-import { findIsolation } from '#src/fencing/isolation.ts';
 import type { Cancel, Host, Kernel, Watchdogs } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
@@ -37,7 +36,7 @@ export interface QuorumControllerDeps
   readonly keys: ClusterKeys;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
-  readonly ports: Pick<Host, 'clock' | 'datagrams' | 'random' | 'commands' | 'files'> & {
+  readonly ports: Pick<Host, 'clock' | 'datagrams' | 'random' | 'commands' | 'files' | 'https'> & {
     readonly watchdogs?: Watchdogs;
     readonly kernel?: Pick<Kernel, 'carrier'>;
   };
@@ -46,7 +45,8 @@ export interface QuorumControllerDeps
 }
 
 export interface QuorumController
-  extends Pick<QuorumWatch, 'start' | 'now' | 'formerHolders' | 'useKeys' | 'waits' | 'warnings' | 'stop'> {
+  extends Pick<QuorumWatch, 'start' | 'now' | 'formerHolders' | 'useKeys' | 'waits' | 'warnings' | 'stop'>,
+    Pick<IsolationCheck, 'permit' | 'peerChanged'> {
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   votePromised(): boolean;
@@ -60,8 +60,6 @@ export interface QuorumController
   /** Whether the active view has quorum. For its coordinator, a vote that arrived after the merge does not count. */
   mayAct(): boolean;
   cutOff(): Promise<CutOff>;
-  /** For the coordinator: the check before the first power-off command for the node. */
-  permit(node: NodeId): FenceRequest['permit'];
   viewChanged(): void;
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
@@ -94,6 +92,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   let recheck: Cancel = () => {};
   const watch = createQuorumWatch({ ...deps, changed });
   const ping = createPingWatch({ config, commands, clock, emit });
+  const isolation = createIsolationCheck(deps, { ...ports, log });
   const noQuorum = createNoQuorum({
     config,
     verdict: watch.now,
@@ -196,13 +195,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     verdict: (view) => (formed.quorate ? watch.judge(view.epoch, idsOf(view.members)) : formed),
     mayAct: () => watch.now().quorate && (formed.quorate || !membership().agreement.isCoordinator),
     cutOff: () => findCutOff({ config: config(), self: deps.self.id, ping, ...ports }),
-    permit(node) {
-      const targets = pingTargets(config());
-      const target = config().nodes.find(({ id }) => id === node);
-      if (targets.length === 0 || target === undefined) return undefined;
-      const input = { ports: { ...ports, log }, targets, node: target.name, methods: target.fence };
-      return (cancel) => findIsolation(input, cancel);
-    },
+    permit: isolation.permit,
+    peerChanged: isolation.peerChanged,
     viewChanged() {
       noQuorum.check();
       recheck();
@@ -238,6 +232,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       recheck();
       watch.stop();
       ping.stop();
+      isolation.stop();
       noQuorum.stop();
       watchdog?.stop();
     },

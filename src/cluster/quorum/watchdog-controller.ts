@@ -334,9 +334,12 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     void notes.write(note);
   }
 
-  /** Whether other nodes would rely on a reset that does not happen after a crash of the daemon. */
-  function isUnreliable(): boolean {
-    return watchdog?.stopsOnCrash === true && settings?.guardsDisks === true;
+  /** Why other nodes must not rely on a reset by this watchdog, if this node has `<method name="self">`. */
+  function selfFenceFlaw(): Condition | undefined {
+    if (watchdog === undefined || settings?.guardsDisks !== true) return undefined;
+    // A BMC loses its timer when it restarts, and a host that hangs does not start the timer again.
+    if (watchdog.isBmc && !watchdog.isFile) return condition('watchdog.depends-on-bmc', {});
+    return watchdog.stopsOnCrash === true ? condition('watchdog.stops-on-crash', {}) : undefined;
   }
 
   /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
@@ -347,7 +350,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
     return {
       boot,
-      armed: watchdog !== undefined && !isUnreliable(),
+      armed: watchdog !== undefined && selfFenceFlaw() === undefined,
       patience,
       timeout,
       strict,
@@ -446,7 +449,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const wanted = deps.config().watchdog;
       const found: Condition[] = [];
       if (state === 'shut' && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
-      if (isUnreliable()) found.push(condition('watchdog.stops-on-crash', {}));
+      const flaw = selfFenceFlaw();
+      if (flaw !== undefined) found.push(flaw);
       if (slow !== undefined) found.push(condition('watchdog.slow', { duration: seconds(slow.took) }));
       if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
       if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
@@ -485,7 +489,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EBUSY:
     '; another program has it open, most likely systemd. Set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or stop watchdog, sbd or wd_keepalive)',
   ENOENT:
-    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for a BMC, or softdog',
+    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for a BMC (not with the fence method "self"), or softdog',
   ENODEV: '; the driver found no hardware',
   EACCES: '; picketd must run as root',
   ENOTTY: '; specify a watchdog device',

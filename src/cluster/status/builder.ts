@@ -11,11 +11,11 @@ import type {
 } from '#src/api/types/status.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
-import { fenceHistory, fenceWaits } from '#src/cluster/fencing/status.ts';
+import { fenceHistory, fenceWaits, powerOnWarnings } from '#src/cluster/fencing/status.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
@@ -157,6 +157,7 @@ function allWarnings(input: StatusInput): readonly Condition[] {
   return [
     ...unstoredWarnings(input),
     ...falseFenceWarnings(input),
+    ...(input.view === undefined ? [] : powerOnWarnings(input)),
     ...joinWarnings(input),
     ...deviceWarnings(input),
     ...restrictionWarnings(input),
@@ -259,7 +260,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
 function offlineReason(
   { id, name, addresses }: NodeConfig,
   input: StatusInput,
-): Pick<NodeStatus, 'why' | 'summary' | 'steps'> {
+): Pick<NodeStatus, 'why' | 'summary' | 'steps' | 'powerOn'> {
   const { standing, why } = nodeRecord(input.ledger, id);
   const isAway = standing === 'left' || standing === 'fenced' || standing === 'never';
   const isHeardHere = signOfLife(id, input) !== undefined;
@@ -269,9 +270,11 @@ function offlineReason(
     on: nameOfNode(input.config.nodes, input.self),
   };
   const boots = standing === 'fenced' || isRebootPending(standbyDirective(input.ledger, id));
-  const back = advise`${rejoinAdvice(name, boots)}. To test connectivity, run: ${ping}`;
+  const powerOn = powerOnOf(input.ledger, id);
+  const advice = rejoinAdvice(name, boots, powerOn);
+  const back = powerOn === undefined ? advise`${advice}. To test connectivity, run: ${ping}` : advice;
   const { text, steps } = why === '' ? back : advise`${why}; ${back}`;
-  return { why: text, summary: why, steps };
+  return { why: text, summary: why, steps, ...(powerOn && { powerOn }) };
 }
 
 function showServices(input: StatusInput): readonly ServiceStatus[] {

@@ -8,6 +8,7 @@ import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -33,6 +34,14 @@ interface ReportedFault extends DeviceFault {
 }
 
 export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencing {
+  const others = present(input).filter(({ id }) => id !== target.id);
+  const fence = target.fence.filter(
+    (method) => others.length === 0 || others.some((from) => works(method, from, target, input)),
+  );
+  return { ...armedState(target, input), powerLoss: powerLossOf({ ...target, fence }, input.config) };
+}
+
+function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
   const proven = lastFenceTest(input.ledger, target.id);
   const fenced = (armed: NodeFencing['armed'], why: string): NodeFencing => ({ armed, why, proven });
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
@@ -48,7 +57,7 @@ export function nodeFencing(target: NodeConfig, input: FencingInput): NodeFencin
     ({ by, device, why: reason }) => `${by} cannot use ${device}: ${reason}`,
   );
   const lacksWatchdog = target.fence.some(({ self }) => self === true) && !canSelfFence(target, input);
-  if (lacksWatchdog) why.push('its own watchdog is not armed');
+  if (lacksWatchdog) why.push('its own watchdog is not armed or is unsuitable for self-fencing');
   if (able.length < others.length) return fenced(able.length === 0 ? 'no' : 'partly', why.join('; '));
   const unknown = others.some(({ id }) => id === input.self) && !hasChecked(target, input);
   if (unknown)
@@ -83,6 +92,7 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
     // A fence test is not possible for a node that is offline or being fenced.
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
     const { view, configFile } = input;
+    const mayBePassword = !reports.some(({ notPassword, saysOff }) => notPassword ?? saysOff);
     return [
       condition('fence.device-failed', {
         node,
@@ -94,7 +104,7 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
         canTest: isMember,
         hasView: view !== undefined,
         configFile,
-        fence: input.config.nodes.find(({ name }) => name === node)?.fence,
+        fence: mayBePassword ? input.config.nodes.find(({ name }) => name === node)?.fence : undefined,
       }),
     ];
   });

@@ -200,7 +200,7 @@ function stopWait(
   if (isStart) return [condition('service.start-delayed', { service: id, cause: why, since })];
   const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
     const record = entry(dependent);
-    if (record === undefined || record.owner !== entry(id)?.owner) return [];
+    if (record === undefined || (record.state !== 'error' && record.owner !== entry(id)?.owner)) return [];
     if (needsCleanup(record)) return [advise`${dependent}: ${cleanUp(dependent, record, config.nodes)}`];
     return record.frozen ? [toRun(picket('thaw', dependent))] : [];
   });

@@ -94,7 +94,11 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
       : [
           `its host still replied to ping at ${answered}, so picketd had stalled or exited, or its packets were dropped`,
         ];
-  if (fence.hostSilent === true && fence.alreadyOff !== true) host.push(silentHost(fence));
+  if (fence.early !== undefined)
+    host.push(
+      `fast failover did not wait for the deadtime, because its host did not respond and ${fence.early}`,
+    );
+  else if (fence.hostSilent === true && fence.alreadyOff !== true) host.push(silentHost(fence));
   const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[lossReason(fence) || STOPPED_RESPONDING, ...silent, ...host].join('; ')}`;
   const facts = [{ at: began, text: lost }];
   if (ended === null) return facts;

@@ -3,6 +3,7 @@
 import type { StatusDocument, Why } from '#src/api/types/status.ts';
 import { type Observation, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { byWhom, isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { powerOnOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
@@ -75,7 +76,11 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
   const alive = sign === undefined || sign.wayOut.text === '' ? [] : [sign];
   const found = { since, because: [why, ...alive.map(({ what }) => what)] };
   const admission = alive.map(({ wayOut }) => advise`it is admitted when ${wayOut}`);
-  const back = rejoinAdvice(name, standing === 'fenced' || isRebootPending(standbyDirective(ledger, id)));
+  const back = rejoinAdvice(
+    name,
+    standing === 'fenced' || isRebootPending(standbyDirective(ledger, id)),
+    powerOnOf(ledger, id),
+  );
   switch (standing) {
     case 'member':
       return member(node, input, { since, because: alive.map(({ what }) => what) });
@@ -92,8 +97,13 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
     }
     case 'held':
       return { is: 'is restarting its daemon', ...found, next: [] };
-    case 'fenced':
-      return { is: 'is fenced', ...found, next: admission.length > 0 ? admission : [back] };
+    case 'fenced': {
+      // An excluded node does not rejoin automatically, and its wait provides the remedy.
+      const isExcluded = waitsOf(input.status).some(
+        (wait) => hasCode(wait, 'fence.loop') && concerns(wait, name),
+      );
+      return { is: 'is fenced', ...found, next: admission.length > 0 || isExcluded ? admission : [back] };
+    }
     case 'left':
       return { is: 'is offline', ...found, next: admission.length > 0 ? admission : [back] };
     default:
@@ -147,9 +157,9 @@ export function whyStateUnknown({ view, status }: WhyInput): Pick<Finding, 'beca
   const why = view === undefined ? 'has no view of the cluster' : `has no quorum (${reason})`;
   const waits = waitsOf(status).slice(0, MOST_WAITS);
   const blocked = blockedPorts(status);
-  const causes = blocked
-    .flatMap(({ cause }) => cause ?? [])
-    .filter((cause) => !waits.some(({ text }) => text.includes(cause)));
+  // The wait for missing nodes already lists the blocked ports.
+  const isListed = waits.some((wait) => hasCode(wait, 'view.missing-nodes'));
+  const causes = isListed ? [] : blocked.flatMap(({ cause }) => cause ?? []);
   return {
     because: [`${status.node} ${why}`, ...waits.map(({ text }) => text), ...causes],
     next: [...blocked, ...waits].map(endOf),

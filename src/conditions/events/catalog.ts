@@ -228,10 +228,11 @@ const CATALOG = {
   peer: {
     dead: nodeEvent(
       'warning',
-      'no heartbeat from a node on any link for deadtime',
+      'no heartbeat from a node on any link for deadtime, or for less if `evidence` shows that it is off or has crashed',
       'node',
       'silentFor',
       'deafFor',
+      'evidence',
     ),
     late: nodeEvent('warning', 'no heartbeat from a node for warntime', 'node', 'silentFor', 'deafFor'),
     left: nodeEvent('info', 'a node announced that it has left', 'node', 'silentFor'),

@@ -17,7 +17,7 @@ export const DATA = {
   device: 'the fence device',
   digest: 'SHA-256 of that `cluster.xml`',
   epoch: 'the view number',
-  evidence: 'the evidence that the node is off',
+  evidence: 'the evidence that the node is off or has crashed',
   from: 'the member that runs the fence on behalf of the coordinator',
   handler: 'the handler that DRBD called',
   identity: 'the name that the watchdog device reports',

@@ -399,6 +399,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
       service: service.id,
       mark: order.id,
       cancel: order.cancel.signal,
+      admit: order.admit,
       started: (process) => {
         groups.push(process);
         journal.addGroup(order.id, process);

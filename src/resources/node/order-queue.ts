@@ -3,7 +3,7 @@
  * queued starts and interrupts a running start.
  */
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 
 /**
@@ -49,6 +49,8 @@ export interface Order {
   state: 'queued' | 'begun' | 'dropped';
   /** The view that issued the command ended after the command had begun. */
   outlivedView?: true;
+  /** Set for a start that begins without a slot (early-start.ts). Returns what must be awaited before a resource starts. */
+  admit?: (resource: ResourceConfig) => Promise<unknown> | undefined;
 }
 
 /** Commands that do not change whether the service runs. */

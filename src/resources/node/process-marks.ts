@@ -19,7 +19,7 @@ export function markedCommands(
     signalGroup: (process, signal) => commands.signalGroup(process, signal),
     // Followed programs and connections do not outlive the daemon, so they need no mark.
     follow: (program, line, ended) => commands.follow(program, line, ended),
-    dial: (path, receive, ended) => commands.dial(path, receive, ended),
+    dial: commands.dial,
     connect: (remote, timeout, cancel) => commands.connect(remote, timeout, cancel),
     launch: (spec, exited) => commands.launch({ ...spec, env: { ...spec.env, [MARK]: mark } }, exited),
     run: (command, cancel) =>

@@ -12,7 +12,7 @@ import type {
 import type { ResourceConfig } from '#src/config/model.ts';
 import { type Clock, errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
-import type { Progress } from './order-queue.ts';
+import type { Order, Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';
 import { effectiveTiming } from './resource-timing.ts';
 
@@ -31,6 +31,7 @@ export interface Work {
   readonly started: (process: ProcessId) => void;
   /** See Operation.units. */
   readonly units?: readonly string[];
+  readonly admit?: Order['admit'];
 }
 
 /** The purpose of a check. See Operation. */

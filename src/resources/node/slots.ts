@@ -3,6 +3,8 @@
 export interface Slots {
   /** Resolves when a slot is free. Call the returned function to release the slot. */
   acquire(urgent?: boolean): Promise<() => void>;
+  /** Whether `acquire` would have to wait. */
+  isFull(): boolean;
 }
 
 /** `limit` is evaluated on every acquire and release. There is always at least one slot. */
@@ -11,8 +13,10 @@ export function createSlots(limit: () => number): Slots {
   const waiters: (() => void)[] = [];
   let taken = 0;
 
+  const isFull = (): boolean => taken >= Math.max(1, limit());
+
   function serve(): void {
-    while (taken < Math.max(1, limit())) {
+    while (!isFull()) {
       const next = urgentWaiters.shift() ?? waiters.shift();
       if (next === undefined) return;
       taken += 1;
@@ -21,6 +25,7 @@ export function createSlots(limit: () => number): Slots {
   }
 
   return {
+    isFull,
     acquire: (urgent = false) =>
       new Promise((resolve) => {
         const take = (): void => {

@@ -28,6 +28,7 @@ export async function startTree(
   const left = new Set<string>();
   const units = deps.runner.unitsOf(startOrder(service));
   for (const { resource, roots } of placesOf(service)) {
+    if (work.admit !== undefined) await work.admit(resource);
     if (work.cancel.aborted) return interrupted();
     if (roots.some(({ name }) => left.has(name))) continue;
     const result = await runReported(deps, 'start', resource, { ...work, units });

@@ -31,20 +31,23 @@ function staysOrReturns({ state, after }: ServiceEntry): boolean {
 
 /**
  * Whether a dependency is treated as running on the node. This includes state `error`, so that nothing is stopped until
- * an operator has resolved it. It also includes an outgoing migration, which may still fail.
+ * an operator has resolved it. It also includes an outgoing migration, which may still fail, and an incoming one, which
+ * a dependent may overtake.
  */
-function isThere({ state, owner }: ServiceEntry, node: number): boolean {
-  return (
-    state === 'error' ||
-    (owner === node && (state === 'started' || state === 'checking' || state === 'migrating'))
-  );
+function isThere(entry: ServiceEntry, node: number): boolean {
+  const { state, owner } = entry;
+  if (state === 'migrating') return mayRunOn(entry).includes(node);
+  return state === 'error' || (owner === node && (state === 'started' || state === 'checking'));
 }
 
 function place({ state }: ServiceEntry): string {
   return state === 'started' ? 'on another node' : state;
 }
 
-/** Describes the services that must stop on the node before this one can. */
+/**
+ * Describes the services that must stop on the node before this one can. A service in `error` may be running on any
+ * node, although its entry names at most one owner.
+ */
 export function stopsFirst(
   index: ServiceIndex,
   id: string,
@@ -53,7 +56,7 @@ export function stopsFirst(
 ): readonly string[] {
   return index.dependents(id).flatMap((dependent) => {
     const entry = index.entry(dependent.id);
-    if (entry === undefined || !mayRunOn(entry).includes(node))
+    if (entry === undefined || (entry.state !== 'error' && !mayRunOn(entry).includes(node)))
       return mayRunThere(dependent.id) ? [`${dependent.id} (may be running)`] : [];
     if (entry.frozen) return [`${dependent.id} (frozen: picket thaw ${dependent.id})`];
     const needsOperator = entry.state === 'failed' || entry.state === 'error';

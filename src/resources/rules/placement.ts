@@ -112,16 +112,16 @@ export function best(ranks: readonly NodeRank[]): number {
 }
 
 /**
- * Returns a node that is worth waiting for, because it will soon become eligible and the failover domain prefers it
- * over all eligible nodes. Returns undefined if there is no such node or no eligible node.
+ * Returns a node that is worth waiting for, because it will soon become eligible, and it is the service's target or the
+ * failover domain prefers it over all eligible nodes. Returns undefined if there is no such node or no eligible node.
  */
 export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   const [first] = ranks;
   if (first?.eligible !== true || first.asked) return undefined;
-  return ranks.find(({ passing, preference, lastResort, objections }) => {
+  return ranks.find(({ passing, asked, preference, lastResort, objections }) => {
     // Memory is released by a shutdown or a migration, which can take minutes.
     if (objections.some(({ kind }) => kind === 'memory')) return false;
-    return passing && !lastResort && preference < first.preference;
+    return passing && (asked || (!lastResort && preference < first.preference));
   });
 }
 

@@ -34,7 +34,7 @@ export type Check =
   | { readonly kind: 'is-on'; readonly node: number; readonly on: boolean }
   | { readonly kind: 'one-is-on' | 'one-was-fenced'; readonly nodes: readonly number[] }
   | { readonly kind: 'daemon'; readonly node: number; readonly runs: boolean }
-  | { readonly kind: 'fences'; readonly node: number; readonly count: number }
+  | { readonly kind: 'fences' | 'queries'; readonly node: number; readonly count: number }
   | { readonly kind: 'no-fences' }
   /** Assertions about the status of all members of quorate views. */
   | { readonly kind: 'standing'; readonly node: number; readonly standing: string }
@@ -71,6 +71,7 @@ const FORMS: FormTable<Check['kind']> = {
   daemon: [keyword('daemon of'), AT, field('runs', either('runs', 'is-down'))],
   'no-fences': [keyword('fences: none')],
   fences: [keyword('fences of'), AT, field('count', count)],
+  queries: [keyword('queries of'), AT, keyword('at most'), field('count', count)],
   'view-is': [keyword('view is'), MANY],
   'view-has': [keyword('view has'), field('count', count), keyword('members')],
   'status-shows': [keyword('status of'), AT, keyword('shows'), field('text', text)],
@@ -113,6 +114,8 @@ export interface Witnessed {
   where(service: string): readonly number[];
   /** Commands to fence devices: `off node1`. */
   readonly powerCommands: readonly string[];
+  /** See PowerWorld. */
+  queries(node: number): number;
   /** The name and source of every event so far. */
   readonly events: readonly { readonly who: string; readonly name: string }[];
 }
@@ -158,6 +161,8 @@ export function judge(check: Check, world: Witnessed): string | undefined {
       const powerOffs = fenceCount(check.node, world);
       return unless(powerOffs === check.count, String(powerOffs));
     }
+    case 'queries':
+      return unless(world.queries(check.node) <= check.count, String(world.queries(check.node)));
     case 'no-fences': {
       const powerOffs = world.powerCommands.filter((command) => !command.startsWith('on '));
       return unless(powerOffs.length === 0, powerOffs.join(', '));

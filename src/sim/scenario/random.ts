@@ -9,7 +9,9 @@ import { advised } from './advice.ts';
 import { bmcRestarts } from './bmc-restarts.ts';
 import { type RandomCluster, randomCluster } from './cluster.ts';
 import { combinedFaults } from './combined-faults.ts';
+import { deafBmcs } from './deaf-bmcs.ts';
 import { withDiscardedCopy } from './discarded-copies.ts';
+import { evidenceFault, fastCluster, hardware } from './fast-failover.ts';
 import { type Later, randomFault, soon } from './faults.ts';
 import { migrations, withGuests } from './guests.ts';
 import { hostFaults } from './hosts.ts';
@@ -22,25 +24,36 @@ import { withWatchdogs } from './watchdogs.ts';
 
 const SHORTEST_MS = 200_000;
 const LONGEST_MS = 320_000;
+const FAST_SIZES: readonly number[] = [2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 4];
 
-/** The same seed gives the same scenario on every machine. `nodes` fixes the cluster size. */
-export function randomSimulation(seed: number, { nodes }: { readonly nodes?: number } = {}): Simulation {
+export interface SeedKind {
+  /** The cluster size. Random by default. */
+  readonly nodes?: number | undefined;
+  /** Enables `fast_failover`, and favors the faults that produce or imitate its evidence. */
+  readonly fastFailover?: boolean;
+}
+
+/** The same seed gives the same scenario on every machine. */
+export function randomSimulation(seed: number, { nodes, fastFailover = false }: SeedKind = {}): Simulation {
   const dice = createDice(seed);
-  const plain = withParts(seed, randomCluster(dice.fork(), nodes));
-  const cluster = withStorage(seed, withGuests(seed, withWatchdogs(seed, plain)));
+  const size = nodes ?? (fastFailover ? dice.pick(FAST_SIZES) : undefined);
+  const plain = withParts(seed, randomCluster(dice.fork(), size));
+  const usual = withStorage(seed, withGuests(seed, withWatchdogs(seed, plain)));
+  const cluster = fastFailover ? fastCluster(dice.fork(), usual) : usual;
   const length = Math.round(dice.between(SHORTEST_MS, LONGEST_MS) / 1_000) * 1_000;
-  const plan: Planned[] = [...boots(dice, cluster)];
-  const pattern = dice.pick<readonly Pause[]>(PATTERNS);
+  const plan: Planned[] = [...(fastFailover ? hardware(dice, cluster) : []), ...boots(dice, cluster)];
+  const pattern = dice.pick<readonly Pause[]>(fastFailover ? FAST_PATTERNS : PATTERNS);
   for (let at = 3_000 + soon(dice, 30_000); at < length; at += pause(dice, pattern)) {
-    const found = dice.chance(0.4) ? combinedFaults(dice, cluster) : randomFault(dice, cluster);
-    plan.push(...placed(found, at, length));
+    const invent =
+      fastFailover && dice.chance(0.75) ? evidenceFault : dice.chance(0.4) ? combinedFaults : randomFault;
+    plan.push(...placed(invent(dice, cluster), at, length));
   }
   plan.push(...restricts(seed, cluster, length), ...partFailures(seed, cluster, length));
   plan.push(...reboots(seed, cluster, length));
   plan.push(...migrations(seed, cluster, length).filter(({ at }) => at < length));
   plan.push(...hostFaults(seed, cluster, length), ...pairFaults(seed, cluster, length));
   plan.push(...withdrawals(seed, cluster, length));
-  plan.push(...bmcRestarts(seed, cluster, length));
+  plan.push(...bmcRestarts(seed, cluster, length), ...deafBmcs(seed, cluster, length));
   plan.push(...advised(seed, cluster, length));
   // The sort is stable, so simultaneous actions keep their order.
   return withDiscardedCopy({ xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length });
@@ -83,6 +96,20 @@ const PATTERNS: readonly (readonly Pause[])[] = [
   [
     [0, 500],
     [3_000, 12_000],
+  ],
+];
+
+/** An early fence needs a healthy cluster before the fault, so these patterns leave more time to recover. */
+const FAST_PATTERNS: readonly (readonly Pause[])[] = [
+  [[20_000, 40_000]],
+  [
+    [500, 5_000],
+    [20_000, 40_000],
+  ],
+  [
+    [0, 2_000],
+    [5_000, 15_000],
+    [15_000, 30_000],
   ],
 ];
 

@@ -108,6 +108,7 @@ function witnessed(world: World): Witnessed {
     services: world.config.services.map(({ id }) => id),
     where: (service) => world.where(service),
     powerCommands: world.power.powerCommands,
+    queries: (node) => world.power.queries(node),
     events: world.events.map(({ who, text }) => ({ who, name: text.split(' ')[0] ?? '' })),
   };
 }

@@ -4,12 +4,13 @@
  */
 
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
-import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import { SERVICE_PROGRAM } from '#src/sim/services.ts';
+import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { createPower, fenceAgents, type Power, simulatedMethods } from './power.ts';
@@ -56,8 +57,12 @@ export interface SimulatedTimes extends UsualTimes {
 const SEED = 1;
 const QUICK_BOOT: Millis = 1_000;
 
-export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTimes): SimulatedCluster {
-  const config = sanitize(given);
+export function createSimulatedCluster(
+  given: ClusterConfig,
+  times: SimulatedTimes,
+  today?: Pick<StatusDocument, 'timing'>,
+): SimulatedCluster {
+  const config = sanitize(withBmcWatchdog(given, today));
   const heard: Heard[] = [];
   const failing = new Set<string>();
   const realErrors = new Map<string, string>();
@@ -70,6 +75,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
   const power = createPower({
     nodes: config.nodes,
     host: (id) => world.host(id),
+    now: () => world.now,
     reaches: surroundings.reaches,
   });
   const programs = (node: number): ReadonlyMap<string, Program> =>
@@ -122,6 +128,7 @@ export function createSimulatedCluster(given: ClusterConfig, times: SimulatedTim
 
   const world = createWorldFrom(config, SEED, programs, {
     agents: stubAgents.registry,
+    timerReader: power.timerReader,
     bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
     activeChanged: (service) => uptime.observe(service),
     heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
@@ -168,6 +175,25 @@ function immediateRun(args: readonly string[]): Run {
     exit() {},
     onKill() {},
   };
+}
+
+/**
+ * cluster.xml does not name the driver of the watchdog. Without the status of a running cluster, it is assumed to be the
+ * BMC's, except with self-fencing, as `picket init` sets it up.
+ */
+function withBmcWatchdog(
+  config: ClusterConfig,
+  today: Pick<StatusDocument, 'timing'> | undefined,
+): ClusterConfig {
+  const { watchdog, nodes } = config;
+  const fed = today?.timing?.failover?.flatMap(({ node, bmcWatchdog }) => (bmcWatchdog === 'no' ? [] : node));
+  // All simulated nodes use the same device, and the BMC's would disable self-fencing that works in reality.
+  const isBmc =
+    fed?.length !== 0 &&
+    !nodes.some(({ name, fence }) => fence.some(({ self }) => self === true) && !fed?.includes(name));
+  return watchdog !== undefined && isBmc
+    ? { ...config, watchdog: { ...watchdog, device: BMC_WATCHDOG } }
+    : config;
 }
 
 /** Removes settings that would reach outside the simulation or could contain a password. */

@@ -1,6 +1,5 @@
 /** Lists every single failure for a cluster.xml. In a large cluster, one component represents its equivalents. */
-import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
-import { programOf } from '#src/config/fencing/idle-agents.ts';
+import { powerSource } from '#src/config/fencing/power-sources.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 
@@ -69,7 +68,7 @@ function nodeFailures(
   const { id, name } = node;
   const about = { node: id, part: name, alike: others.map((other) => other.name) };
   const devices = node.fence.flatMap((method) => method.devices);
-  const hasInside = devices.some(({ agent }) => CONTROLLER.test(programOf(agent)));
+  const hasInside = devices.some((device) => powerSource(device) === 'host');
   return [
     { ...about, kind: 'node', events: [`${name} crashes`] },
     ...(hasInside ? [{ ...about, kind: 'power' as const, events: [`unplug ${name}`] }] : []),

@@ -3,13 +3,16 @@
  * outlets is off only when all of them are off.
  */
 
-import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
-import { idleAgent, programOf } from '#src/config/fencing/idle-agents.ts';
+import { idleAgent } from '#src/config/fencing/idle-agents.ts';
+import { isPdu, powerSource } from '#src/config/fencing/power-sources.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
+import { canReadTimer } from '#src/fencing/agents/device-list.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
+import type { ReadTimer } from '#src/sim/power.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 
 /**
@@ -29,17 +32,22 @@ export interface Power {
   setFence(node: number, works: boolean): void;
   /** The fence agent program on that host. */
   program(by: number): Program;
+  timerReader(by: number): ReadTimer;
 }
 
 export interface PowerParts {
   /** The nodes with their simulated fence methods. */
   readonly nodes: readonly NodeConfig[];
   readonly host: (id: number) => SimHost;
+  readonly now: () => Millis;
   /** Whether a host can currently reach that address. */
   readonly reaches: (by: number, address: string) => boolean;
 }
 
 const STATUS_MS: Millis = 700;
+/** A built-in driver starts no process, and has logged in by the time a node is lost. */
+const BUILT_IN_STATUS_MS: Millis = 50;
+const BUILT_IN_TIMEOUT_MS: Millis = 2_000;
 const SWITCH_MS: Millis = 3_000;
 /** The agent's timeout for a device that does not respond. */
 const TIMEOUT_MS: Millis = 20_000;
@@ -50,10 +58,12 @@ const DEVICE = 'played_device';
 const NODE = 'played_node';
 const ADDRESS = 'played_address';
 const SORT = 'played_sort';
+const BUILT_IN = 'played_built_in';
+const TIMER = 'played_timer';
 const PORT = 'port';
 const ADDRESSES = ['ip', 'ipaddr', 'hostname', 'address'];
 
-/** `inside` is a BMC, `outlet` is one of several power feeds, and `idle` is an agent that controls no power. */
+/** `inside` is a BMC, `outlet` is a PDU's power feed, and `idle` is an agent that controls no power. */
 type Sort = 'inside' | 'outlet' | 'switch' | 'idle';
 
 /** The names of the configured fence agents, which each host must provide as programs. */
@@ -77,37 +87,49 @@ export function simulatedMethods(node: NodeConfig): readonly FenceMethod[] {
 function simulatedDevice(device: FenceDevice, node: number, isOneOfSeveral: boolean): FenceDevice {
   const { name, agent, attributes } = device;
   const address = ADDRESSES.map((key) => attributes[key]).find((value) => value !== undefined) ?? '';
-  const program = programOf(agent);
   const sort: Sort =
     idleAgent(agent) !== undefined
       ? 'idle'
-      : CONTROLLER.test(program)
+      : powerSource(device) === 'host'
         ? 'inside'
-        : isOneOfSeveral
+        : isOneOfSeveral || isPdu(agent)
           ? 'outlet'
           : 'switch';
   const port = attributes[PORT] ?? attributes['plug'] ?? '';
   const given = { [DEVICE]: name, [NODE]: String(node), [ADDRESS]: address, [SORT]: sort, [PORT]: port };
   const delay = attributes['delay'];
+  const hasTimer = canReadTimer({ fence: [{ name, devices: [device] }] });
   return {
     ...device,
     agent: agentOf(device),
-    attributes: { ...given, ...(delay !== undefined && { delay }) },
+    attributes: {
+      ...given,
+      ...(isBuiltIn(agent) && { [BUILT_IN]: '1' }),
+      ...(hasTimer && { [TIMER]: '1' }),
+      ...(delay !== undefined && { delay }),
+    },
   };
 }
 
-/** Adding a path makes even a built-in agent run as an external program. */
+/** Adding a path makes even a built-in agent run as an external program. No real agent is in this directory. */
+const BUILT_IN_PATH = '/simulated-built-in/';
+
 function agentOf({ agent }: Pick<FenceDevice, 'agent'>): string {
-  return isBuiltIn(agent) ? `/usr/sbin/${agent}` : agent;
+  return isBuiltIn(agent) ? `${BUILT_IN_PATH}${agent}` : agent;
 }
 
-export function createPower({ nodes, host, reaches }: PowerParts): Power {
+/** Restores the names from cluster.xml in a message from a simulated daemon. */
+export function withAgentNames(message: string): string {
+  return message.replaceAll(BUILT_IN_PATH, '');
+}
+
+export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
   const broken = new Set<string>();
   const unfenced = new Set<number>();
   const unplugged = new Set<number>();
   const away = new Set<number>();
-  /** Hosts that are powered on but halted. */
-  const crashed = new Set<number>();
+  /** Hosts that are powered on but halted, with the time of the crash and their BMC's timer at that time. */
+  const crashed = new Map<number, { readonly at: Millis; readonly timer: BmcTimer | undefined }>();
   /** Outlets that are off, identified by device and port. */
   const offOutlets = new Set<string>();
   const outlets = new Map(nodes.map((node) => [node.id, outletsOf(node)]));
@@ -138,25 +160,41 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
     return sort === 'outlet' ? !offOutlets.has(outlet) : target.powered || crashed.has(target.id);
   }
 
+  function isSilent(by: number, given: ReadonlyMap<string, string>): boolean {
+    const node = Number(given.get(NODE));
+    return (
+      broken.has(given.get(DEVICE) ?? '') ||
+      unfenced.has(node) ||
+      (given.get(SORT) === 'inside' && unplugged.has(node)) ||
+      !reaches(by, given.get(ADDRESS) ?? '')
+    );
+  }
+
+  function timerOf(node: number): BmcTimer | undefined {
+    const { at = 0, timer } = crashed.get(node) ?? {};
+    if (timer === undefined) return host(node).bmcTimer();
+    return { ...timer, remainingMs: Math.max(0, timer.remainingMs - Math.floor((now() - at) / 100) * 100) };
+  }
+
   function act(run: Run, given: ReadonlyMap<string, string>, by: number): void {
     const action = given.get('action') ?? '';
     const device = given.get(DEVICE) ?? '';
     const sort = (given.get(SORT) ?? 'switch') as Sort;
     const target = host(Number(given.get(NODE)));
     const outlet = outletOf(device, given.get(PORT));
-    const isSilent =
-      broken.has(device) ||
-      unfenced.has(target.id) ||
-      (sort === 'inside' && unplugged.has(target.id)) ||
-      !reaches(by, given.get(ADDRESS) ?? '');
+    const [statusMs, timeoutMs] = given.has(BUILT_IN)
+      ? [BUILT_IN_STATUS_MS, BUILT_IN_TIMEOUT_MS]
+      : [STATUS_MS, TIMEOUT_MS];
+    // A BMC needs no time to power off a host that is already off.
+    const switchMs = action === 'off' && !isOn(target, sort, outlet) ? statusMs : SWITCH_MS;
     const isQuery = action === 'status' || action === 'monitor';
     const delay = action === 'on' ? 0 : (Number.parseFloat(given.get('delay') ?? '0') || 0) * SECOND;
     if (sort === 'idle')
       run.after(STATUS_MS, () => run.exit(1, '', 'this agent does not power anything off\n'));
-    else if (isSilent) run.after(TIMEOUT_MS, () => run.exit(1, '', 'Connection timed out\n'));
-    else if (isQuery) run.after(STATUS_MS, () => reportStatus(run, isOn(target, sort, outlet)));
+    else if (isSilent(by, given)) run.after(timeoutMs, () => run.exit(1, '', 'Connection timed out\n'));
+    else if (isQuery) run.after(statusMs, () => reportStatus(run, isOn(target, sort, outlet)));
     else
-      run.after(SWITCH_MS + delay, () => {
+      run.after(switchMs + delay, () => {
         if (action !== 'on') switchOff(target, sort, outlet);
         if (action !== 'off') switchOn(target, sort, outlet);
         run.exit(0);
@@ -166,8 +204,9 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
   return {
     crash(target) {
       if (!target.powered) return;
+      const timer = target.bmcTimer();
       target.powerOff('shot');
-      crashed.add(target.id);
+      crashed.set(target.id, { at: now(), timer });
     },
     off(target, how) {
       cut(target);
@@ -189,6 +228,13 @@ export function createPower({ nodes, host, reaches }: PowerParts): Power {
     setFence(node, works) {
       if (works) unfenced.delete(node);
       else unfenced.add(node);
+    },
+    timerReader: (by) => (node, answer) => {
+      const devices = nodes.find(({ id }) => id === node)?.fence.flatMap((method) => method.devices);
+      const given = new Map(
+        Object.entries(devices?.find(({ attributes }) => TIMER in attributes)?.attributes ?? {}),
+      );
+      answer(given.has(TIMER) && !isSilent(by, given) ? timerOf(node) : undefined);
     },
     program: (by) => (run) => {
       const lines = (run.command.input ?? '').split('\n').map((line) => {

@@ -9,6 +9,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { createSimulatedCluster, type SimulatedCluster } from './cluster.ts';
 import type { PlannedEvent } from './event.ts';
 import { happen } from './happen.ts';
+import { withAgentNames } from './power.ts';
 import type { NodeOutcome, ServiceOutcome, Simulated, TimelineEntry } from './result.ts';
 import { isNews, timelineOf } from './timeline.ts';
 import { awaited, bringUp, speaker, type Today } from './today.ts';
@@ -44,7 +45,7 @@ export async function simulate({
   capacityMiB,
 }: SimulationOptions): Promise<Simulated> {
   const times = usualTimes(config.services, startTimes ?? new Map());
-  const cluster = createSimulatedCluster(config, { ...times, boot: bootTime });
+  const cluster = createSimulatedCluster(config, { ...times, boot: bootTime }, today);
   const { world, uptime } = cluster;
   try {
     const notes = await bringUp(cluster, today, capacityMiB);
@@ -138,7 +139,7 @@ async function outcome(
   const ask = async (name: string): Promise<readonly string[]> => {
     const found = await whyOf(cluster, name);
     for (const one of found?.next ?? []) todo.set(one.text, one);
-    return found?.because ?? ['no node is available to report the cause'];
+    return found?.because.map(withAgentNames) ?? ['no node is available to report the cause'];
   };
   const nodes: NodeOutcome[] = [];
   for (const { id, name, powered } of world.hosts) {

@@ -1,6 +1,7 @@
 /** Builds the timeline by selecting and deduplicating the relevant events from all daemons. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heard } from './cluster.ts';
+import { withAgentNames } from './power.ts';
 import type { TimelineEntry } from './result.ts';
 
 /** The events shown in the timeline. Transitions such as `service.starting` are represented by their results. */
@@ -56,7 +57,7 @@ export function timelineOf(heard: readonly Heard[], began: Millis): readonly Tim
     const line = {
       at: Math.round(at - began),
       name,
-      text: message,
+      text: withAgentNames(message),
       again: 0,
       ...(node !== undefined && { node }),
       ...(service !== undefined && { service }),

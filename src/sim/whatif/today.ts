@@ -9,7 +9,7 @@ import type { SimulatedCluster } from './cluster.ts';
 /** The relevant parts of a status document. */
 export type Today = Pick<
   StatusDocument,
-  'nodes' | 'services' | 'locked' | 'maintenance' | 'readiness' | 'conditions'
+  'nodes' | 'services' | 'locked' | 'maintenance' | 'readiness' | 'conditions' | 'timing'
 >;
 
 type Daemon = NonNullable<SimHost['daemon']>;

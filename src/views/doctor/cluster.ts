@@ -12,10 +12,11 @@ import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { offlineReason } from '../status/nodes.ts';
-import { readinessNote, readinessProblems } from '../status/readiness.ts';
+import { detailedReadinessNote, readinessProblems } from '../status/readiness.ts';
 import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
+import { survivedPowerLosses } from './power-loss.ts';
 import { healthyServices, serviceFindings } from './services.ts';
 
 /** A wait that ends automatically within this time is not reported. */
@@ -231,7 +232,7 @@ function fallback(area: Area, node: string): Step {
 }
 
 function withReadiness(well: Well, status: StatusDocument): Well {
-  const note = status.readiness?.state === 'ready' ? readinessNote(status) : undefined;
+  const note = status.readiness?.state === 'ready' ? detailedReadinessNote(status) : undefined;
   return note === undefined ? well : { ...well, text: `${well.text}. ${note}` };
 }
 
@@ -246,6 +247,7 @@ export function healthyClusterAreas(status: StatusDocument): readonly Well[] {
     ...(armed.length > 0
       ? [{ area: 'fencing', text: `${listed(armed.map(({ name }) => name))} can be fenced${proof}` } as const]
       : []),
+    ...survivedPowerLosses(status),
     { area: 'cluster.xml', text: `version ${configVersion} is active on ${members}` },
     ...(view.quorate ? [{ area: 'quorum', text: `quorate with ${members}` } as const] : []),
     ...healthyLinks(status),

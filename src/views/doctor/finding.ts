@@ -28,7 +28,19 @@ export interface Well {
   readonly text: string;
 }
 
+/** A limit of the cluster's design, which may be intended. */
+export interface Note {
+  readonly area: Area;
+  readonly nodes: readonly string[];
+  readonly text: string;
+  /** Alternatives, each of which removes the limit. */
+  readonly remedies: readonly string[];
+  /** The steps that apply the remedy, in order. */
+  readonly procedure?: readonly string[];
+}
+
 export interface Report {
+  readonly notes?: readonly Note[];
   readonly findings: readonly Finding[];
   readonly well: readonly Well[];
 }
@@ -87,4 +99,10 @@ export function withRemedy(
   if (steps.length > 0)
     return { nodes: [node], text: message, steps: steps.map((step) => ({ ...step, on: node })) };
   return { nodes: [node], text: hint === '' ? message : `${message} (${hint})`, steps: [otherwise] };
+}
+
+/** Formats a size in MiB or GiB. */
+export function bytes(count: number): string {
+  const [unit, name] = count < 1024 ** 3 ? [1024 ** 2, 'MiB'] : [1024 ** 3, 'GiB'];
+  return `${Math.floor(count / unit)} ${name}`;
 }

@@ -11,9 +11,9 @@ import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
-import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
+import { asStep, bytes, type Finding, type Well, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
-import { drbdFindings, healthyDrbd } from './storage.ts';
+import { drbdFindings, healthyDrbd, sizeFindings } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
@@ -42,6 +42,7 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...keyFindings(node, diagnostics, nodes),
       ...clockFindings(one, nodes),
       ...drbdFindings(node, diagnostics.drbd),
+      ...sizeFindings(one, nodes),
       ...strayFindings(node, diagnostics),
       ...diagnostics.problems.map((problem) => {
         const fallback = problem.area === undefined && legacyProblem(problem.message, problem.hint);
@@ -194,9 +195,4 @@ export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
   ];
   if (parts.length > 0) well.push({ area: 'clocks', text: parts.join('; ') });
   return well;
-}
-
-function bytes(count: number): string {
-  const [unit, name] = count < 1024 ** 3 ? [1024 ** 2, 'MiB'] : [1024 ** 3, 'GiB'];
-  return `${Math.floor(count / unit)} ${name}`;
 }

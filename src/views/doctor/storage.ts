@@ -1,9 +1,9 @@
-/** Checks DRBD, using each node's report of its own disks and connections. */
+/** Checks DRBD and shared volumes, using each node's report of its own disks and connections. */
 
-import type { MemberLook } from '#src/api/types/doctor.ts';
+import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import { whenRepaired } from '#src/conditions/step.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
-import { asStep, type Finding, type Well } from './finding.ts';
+import { asStep, bytes, type Finding, type Well } from './finding.ts';
 
 export function drbdFindings(node: string, drbd: MemberLook['drbd']): readonly Finding[] {
   if (drbd === undefined) return [];
@@ -17,7 +17,7 @@ export function drbdFindings(node: string, drbd: MemberLook['drbd']): readonly F
 
 function findingsFor(
   node: string,
-  { name, suspended, disks, connections }: DrbdResource,
+  { name, suspended, disks, connections, isClient }: DrbdResource,
 ): readonly Finding[] {
   const found: Finding[] = [];
   const add = (severity: Finding['severity'], text: string, command: string, precondition?: string): void => {
@@ -25,11 +25,17 @@ function findingsFor(
   };
   if (suspended.length > 0) add('error', `I/O is suspended (${suspended.join(', ')})`, 'picket status');
   const resyncs = connections.flatMap(({ resyncs: all = [] }) => all);
-  for (const { name: peer, state, resyncs: all = [] } of connections) {
+  for (const { name: peer, state, resyncs: all = [], isClient: isPeerClient } of connections) {
     if (state === 'Connected' || all.length > 0) continue;
     const what = peer === 'peer' ? 'its peer' : peer;
     if (state === 'StandAlone')
       add('error', `disconnected from ${what} and not retrying (StandAlone)`, `drbdadm connect ${name}`);
+    else if (isClient === true || isPeerClient === true)
+      add(
+        'warning',
+        `not connected to ${isPeerClient ? 'the diskless node ' : ''}${what} (${state})`,
+        `drbdadm status ${name}`,
+      );
     else
       add(
         'error',
@@ -42,7 +48,7 @@ function findingsFor(
     const progress = done.length === 0 ? '' : `, ${Math.floor(Math.min(...done))} % done`;
     add('warning', `resync in progress${progress}`, `drbdadm status ${name}`);
   }
-  const bad = disks.find((state) => state !== 'UpToDate');
+  const bad = isClient === true ? undefined : disks.find((state) => state !== 'UpToDate');
   if (bad === 'Diskless' || bad === 'Failed')
     add('error', `the disk state is ${bad}`, `drbdadm attach ${name}`, 'the backing device is repaired');
   else if (bad !== undefined && resyncs.length === 0)
@@ -69,4 +75,21 @@ export function healthyDrbd(all: readonly DrbdResource[]): readonly Well[] {
   if (names.size === 0 || all.some((resource) => findingsFor('', resource).length > 0)) return [];
   const what = names.size === 1 ? 'one DRBD resource is' : `${names.size} DRBD resources are`;
   return [{ area: 'storage', text: `${what} connected and up to date` }];
+}
+
+/** Reports the shared volumes that are smaller on this node than on another, because it has missed their growth. */
+export function sizeFindings({ node, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
+  const everywhere = all.flatMap((peer) =>
+    (peer.look?.host.volumes ?? []).map((volume) => ({ ...volume, peer: peer.node })),
+  );
+  return (look?.host.volumes ?? []).flatMap(({ kind, name, size, refresh }): readonly Finding[] => {
+    const [largest] = everywhere
+      .filter((other) => other.kind === kind && other.name === name && other.size > size)
+      .toSorted((a, b) => b.size - a.size);
+    if (largest === undefined) return [];
+    const what = kind === 'gfs2' ? `the device of GFS2 ${name}` : name;
+    const text = `${what} is ${bytes(largest.size - size)} smaller on ${node} than on ${largest.peer}, so I/O to the added space fails on ${node}`;
+    const steps = refresh.map((command) => asStep(command, node));
+    return [{ area: 'storage', severity: 'error', nodes: [node], text, steps }];
+  });
 }

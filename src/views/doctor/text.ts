@@ -7,7 +7,11 @@ import { columns, type OutputStyle } from '../columns.ts';
 import { since as sinceText } from '../times.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';
 
-export function reportText({ findings, well }: Report, now: Millis, { palette, width }: OutputStyle): string {
+export function reportText(
+  { findings, notes = [], well }: Report,
+  now: Millis,
+  { palette, width }: OutputStyle,
+): string {
   const lines = findings.flatMap((one) => {
     const { severity, text, nodes, since, steps } = one;
     const label = severity === 'error' ? 'error' : 'warning';
@@ -22,6 +26,21 @@ export function reportText({ findings, well }: Report, now: Millis, { palette, w
       `    ${palette.dim(`${placeOf(one)}:`)} ${lineOf(steps)}`,
     ];
   });
+  for (const { text, remedies, procedure = [] } of notes) {
+    const fixes = remedies.map((one, index) => [
+      { text: index === 0 ? 'fix:' : 'or:', paint: palette.dim },
+      { text: one },
+    ]);
+    lines.push(
+      ...columns([[{ text: 'note', paint: palette.careful }, { text }]], width, 0),
+      ...columns(fixes, width, 4),
+      ...columns(
+        procedure.map((step, index) => [{ text: `${index + 1}.`, paint: palette.dim }, { text: step }]),
+        width,
+        4,
+      ),
+    );
+  }
   const rows = well.map(({ area, text }) => [{ text: `${area}:`, paint: palette.good }, { text }]);
   return [...lines, ...(lines.length > 0 && rows.length > 0 ? [''] : []), ...columns(rows, width, 0)].join(
     '\n',
@@ -34,9 +53,10 @@ function placeOf({ steps: [step] }: Finding): string {
 }
 
 /** Includes each command as a quoted command line, so that it can be copied from the JSON. */
-export function reportFields({ findings, well }: Report): object {
+export function reportFields({ findings, notes = [], well }: Report): object {
   return {
     findings: findings.map(({ steps, ...rest }) => ({ ...rest, command: lineOf(steps), steps })),
+    notes,
     well,
   };
 }

@@ -55,6 +55,8 @@ export function failoverLine({
 /** How to investigate a recent failover whose node has rejoined. Undefined if an operator requested the fence. */
 export function aftermath({ lastFailover, view, nodes, at }: StatusDocument): Advice | undefined {
   if (lastFailover === undefined || lastFailover.asked || at - lastFailover.at >= FRESH_FOR) return undefined;
+  // After another reboot, the previous boot's log no longer shows the failure.
+  if (lastFailover.rejoinedAgain === true) return undefined;
   const node = nodes.find(({ name, standing }) => name === lastFailover.node && standing === 'member');
   if (node === undefined || view?.members.includes(node.name) !== true) return undefined;
   const log = { command: ['journalctl', '-b', '-1', '-n', '100'], on: node.name };
@@ -81,7 +83,7 @@ function hostState({ hostAnswered, hostSilent, mute, foundOff, why, deaf }: Fail
   // A ping reply is only relevant if the node was lost because its heartbeats stopped.
   if (hostAnswered === true && (why !== undefined || deaf === true)) return '';
   if (hostAnswered === true) return '; its host still replied to ping, so picketd had stalled or exited';
-  if (foundOff === true) return ' and was found powered off';
+  if (foundOff === true) return `${why === undefined ? ' and' : '; it'} was found powered off`;
   if (mute === true)
     return '; its host and its fence device were both unreachable (power or network failure)';
   return hostSilent === true ? '; its host did not reply to ping' : '';

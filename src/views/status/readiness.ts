@@ -5,6 +5,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
+import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 
 export interface ReadinessProblem {
   /** The node whose failure is assumed; absent if the readiness is unknown. */
@@ -18,6 +19,23 @@ export interface ReadinessProblem {
 export function readinessNote({ readiness }: StatusDocument): string | undefined {
   const isFine = readiness?.state === 'ready' || readiness?.state === 'checking';
   return isFine ? readinessSummary(readiness) : undefined;
+}
+
+/** The readiness with its limit, for views that show details. A BMC is assumed to respond after its host has failed. */
+export function detailedReadinessNote(status: StatusDocument): string | undefined {
+  const note = readinessNote(status);
+  const exposed = powerLosses(status).flatMap(({ node, survives }) => (survives === 'no' ? node : []));
+  if (status.readiness?.state !== 'ready' || exposed.length === 0) return note;
+  return `${note}. A total power loss of ${exposed.join(' or ')} requires an operator`;
+}
+
+/** The outcome of a total power loss of each member that can be fenced. Empty if the daemon does not report it. */
+export function powerLosses({ nodes, view }: StatusDocument): readonly PowerLoss[] {
+  return nodes.flatMap(({ name, fencing }) =>
+    fencing?.powerLoss !== undefined && fencing.armed !== 'no' && view?.members.includes(name) === true
+      ? { node: name, ...fencing.powerLoss }
+      : [],
+  );
 }
 
 export function readinessProblems(status: StatusDocument): readonly ReadinessProblem[] {

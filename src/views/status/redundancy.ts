@@ -62,11 +62,11 @@ function ownFault(
 }
 
 /** The remedy for an unavailable node. Empty if its fence, restart, reboot or key problem is reported separately. */
-function remedyFor({ name, standing, peer, reboot }: NodeStatus, isOffline: boolean): Advice {
+function remedyFor({ name, standing, peer, reboot, powerOn }: NodeStatus, isOffline: boolean): Advice {
   if (reboot?.failed === null) return advise``;
   if (!isOffline) return advise`; to end the standby, run: ${picket('online', name)}`;
   if (peer === 'up' || peer === 'late') return advise``;
   const isExpected = standing === 'fenced' || standing === 'left' || standing === 'never';
   const cause = standing === 'left' ? '; picketd was stopped or the host was shut down' : '';
-  return isExpected ? advise`${cause}; ${rejoinAdvice(name, standing === 'fenced')}` : advise``;
+  return isExpected ? advise`${cause}; ${rejoinAdvice(name, standing === 'fenced', powerOn)}` : advise``;
 }

@@ -12,7 +12,13 @@ import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from '
 import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
 import { problemSections } from './problems.ts';
-import { readinessDetails, readinessImpact, readinessNote, readinessProblems } from './readiness.ts';
+import {
+  detailedReadinessNote,
+  readinessDetails,
+  readinessImpact,
+  readinessNote,
+  readinessProblems,
+} from './readiness.ts';
 import { redundancy } from './redundancy.ts';
 import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
 
@@ -131,7 +137,7 @@ function header(status: StatusDocument, style: OutputStyle): readonly string[] {
 }
 
 function readinessLines(status: StatusDocument, { palette, width, all }: OutputStyle): readonly string[] {
-  const note = readinessNote(status);
+  const note = all === true ? detailedReadinessNote(status) : readinessNote(status);
   if (note !== undefined)
     return wrap(oneLine(note), width).map(status.readiness?.state === 'ready' ? palette.good : palette.dim);
   const outcomes = [

@@ -1,22 +1,81 @@
-/** `picket status --timing`: heartbeat latency, and the warntime and deadtime that suit it. */
+/** `picket status --timing`: heartbeat latency, the warntime and deadtime that suit it, and the failover times. */
 
-import type { Percentiles, StatusDocument } from '#src/api/types/status.ts';
+import type { FailureKind } from '#src/api/types/fencing-status.ts';
+import type { Percentiles, StatusDocument, TimingStatus } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { OutputStyle } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
 
-/** The daemon only reads these settings at startup. */
+/** The procedure for settings that the daemon reads only at startup. */
+export const APPLY_AT_STARTUP = [
+  'On every node, make the same edits in /etc/picket/cluster.xml and increase config_version.',
+  'On one node at a time, run: picket restart-daemon',
+  'When picket status shows all nodes as members, run: picket config push /etc/picket/cluster.xml',
+];
 const CHANGE = [
-  '  To change them:',
-  '    1. On every node, edit <heartbeat> in /etc/picket/cluster.xml and increase config_version.',
-  '    2. On one node at a time, run: picket restart-daemon',
-  '    3. When picket status shows all nodes as members, run: picket config push /etc/picket/cluster.xml',
+  '  To change them in <heartbeat>:',
+  ...APPLY_AT_STARTUP.map((step, index) => `    ${index + 1}. ${step}`),
 ];
 
-export function timingText(status: StatusDocument, { palette, width }: OutputStyle): string {
-  const { timing, node } = status;
+const FAILURES: Readonly<Record<FailureKind, string>> = {
+  'power-off': 'Power off',
+  'kernel-crash': 'Kernel crash',
+  'daemon-hang': 'Daemon hang',
+  'links-down': 'All links down',
+  'power-loss': 'Total power loss',
+};
+
+export function timingText(status: StatusDocument, style: OutputStyle): string {
+  const { timing } = status;
   if (timing === undefined) return 'this version of picketd does not measure heartbeat timing';
+  return [heartbeatText(status, timing, style), ...failoverLines(timing, style)].join('\n');
+}
+
+function failoverLines(
+  { failover, speedups = [] }: TimingStatus,
+  { palette, width }: OutputStyle,
+): readonly string[] {
+  if (failover === undefined) return [];
+  const head = ['Node', ...Object.values(FAILURES)].map((text) => ({ text, paint: palette.dim }));
+  const rows = failover.map(({ node, failures }): readonly Cell[] => [
+    { text: node },
+    ...Object.keys(FAILURES).map((kind) => {
+      const time = failures.find((one) => one.kind === kind)?.time;
+      return time ? { text: tenths(time.total) } : { text: 'manual', paint: palette.careful };
+    }),
+  ]);
+  const assumed = failover.filter(({ assumedFence }) => assumedFence !== undefined);
+  const names = listed(assumed.map(({ node }) => node));
+  const isManual = failover.some(({ failures }) => failures.some(({ time }) => time === null));
+  const remarks = [
+    ...(isManual ? ['manual: the services stay down until an operator confirms that the node is off'] : []),
+    ...(assumed.length === 0
+      ? []
+      : [
+          `${tenths(assumed[0]?.assumedFence ?? 0)} is assumed for powering off ${names}; picket fence NODE --reboot measures it`,
+        ]),
+    ...(speedups.length === 0 ? [] : ['picket doctor shows how to shorten these times']),
+  ];
+  return [
+    '',
+    palette.heading('Expected time from a failure until the services start elsewhere'),
+    ...columns([head, ...rows], width, 2),
+    ...(remarks.length === 0 ? [] : ['', ...remarks.map((remark) => `  ${remark}`)]),
+  ];
+}
+
+export function tenths(duration: number): string {
+  return `${(duration / 1_000).toFixed(1)} s`;
+}
+
+function heartbeatText(
+  status: StatusDocument,
+  timing: TimingStatus,
+  { palette, width }: OutputStyle,
+): string {
+  const { node } = status;
   const { keepalive, warntime, deadtime, longestPause, failedSends, links, proposal } = timing;
   const head = ['From', 'Link', 'Heartbeats', 'Round trip', '', '', 'Late by', '', ''];
   const under = ['', '', '', 'p50', 'p99', 'max', 'p50', 'p99', 'max'];

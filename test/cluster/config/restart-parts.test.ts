@@ -2,7 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import { atStart, restartObjections, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
+import { nodesWithout, type PeerView } from '#src/membership/peer-view.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { OWN_ABILITIES } from '#src/wire/abilities.ts';
+import type { Ability } from '#src/wire/types.ts';
 
 const OLD = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
 
@@ -73,7 +76,27 @@ describe('a daemon that starts with a newer file', () => {
     expect(atStart(committed, { ...file, version: 2, services: [] })).toEqual({ ...OLD, nodes: file.nodes });
   });
 
+  test.each(['ssl_fingerprint', 'ssl_ca_file'])('uses its %s', (name) => {
+    const file = withDevices(device({ port: '1', passwd: 'old', [name]: 'new' }), two);
+    expect(atStart(committed, { ...file, version: 2 }).nodes).toEqual(file.nodes);
+  });
+
   test('fences with the active devices if an incomplete file lacks one', () => {
     expect(atStart(committed, { ...withDevices(one), version: 2 })).toEqual(committed);
   });
+});
+
+test('a node that would reject fast_failover must be upgraded before the restart', () => {
+  const fast: ClusterConfig = { ...OLD, heartbeat: { ...OLD.heartbeat, fastFailover: true } };
+  const slow: ClusterConfig = { ...OLD, heartbeat: { ...OLD.heartbeat, deadtime: 1 } };
+  const outdatedWith = (abilities: readonly Ability[]): readonly string[] =>
+    nodesWithout('fast-failover', OLD.nodes, {
+      peer: (id) => (id === 2 ? ({ heartbeat: { abilities } } as PeerView) : undefined),
+    });
+  const outdated = outdatedWith(['controls-guests']);
+  expect(restartObjections(OLD, fast, outdated)).toEqual([
+    expect.stringMatching(/^<heartbeat> changed: first upgrade Picket on node2, .* Then copy the file/),
+  ]);
+  expect(restartObjections(OLD, slow, outdated).join()).not.toContain('upgrade');
+  expect(restartObjections(OLD, fast, outdatedWith(OWN_ABILITIES)).join()).not.toContain('upgrade');
 });

@@ -6,6 +6,7 @@ import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
+import { aftermath, failoverLine } from '#src/views/status/failover.ts';
 import { eventsOf, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
 
@@ -230,4 +231,29 @@ test('the known power state is included', () => {
   const why = "it can't store what the cluster decides: no space left on device";
   expect(after(FAILOVER, { why })?.why).toBe(why);
   expect(after(FAILOVER, { why: 'vanished without leaving' })?.why).toBeUndefined();
+});
+
+test('status points to the log of the previous boot only until the node has rebooted again', async () => {
+  const world = await runningCluster({ nodes: 2, services: [{ name: 'web' }] });
+  const becomes = (standing: string): Promise<unknown> =>
+    world.until(`node2 is ${standing}`, () => statusOf(world, 1).nodes[1]?.standing === standing);
+  world.apply({ kind: 'power-off', node: 2 });
+  await becomes('fenced');
+  world.host(2).powerOn();
+  await becomes('member');
+  expect(aftermath(statusOf(world, 1))?.text).toContain('journalctl -b -1');
+  world.apply({ kind: 'leave', node: 2 });
+  await becomes('left');
+  world.host(2).powerOff();
+  world.host(2).powerOn();
+  await becomes('member');
+  const status = statusOf(world, 1);
+  expect(aftermath(status)).toBeUndefined();
+
+  const lastFailover = {
+    ...status.lastFailover,
+    why: 'it may be running services',
+    foundOff: true,
+  } as FailoverStatus;
+  expect(failoverLine({ ...status, lastFailover })).toContain('running services; it was found powered off');
 });

@@ -14,7 +14,8 @@ describe('a device that one node cannot use', () => {
   test('is reported on every node, with the node that detected it, until it works again', async () => {
     const world = await runningCluster(THREE);
     await world.run(20_000);
-    for (const at of [1, 2, 3]) expect(armed(world, at, 2)).toEqual({ armed: 'yes', why: '', proven: null });
+    for (const at of [1, 2, 3])
+      expect(armed(world, at, 2)).toMatchObject({ armed: 'yes', why: '', proven: null });
     world.power.setMode(2, 'wrong-password');
     await world.until(
       'all have looked',
@@ -39,6 +40,21 @@ describe('a device that one node cannot use', () => {
     world.power.setMode(2, 'ok');
     await world.until('all is well', () => statusOf(world, 2).warnings.length === 0, HOUR);
     expect(armed(world, 2, 2)?.armed).toBe('yes');
+  });
+
+  test('is reported by a node that waits alone at startup for a lost peer', async () => {
+    const world = await runningCluster({ nodes: 2, services: [{ name: 'web' }] });
+    world.power.setMode(1, 'wrong-password');
+    world.host(1).powerOff();
+    await world.until('the fence fails', () =>
+      eventsOf(world, 2).some(({ name }) => name === 'fence.failed'),
+    );
+    world.host(2).powerOff();
+    world.host(2).powerOn();
+    await world.run(120_000);
+    const { view, warnings } = statusOf(world, 2);
+    expect(view).toBeNull();
+    expect(warnings).toContainEqual(expect.stringContaining('bmc1 of node1 does not work from node2'));
   });
 
   test('is still reported by a later coordinator', async () => {

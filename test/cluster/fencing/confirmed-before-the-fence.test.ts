@@ -31,7 +31,7 @@ test('a node that was confirmed down while agents of the previous view were runn
     delay: () => ({ delay: 0, why: '' }),
     permit: () => undefined,
     returned: () => false,
-    powerOn: () => Promise.resolve(undefined),
+    powerOn: () => Promise.resolve({ kind: 'on', verified: true }),
     helpers: [],
     askToFence: () => Promise.resolve(new Error('no helper is available')),
     asked: () => undefined,

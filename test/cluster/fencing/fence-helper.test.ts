@@ -64,6 +64,7 @@ function fixture(
     confirmed: () => undefined,
     liveness: () => ({ check: async () => undefined, contradicted: () => {} }),
     restarting: () => false,
+    silentFor: () => Infinity,
     ports: { ...ports, ...UNUSED_BY_PROGRAMS, catalog: createAgentCatalog(ports) },
     emit: () => {},
     deadtime: () => 10_000,

@@ -120,7 +120,7 @@ it.each<[string, Case]>([
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
   expect(waited.reports).toEqual([
-    'node3 has not reported an armed watchdog, so a timeout cannot prove that it is off',
+    'node3 has not reported a suitable armed watchdog, so a timeout cannot prove that it is off',
   ]);
 });
 

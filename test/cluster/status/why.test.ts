@@ -394,3 +394,32 @@ test.each([
     expect(JSON.stringify(shown)).not.toContain('hunter2');
   }
 });
+
+test('an early fence is explained by its evidence', async () => {
+  const world = await runningCluster({
+    ...PLAN,
+    heartbeat: { fastFailover: true, keepalive: 500, deadtime: 10_000 },
+  });
+  await world.run(20_000);
+  world.apply({ kind: 'power-off', node: 2 });
+  await world.until('node2 is fenced', () => statusOf(world, 1).fences[0]?.state === 'fenced');
+  const evidence = 'bmc2 reports that its power is off';
+  expect(statusOf(world, 1).fences[0]?.early).toBe(evidence);
+  expect(JSON.stringify(await why(world, 1, 'node2'))).toContain(`its host did not respond and ${evidence}`);
+});
+
+test('an excluded node is not said to rejoin automatically', async () => {
+  const world = await runningCluster({ ...PLAN, fencing: { loopLimit: 1 } });
+  for (const count of [1, 2]) {
+    await world.until('node2 is a member', () => statusOf(world, 1).nodes[1]?.standing === 'member', 600_000);
+    world.apply({ kind: 'power-off', node: 2 });
+    await world.until(
+      'node2 is fenced',
+      () => statusOf(world, 1).fences.filter(({ state }) => state === 'fenced').length === count,
+    );
+    world.host(2).powerOn();
+  }
+  await world.run(120_000);
+  const { next } = await why(world, 1, 'node2');
+  expect(next.map(({ text }) => text)).toEqual([expect.stringContaining('picket online node2')]);
+});

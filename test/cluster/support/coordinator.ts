@@ -68,7 +68,7 @@ export function coordinatorOn(
     },
     readBmcTimer: async () => 'it has none',
     agentsGone: Promise.resolve(),
-    powerOn: () => Promise.resolve(undefined),
+    powerOn: () => Promise.resolve({ kind: 'on', verified: true }),
     fenceAsked: () => undefined,
     answersPing: () => Promise.resolve(undefined),
     knowsPast: () => true,

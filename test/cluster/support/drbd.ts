@@ -26,6 +26,8 @@ export interface SimDrbd {
   frozen(resource: string, node: number): boolean;
   /** Makes the next calls of `drbdadm resume-io` fail. */
   failResume(times: number): void;
+  /** Makes `drbdsetup` hang, or respond again. */
+  hang(hangs: boolean): void;
   /** `drbdadm primary` calls the handler first if there is no peer. */
   promote(resource: string, node: number): Promise<DrbdFencePeerResult>;
 }
@@ -60,6 +62,7 @@ export async function clusterWithDrbd(
   const answers: string[] = [];
   const resumed: string[] = [];
   let failures = 0;
+  let isHung = false;
   const of = (name: string): Resource => {
     const found = all.get(name);
     if (found === undefined) throw new Error(`there is no ${name}`);
@@ -74,6 +77,7 @@ export async function clusterWithDrbd(
   const setup =
     (node: number): Program =>
     (run) => {
+      if (isHung) return;
       if (run.command.args.includes('--json')) return run.exit(20, '', 'USAGE: drbdsetup status');
       const text = [...all].map(([name, resource]) => status(name, resource, node)).join('\n');
       run.after(30, () => run.exit(0, text));
@@ -148,6 +152,9 @@ export async function clusterWithDrbd(
     frozen: (name, node) => side(name, node).frozen,
     failResume: (times) => {
       failures = times;
+    },
+    hang: (hangs) => {
+      isHung = hangs;
     },
     promote: call,
   };

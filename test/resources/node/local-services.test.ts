@@ -299,6 +299,56 @@ describe('many commands', () => {
   });
 });
 
+describe('queued services with a replicated disk', () => {
+  /** Starts three services with one slot. The guests' starts block until `finish` is called. */
+  async function queued() {
+    const started: string[] = [];
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
+    const base = newRegistry();
+    const ok = () => Promise.resolve({ ok: true } as const);
+    const agent = (type: string): Agent => ({
+      ...(base.find('process') as Agent),
+      type,
+      async start({ resource }) {
+        started.push(`${type}:${resource.name}`);
+        if (type === 'guest') await finished;
+        return { ok: true };
+      },
+      stop: ok,
+      monitor: () => Promise.resolve({ status: 'not-running', reason: '' }),
+      ...(type === 'disk' && {
+        prerequisites: { restore: ok, takeDown: ok, check: () => Promise.resolve({}) },
+      }),
+    });
+    const services = ['a', 'b', 'c'].map((name) => {
+      const resources = ['disk', 'guest'].map((type) => ({ ...program(name), type, id: `${type}:${name}` }));
+      return service({ id: `service:${name}`, name, resources });
+    });
+    const registry = { types: base.types, find: agent };
+    const daemon = fixture.daemon(services, { registry, maxParallel: () => 1 });
+    const results = Promise.all(services.map(({ id }) => daemon.start(id)));
+    await until('the second disk', () => started.includes('guest:a') && started.includes('disk:b'));
+    return { daemon, started, results, finish };
+  }
+
+  it('promotes the next disk in advance, and starts the guests in order within the limit', async () => {
+    const { started, results, finish } = await queued();
+    expect(started.toSorted()).toEqual(['disk:a', 'disk:b', 'guest:a']);
+    finish();
+    expect(await results).toEqual([{ ok: true }, { ok: true }, { ok: true }]);
+    expect(started.filter((id) => id.startsWith('guest'))).toEqual(['guest:a', 'guest:b', 'guest:c']);
+  });
+
+  it('does not start the guest after a stop, and passes its slot on', async () => {
+    const { daemon, started, results, finish } = await queued();
+    const stopped = daemon.stop('service:b');
+    finish();
+    expect(await stopped).toEqual({ ok: true });
+    expect(await results).toMatchObject([{ ok: true }, { ok: false }, { ok: true }]);
+    expect(started).not.toContain('guest:b');
+  });
+});
+
 describe('a new configuration', () => {
   it('a running service is stopped with the configuration it was started with', async () => {
     const daemon = fixture.daemon([web(fixture.traced('old'))]);

@@ -102,6 +102,10 @@ describe('a stop waits', () => {
     expect(waits(entry('failed'))[0]).toContain('failed: clean up');
   });
 
+  it('for a dependent in the error state, regardless of its recorded owner', () => {
+    expect(waits(entry('error', { owner: 2 }))[0]).toContain('error: clean up');
+  });
+
   it('not for dependents that are known to be elsewhere or stopped', () => {
     expect(waits(entry('started', { owner: 2 }))).toEqual([]);
     expect(waits(entry('stopped'))).toEqual([]);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { FailoverDomain } from '#src/config/model.ts';
 import { nextRetryAt } from '#src/resources/rules/failed-starts.ts';
 import type { PlacementInput, PlacementNode } from '#src/resources/rules/placement.ts';
-import { best, explain, rank } from '#src/resources/rules/placement.ts';
+import { awaited, best, explain, rank } from '#src/resources/rules/placement.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { entry, NOW, service } from '#test/resources/service-samples.ts';
 
@@ -47,6 +47,20 @@ function failedOn(...failures: readonly (readonly [node: number, secondsAgo: num
 }
 
 describe('the best node', () => {
+  it('is awaited if an operator requested it and its objection will clear soon', () => {
+    const awaitedNode = (target: number, passing: boolean) => {
+      const objections = [{ kind: 'health' as const, message: 'the check has no result yet', passing }];
+      const around = (id: number) => ({ objections: id === 2 ? objections : [], company: 0, strands: 0 });
+      return awaited(rank(place({ entry: entry('stopped', { target, targetBy: 'operator' }), around })))
+        ?.name;
+    };
+    expect([awaitedNode(2, true), awaitedNode(2, false), awaitedNode(3, true)]).toEqual([
+      'n2',
+      undefined,
+      undefined,
+    ]);
+  });
+
   it('is the one with the best priority in an ordered domain, however loaded', () => {
     const domains = [domain({}, [1, 3], [2, 1], [3, 2])];
     expect(names({ domains, nodes: [node(1), node(2, { load: 40 }), node(3)] })).toEqual(['n2', 'n3', 'n1']);

@@ -1,0 +1,190 @@
+/**
+ * Implements `fast_failover`. As soon as a peer misses a heartbeat on all links, the node that would fence it probes the
+ * peer's kernel. If the kernel does not respond either, it reads the peer's BMC, and declares the peer dead if the power
+ * is off or the watchdog is no longer fed. In every other case the deadtime applies.
+ */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { type Evidence, type EvidenceQuery, findEvidence } from '#src/fencing/evidence.ts';
+import { type Cancel, type Millis, type Probes, pause } from '#src/host/ports.ts';
+import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
+import { judgeQuorum } from '#src/membership/quorum.ts';
+import type { Incarnation, NodeId } from '#src/membership/types.ts';
+import { type LivenessChecks, SILENT_AFTER } from './liveness.ts';
+import { evidenceText } from './messages.ts';
+import { peerSilence } from './race-weights.ts';
+
+export interface EvidenceWatch {
+  start(): void;
+  isInvestigating(node: NodeId): boolean;
+  /** The evidence on which the node was declared dead, unless it has sent a heartbeat since. */
+  of(node: NodeId): Evidence | undefined;
+  stop(): void;
+}
+
+export interface EvidenceWatchDeps
+  extends Pick<NodeContext, 'config' | 'membership'>,
+    Pick<EvidenceQuery, 'readTimer'> {
+  readonly self: NodeId;
+  readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
+  readonly wouldFence: (node: NodeId) => boolean | undefined;
+  readonly reachesWitness: () => boolean;
+  readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
+  /** Logs in to the node's devices, so that the readings and the fence need no login. */
+  readonly openSessions: (node: string) => Promise<void>;
+  readonly closeSessions: (node: string) => void;
+}
+
+/** A heartbeat is overdue after this many keepalives. */
+export const OVERDUE = 1.5;
+/** The pause between two rounds of an investigation, unless the watchdog may provide evidence sooner. */
+const ROUND_PAUSE: Millis = 750;
+const MAX_ROUNDS = 10;
+/** If a link flaps, at most this many investigations per peer contact its BMC within BUDGET_PERIOD. */
+const BUDGET = 3;
+const BUDGET_PERIOD: Millis = 60_000;
+
+export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
+  const { config, membership, ports, liveness } = deps;
+  const { clock } = ports;
+  const running = new Set<NodeId>();
+  /** When the latest investigation of each peer began. A period of silence is investigated only once. */
+  const began = new Map<NodeId, Millis>();
+  const logins = new Map<NodeId, readonly Millis[]>();
+  const found = new Map<NodeId, { readonly evidence: Evidence; readonly of: Incarnation | undefined }>();
+  const stopped = new AbortController();
+  let timer: Cancel = () => {};
+
+  const silentFor = (id: NodeId): Millis => membership().peer(id)?.silentFor ?? Infinity;
+  const isSilentSince = (id: NodeId, at: Millis): boolean => silentFor(id) > clock.now() - at;
+  const incarnationOf = (id: NodeId): Incarnation | undefined =>
+    membership().peer(id)?.heartbeat?.incarnation;
+
+  /** A peer whose last heartbeat named another view may already have sent a power-off command to this node. */
+  function isCandidate(id: NodeId): boolean {
+    const peer = membership().peer(id);
+    const isInView = sameEpoch(peer?.heartbeat?.view, membership().agreement.activeView?.epoch);
+    const isHeld = membership().held(id) !== undefined;
+    return isHeard(peer?.state) && isInView && !isHeld && deps.wouldFence(id) === true && keepsQuorum(id);
+  }
+
+  /**
+   * Without quorum, an early verdict would lead to no fence, and would only stop the services here sooner. The witness
+   * reserves its vote for the current coordinator, so a successor cannot count on it.
+   */
+  function keepsQuorum(lost: NodeId): boolean {
+    const { activeView, isCoordinator } = membership().agreement;
+    const others = activeView?.members.flatMap(({ id }) => (id === lost ? [] : id)) ?? [];
+    return judgeQuorum(votesOf(config()), others, isCoordinator && deps.reachesWitness()).quorate;
+  }
+
+  /**
+   * No daemon survives a power-off, so a heartbeat from the same daemon shows that a reading of off was false. The device
+   * would otherwise confirm the fence during the next short interruption.
+   */
+  function dropRefutedEvidence(): void {
+    for (const [id, { evidence, of }] of found) {
+      if (isSilentSince(id, evidence.askedAt)) continue;
+      found.delete(id);
+      if (evidence.kind === 'off' && sameIncarnation(of, incarnationOf(id)))
+        liveness.of(id).contradicted(evidence.devices, 'it has sent heartbeats since');
+    }
+  }
+
+  function check(): void {
+    dropRefutedEvidence();
+    const overdue = OVERDUE * config().heartbeat.keepalive;
+    let next = overdue;
+    for (const node of config().nodes) {
+      if (node.id === deps.self || running.has(node.id)) continue;
+      const left = overdue - silentFor(node.id);
+      if (left > 0) next = Math.min(next, left);
+      else if (!isSilentSince(node.id, began.get(node.id) ?? -Infinity) && isCandidate(node.id)) {
+        running.add(node.id);
+        void investigate(node).finally(() => running.delete(node.id));
+      }
+    }
+    timer = clock.after(Math.ceil(next), check);
+  }
+
+  /**
+   * Whether the host accepts or refuses a TCP connection. Unlike ping, that must pass the firewalls of a working cluster.
+   * A probe that could not be sent is treated as a response, because it shows nothing.
+   */
+  async function acceptsConnections({ addresses }: NodeConfig): Promise<boolean> {
+    const own = config().nodes.find(({ id }) => id === deps.self)?.addresses;
+    const results = await Promise.all(
+      addresses.map(async ({ ip, port }, link) =>
+        ports.probes?.connect(own?.[link]?.ip, { host: ip, port }, SILENT_AFTER),
+      ),
+    );
+    return results.some((result) => result === 'open' || result === 'refused' || result === 'untested');
+  }
+
+  async function responds(node: NodeConfig): Promise<boolean> {
+    liveness.watch(node.id);
+    const [accepts] = await Promise.all([acceptsConnections(node), pause(clock, SILENT_AFTER)]);
+    return accepts || (await liveness.signOfLife(node, stopped.signal)) !== undefined;
+  }
+
+  function takeBudget(id: NodeId): boolean {
+    const recent = (logins.get(id) ?? []).filter((at) => clock.now() - at < BUDGET_PERIOD);
+    if (recent.length >= BUDGET) return false;
+    logins.set(id, [...recent, clock.now()]);
+    return true;
+  }
+
+  function queryFor(node: NodeConfig): EvidenceQuery {
+    const { nodes, heartbeat: timing } = config();
+    const doubted = doubtedDevices(nodes, membership().agreement.ledger, node);
+    const silence = (): ReturnType<EvidenceQuery['silence']> => {
+      const peer = membership().peer(node.id);
+      return peerSilence(timing, peer?.heartbeat, peer);
+    };
+    return { ports, readTimer: deps.readTimer, node, timing, doubted, silence };
+  }
+
+  async function investigate(node: NodeConfig): Promise<void> {
+    const since = clock.now();
+    began.set(node.id, since);
+    const isOpen = (): boolean =>
+      !stopped.signal.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
+    let hasSessions = false;
+    for (let round = 0; round < MAX_ROUNDS && isOpen(); round += 1) {
+      let wait = ROUND_PAUSE;
+      if (!(await responds(node)) && isOpen()) {
+        if (!hasSessions && !takeBudget(node.id)) return;
+        if (!hasSessions) await deps.openSessions(node.name);
+        hasSessions = true;
+        const result = await findEvidence(queryFor(node), stopped.signal);
+        if (result.kind === 'none') wait = Math.min(wait, result.wait);
+        else if ((await liveness.signOfLife(node, stopped.signal)) === undefined && isOpen()) {
+          found.set(node.id, { evidence: result, of: incarnationOf(node.id) });
+          if (membership().declareDead(node.id, evidenceText(result))) return;
+        }
+      }
+      if (isOpen()) await pause(clock, wait, stopped.signal);
+    }
+    if (hasSessions && !stopped.signal.aborted && !isSilentSince(node.id, since))
+      deps.closeSessions(node.name);
+  }
+
+  return {
+    start() {
+      if (config().heartbeat.fastFailover) check();
+    },
+    isInvestigating: (node) => running.has(node),
+    of(node) {
+      const evidence = found.get(node)?.evidence;
+      return evidence !== undefined && isSilentSince(node, evidence.askedAt) ? evidence : undefined;
+    },
+    stop() {
+      timer();
+      stopped.abort();
+    },
+  };
+}

@@ -1,0 +1,154 @@
+/**
+ * Estimates the time from a node's failure until it is confirmed off, when its services start elsewhere. The failure is
+ * assumed to follow a heartbeat immediately, which is the slowest case.
+ */
+
+import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
+import { OVERDUE } from '#src/cluster/fencing/evidence-watch.ts';
+import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
+import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { countedOn, resetAfterLastWrite, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
+import { powerLossOf } from '#src/config/fencing/power-loss.ts';
+import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { canReadTimer, deviceMethods } from '#src/fencing/agents/device-list.ts';
+import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { powerWait } from '#src/fencing/power-times.ts';
+import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { judgeQuorum } from '#src/membership/quorum.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+
+export interface FailoverInput {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly coordinator?: NodeId | undefined;
+  /** Whether the node reports that it feeds its BMC's watchdog. */
+  readonly feedsBmc: (node: NodeId) => boolean;
+}
+
+interface Phases {
+  readonly detect: Millis;
+  readonly wait: Millis;
+  readonly fence: Millis;
+}
+
+/** The probe of the kernel and the first reading of the BMC. */
+const INVESTIGATION_MS: Millis = 300;
+/** A timer must show this much more than the limit, because the BMC's clock is not exact. */
+const TIMER_MARGIN_MS: Millis = 400;
+/** The command and the readings for a host that is already off. */
+const ALREADY_OFF_MS: Millis = 1_000;
+/** A host that was still responding must be silent for this long after it reads off. */
+const SILENCE_CHECK_MS: Millis = 1_000;
+
+const KINDS: readonly FailureKind[] = [
+  'power-off',
+  'kernel-crash',
+  'daemon-hang',
+  'links-down',
+  'power-loss',
+];
+
+export function expectedFailovers(input: FailoverInput): readonly ExpectedFailover[] {
+  return input.config.nodes.map((node) => {
+    const measured = measuredFence(input.ledger, node.id);
+    const failures = KINDS.map((kind) => ({
+      kind,
+      time: failoverTime(input, node, kind, measured ?? ASSUMED_OFF_MS),
+    }));
+    const isFed = input.feedsBmc(node.id);
+    const bmcWatchdog = !isFed ? 'no' : canReadTimer(node) ? 'yes' : 'unreadable';
+    const isAssumed = measured === undefined && deviceMethods(node).length > 0;
+    return { node: node.name, bmcWatchdog, ...(isAssumed && { assumedFence: ASSUMED_OFF_MS }), failures };
+  });
+}
+
+/** Returns null if the node cannot be fenced after this failure. */
+export function failoverTime(
+  input: FailoverInput,
+  node: NodeConfig,
+  kind: FailureKind,
+  powerOffMs: Millis = measuredFence(input.ledger, node.id) ?? ASSUMED_OFF_MS,
+): (Phases & { readonly total: Millis }) | null {
+  const options = [byDevice(input, node, kind, powerOffMs), byWatchdog(input, node)];
+  const [best] = options.flatMap((one) => one ?? []).toSorted((a, b) => totalOf(a) - totalOf(b));
+  return best === undefined ? null : { ...best, total: totalOf(best) };
+}
+
+function totalOf({ detect, wait, fence }: Phases): Millis {
+  return detect + wait + fence;
+}
+
+/** The duration of the latest fence that powered off the node while it was running. */
+function measuredFence(ledger: Ledger, node: NodeId): Millis | undefined {
+  return fenceRecords(ledger).findLast(({ record }) => record.node === node && record.wasOn === true)?.record
+    .agentMs;
+}
+
+function byDevice(
+  input: FailoverInput,
+  node: NodeConfig,
+  kind: FailureKind,
+  powerOffMs: Millis,
+): Phases | undefined {
+  const { config } = input;
+  const { heartbeat, fencing, watchdog } = config;
+  // A BMC without power adds no time, because it is checked when its node is late and is then tried last.
+  const devices = deviceMethods(node).find(
+    (method) => kind !== 'power-loss' || powerLossOf({ ...node, fence: [method] }, config).survives !== 'no',
+  )?.devices;
+  if (devices === undefined) return undefined;
+  const silenceCheck = kind === 'daemon-hang' ? SILENCE_CHECK_MS + 2 * heartbeat.keepalive : 0;
+  const fence = Math.max(
+    powerWait(devices),
+    kind === 'power-off' ? Math.min(powerOffMs, ALREADY_OFF_MS) : powerOffMs + silenceCheck,
+  );
+  const isUnfed =
+    (kind === 'kernel-crash' || kind === 'daemon-hang') && input.feedsBmc(node.id) && canReadTimer(node);
+  const isOff = kind === 'power-off' && !devices.some(({ agent }) => leavesRunning(agent));
+  const investigated = OVERDUE * heartbeat.keepalive + INVESTIGATION_MS;
+  const evidenceAt = isOff
+    ? investigated
+    : isUnfed && kind === 'kernel-crash'
+      ? Math.max(investigated, unfedLimit(heartbeat) + TIMER_MARGIN_MS)
+      : Infinity;
+  const others = config.nodes.flatMap(({ id }) => (id === node.id ? [] : id));
+  // The witness reserves its vote for the coordinator.
+  const keepsQuorum = judgeQuorum(votesOf(config), others, input.coordinator !== node.id).quorate;
+  const isEarly = heartbeat.fastFailover === true && keepsQuorum;
+  const detect = Math.round(Math.min(heartbeat.deadtime, isEarly ? evidenceAt : Infinity));
+  // A node that waits for a delay reads the power state in the meantime.
+  if (isOff) return { detect, wait: 0, fence };
+  const grace = fencing.postFailDelay;
+  const peer = config.nodes.find(({ id }) => id !== node.id);
+  if (!config.quorum.twoNode || config.nodes.length !== 2 || peer === undefined)
+    return { detect, wait: grace, fence };
+  if (detect < heartbeat.deadtime && grace === 0) return { detect, wait: 0, fence };
+  // An expired timer provides no information.
+  const skipsTurn = isUnfed && (watchdog?.timeout ?? Infinity) > heartbeat.deadtime + grace;
+  const turn = skipsTurn ? 0 : fenceDelay(input, peer.id, node.id);
+  return { detect, wait: Math.round(Math.max(0, silenceOf(heartbeat) + grace + turn - detect)), fence };
+}
+
+function fenceDelay({ config, ledger }: FailoverInput, self: NodeId, peer: NodeId): Millis {
+  const { place } = raceTurn({
+    config,
+    ledger,
+    self,
+    peer,
+    ledgerBeforeDoubt: undefined,
+    mayBeOutdated: false,
+  });
+  return untilTurn(expectedPace(config, ledger), place, false, 0);
+}
+
+function byWatchdog({ config, ledger }: FailoverInput, node: NodeConfig): Phases | undefined {
+  const terms = node.fence.some(({ self }) => self === true) ? countedOn(ledger, node.id) : undefined;
+  if (terms === undefined) return undefined;
+  const detect = config.heartbeat.deadtime;
+  // The lost node may hold the witness's vote until the new view obtains it.
+  const least = config.quorum.witness === undefined ? 0 : resetAfterLastWrite(terms);
+  return { detect, wait: Math.max(least, resetWithin(terms) - detect), fence: 0 };
+}

@@ -1,0 +1,84 @@
+/** Finds the settings that would shorten a failover, by estimating its time with each of them. */
+
+import type { FailureKind, Speedup } from '#src/api/types/fencing-status.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { RECOMMENDED } from '#src/config/recommended.ts';
+import { canReadTimer } from '#src/fencing/agents/device-list.ts';
+import { compatibleDriver } from '#src/fencing/drivers/select.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { type FailoverInput, failoverTime } from './failover-times.ts';
+
+/** A smaller gain is not worth a restart of the daemons. */
+const LEAST_GAIN_MS: Millis = 500;
+
+/**
+ * Each estimate assumes that the settings before it in the list have been changed too. `outdated` names the nodes whose
+ * version of Picket rejects fast_failover.
+ */
+export function speedups(now: FailoverInput, outdated: readonly string[] = []): readonly Speedup[] {
+  const { config } = now;
+  const edit = (base: FailoverInput, changes: Partial<ClusterConfig>): FailoverInput => ({
+    ...base,
+    config: { ...base.config, ...changes },
+  });
+  const fast = edit(now, { heartbeat: { ...config.heartbeat, fastFailover: true } });
+  const keepalive = Math.min(config.heartbeat.keepalive, RECOMMENDED.keepalive);
+  const frequent = edit(fast, { heartbeat: { ...fast.config.heartbeat, keepalive } });
+  const readable = edit(frequent, { nodes: config.nodes.map(withBuiltInAgent) });
+  // Self-fencing is the method for a BMC that has failed, so its watchdog should not be that of the BMC.
+  const unfed = readable.config.nodes.filter(
+    (node) => canReadTimer(node) && !now.feedsBmc(node.id) && !node.fence.some(({ self }) => self === true),
+  );
+  const fed: FailoverInput = {
+    ...readable,
+    feedsBmc: (node) => now.feedsBmc(node) || unfed.some(({ id }) => id === node),
+  };
+  const external = config.nodes.filter(
+    (node) => !canReadTimer(node) && canReadTimer(withBuiltInAgent(node)) && fed.feedsBmc(node.id),
+  );
+  return [
+    ...gain('fast-failover', 'power-off', config.heartbeat.fastFailover ? [] : config.nodes, now, fast).map(
+      (one) => (outdated.length === 0 ? one : { ...one, outdated }),
+    ),
+    ...gain(
+      'keepalive',
+      'power-off',
+      keepalive < config.heartbeat.keepalive ? config.nodes : [],
+      fast,
+      frequent,
+    ),
+    ...gain('built-in-agent', 'kernel-crash', external, now, fed),
+    ...gain('bmc-watchdog', 'kernel-crash', unfed, now, fed),
+  ];
+}
+
+function withBuiltInAgent(node: NodeConfig): NodeConfig {
+  const fence = node.fence.map((method) => ({
+    ...method,
+    devices: method.devices.map((device) => {
+      const driver = compatibleDriver(device.agent);
+      return driver?.readWatchdog === undefined ? device : { ...device, agent: driver.agent };
+    }),
+  }));
+  return { ...node, fence };
+}
+
+function gain(
+  change: Speedup['change'],
+  failure: FailureKind,
+  candidates: readonly NodeConfig[],
+  before: FailoverInput,
+  after: FailoverInput,
+): readonly Speedup[] {
+  const total = (input: FailoverInput, id: NodeId): Millis => {
+    const node = input.config.nodes.find((one) => one.id === id);
+    return (node && failoverTime(input, node, failure)?.total) ?? 0;
+  };
+  const gains = candidates
+    .map(({ id, name }) => ({ name, from: total(before, id), to: total(after, id) }))
+    .filter(({ from, to }) => from - to >= LEAST_GAIN_MS);
+  const [slowest] = gains.toSorted((a, b) => b.from - a.from);
+  if (slowest === undefined) return [];
+  return [{ change, failure, nodes: gains.map(({ name }) => name), from: slowest.from, to: slowest.to }];
+}

@@ -1,0 +1,23 @@
+/** Makes BMCs ignore or reject the power-on after a fence in every seventh random scenario, using a separate generator. */
+import type { Millis } from '#src/host/ports.ts';
+import type { Planned } from '#src/sim/action.ts';
+import { createDice } from '#src/sim/random.ts';
+import type { RandomCluster } from './cluster.ts';
+
+const SALT = 0xdeaf;
+const ONE_OF = 7;
+
+export function deafBmcs(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
+  if (seed % ONE_OF !== 3) return [];
+  const dice = createDice(seed ^ SALT);
+  return nodes.map((node) => ({
+    at: dice.below(length / 4),
+    // Some of the BMCs take longer than Picket keeps trying.
+    what: {
+      kind: 'device',
+      node,
+      mode: dice.pick(['drops-on', 'refuses-on']),
+      ms: 1_000 + dice.below(120_000),
+    },
+  }));
+}

@@ -1,0 +1,27 @@
+/** Reports whether the cluster survives the total power loss of each member. */
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { describePowerLoss, POWER_LOSS_REMEDIES } from '#src/config/fencing/power-loss.ts';
+import { powerLosses } from '../status/readiness.ts';
+import type { Note, Well } from './finding.ts';
+
+/** These are not findings, because a cluster that has only BMCs works as designed. */
+export function powerLossNotes(status: StatusDocument): readonly Note[] {
+  return describePowerLoss(powerLosses(status))
+    .filter(({ survives }) => survives !== 'yes')
+    .map(({ survives, nodes, text }) => {
+      const hasFault = status.nodes.some(({ name, fencing }) => nodes.includes(name) && fencing?.why !== '');
+      const remedies = [
+        ...(hasFault ? ['repair the fence method that is not working'] : []),
+        POWER_LOSS_REMEDIES.pdu,
+        POWER_LOSS_REMEDIES.watchdog,
+      ];
+      return { area: 'fencing', nodes, text, remedies: survives === 'no' ? remedies : [] };
+    });
+}
+
+export function survivedPowerLosses(status: StatusDocument): readonly Well[] {
+  return describePowerLoss(powerLosses(status))
+    .filter(({ survives }) => survives === 'yes')
+    .map(({ text }) => ({ area: 'fencing', text }));
+}
