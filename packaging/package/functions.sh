@@ -53,6 +53,25 @@ remove_hook() {
   done
 }
 
+has_selinux() { [ -f /etc/selinux/config ] && command -v semodule >/dev/null; }
+
+# Lets DRBD run Picket's handlers. This takes several seconds, so it runs after the daemon has been restarted.
+load_policy() {
+  has_selinux || return 0
+  semodule -X 200 -i /usr/lib/picket/packaging/selinux/picket.cil && restorecon -R /usr/lib/picket/bin ||
+    say "cannot load the SELinux policy module. In enforcing mode, services on DRBD may not fail over. See: picket doctor"
+}
+
+remove_policy() { ! has_selinux || semodule -X 200 -r picket 2>/dev/null || :; }
+
+# firewalld rejects a configuration that refers to an unknown service.
+keep_firewalld_service() {
+  grep -qsE "<service +name=.picket[\"']" /etc/firewalld/zones/*.xml /etc/firewalld/policies/*.xml || return 0
+  [ ! -e /etc/firewalld/services/picket.xml ] || return 0
+  install -D -m 0644 /usr/lib/firewalld/services/picket.xml /etc/firewalld/services/picket.xml || return 0
+  say "firewalld still uses the service picket, so its definition was copied to /etc/firewalld/services"
+}
+
 # picketd writes these drop-ins. Without a daemon that issues permits, the units could never start again.
 remove_unit_guards() {
   for guard in /etc/systemd/system/*.d/50-managed-by-picket.conf; do
@@ -80,8 +99,14 @@ after_install() {
   make_group
   put_hook
   drop_cache
-  has_systemd || return 0
-  systemctl daemon-reload
+  result=0
+  ! has_systemd || restart_daemons || result=1
+  load_policy
+  return $result
+}
+
+restart_daemons() {
+  systemctl daemon-reload || return 1
   for unit in picket picket-shutdown picket-web picket-witness; do
     [ ! -f "/etc/systemd/system/$unit.service" ] || [ -L "/etc/systemd/system/$unit.service" ] ||
       say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
@@ -156,10 +181,12 @@ leave() {
   rm -rf /var/lib/picket-web /var/lib/private/picket-web
   remove_hook
   remove_unit_guards
+  keep_firewalld_service
   drop_cache
 }
 
 after_remove() {
+  remove_policy
   ! has_systemd || systemctl daemon-reload
   listens || rm -rf /run/picket
 }

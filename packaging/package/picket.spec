@@ -42,6 +42,6 @@ after_install
 #FUNCTIONS#
 if [ "$1" = 0 ]; then after_remove; else after_replace; fi
 
-%triggerin -p /bin/sh -- libvirt-daemon
+%triggerin -p /bin/sh -- libvirt-daemon-driver-qemu, libvirt-daemon-driver-libxl
 #FUNCTIONS#
 put_hook

@@ -1,6 +1,6 @@
 /** Builds one package of each kind from the tree. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Release } from './release.ts';
@@ -93,14 +93,18 @@ function buildDeb(options: BuildOptions): string {
     `Installed-Size: ${run(options, ['du', '-sk', '--apparent-size', tree]).split('\t')[0]}`,
     'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
     'Recommends: iputils-ping, iputils-arping',
-    'Suggests: ipmitool, fence-agents, resource-agents, libvirt-daemon-system, libvirt-clients',
+    // From Debian 13 on, each fence agent has its own package, and fence-agents installs all of them.
+    'Suggests: ipmitool, fence-agents-common | fence-agents, resource-agents, libvirt-daemon-system, libvirt-clients',
     'Section: admin',
     'Priority: optional',
     `Description: ${SUMMARY}`,
     ...DESCRIPTION.map((line) => ` ${line}`),
   ];
   const directory = `${tree}/DEBIAN`;
+  const lintian = `${tree}/usr/share/lintian`;
   try {
+    addFile(`${lintian}/overrides/picket`, scriptOf('lintian-overrides'), 0o644, epoch);
+    for (const path of [lintian, `${lintian}/overrides`]) chmodSync(path, 0o755);
     addFile(`${directory}/control`, `${control.join('\n')}\n`, 0o644, epoch);
     // The triggers install the libvirt hook if libvirt is installed after Picket.
     const triggers = ['libvirtd', 'virtqemud'].map((name) => `interest-noawait /usr/sbin/${name}\n`);
@@ -114,7 +118,7 @@ function buildDeb(options: BuildOptions): string {
     run(options, ['dpkg-deb', '--root-owner-group', `-Z${form}`, '--build', tree, file]);
     return file;
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    for (const path of [directory, lintian]) rmSync(path, { recursive: true, force: true });
   }
 }
 

@@ -28,6 +28,8 @@ const PLACES: Readonly<Record<string, string>> = {
   bin: `${HOME}/bin`,
   'packaging/drbd': `${HOME}/packaging/drbd`,
   'packaging/libvirt': `${HOME}/packaging/libvirt`,
+  'packaging/selinux': `${HOME}/packaging/selinux`,
+  'packaging/firewalld': 'usr/lib/firewalld/services',
   ...Object.fromEntries(UNITS.map((unit) => [`packaging/${unit}`, `usr/lib/systemd/system/${unit}`])),
   'packaging/picket.sysusers': 'usr/lib/sysusers.d/picket.conf',
   ...Object.fromEntries(
