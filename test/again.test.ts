@@ -84,6 +84,14 @@ describe('the audit of a cluster', () => {
     ]);
   });
 
+  test('forgets the lost nodes when the host reboots, but not when only its daemon restarts', () => {
+    const start = (boot: string): string => JSON.stringify({ node: 'n1', incarnation: { boot } });
+    const audit = (boot: string): readonly string[] =>
+      auditLog('n1', [start('a'), log(...lost), start(boot), log(['service.starting', 'n1'])].join('\n'));
+    expect(audit('b')).toEqual([]);
+    expect(audit('a')).toHaveLength(1);
+  });
+
   test('finds a crashed daemon', () => {
     expect(auditLog('n1', '{"level":"error","stack":"TypeError"}')).toHaveLength(1);
     expect(auditLog('n1', 'supervisor: picketd ended with 139')).toHaveLength(1);

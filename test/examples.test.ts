@@ -19,6 +19,17 @@ function typesOf({ type, children }: ResourceConfig): readonly string[] {
   return [type, ...children.flatMap(typesOf)];
 }
 
+/** The settings in the sections of a DRBD file, such as `net ping-int 2`. */
+function sectionsOf(text: string): readonly string[] {
+  return [...text.replaceAll(/#.*/g, '').matchAll(/(options|disk|net|handlers) \{([^}]*)\}/g)].flatMap(
+    ([, section, body = '']) =>
+      body
+        .split(';')
+        .slice(0, -1)
+        .map((one) => words(`${section} ${one}`)),
+  );
+}
+
 describe.each(DESIGNS)('examples/$name', ({ name, disk, table, services }) => {
   const file = (path: string): string => readFileSync(`examples/${name}/${path}`, 'utf8');
   const [page, xml, drbd, guest] = ['README.md', 'cluster.xml', 'r0.res', 'guest.xml'].map(file) as [
@@ -40,6 +51,18 @@ describe.each(DESIGNS)('examples/$name', ({ name, disk, table, services }) => {
       address,
     ]);
     expect(ends).toEqual(config?.nodes.map((node) => [node.name, node.addresses[1]?.ip]));
+  });
+
+  it.each([
+    ['r0.res', '8.4'],
+    ['r0-drbd9.res', '9'],
+  ])('has in %s the packaged settings for DRBD %s, and otherwise the same resource', (path, version) => {
+    const packaged = sectionsOf(readFileSync(`packaging/drbd/picket-drbd-${version}.conf`, 'utf8'));
+    const isExtra = (setting: string): boolean => /allow-two-primaries|verify-alg/.test(setting);
+    const settings = sectionsOf(file(path));
+    expect(settings.filter((one) => !isExtra(one))).toEqual(packaged);
+    expect(settings.filter(isExtra)).toEqual(sectionsOf(drbd).filter(isExtra));
+    expect(file(path)).toContain(drbd.slice(drbd.indexOf('resource r0'), drbd.indexOf('# The rest')));
   });
 
   it('has on its page what its files have', () => {

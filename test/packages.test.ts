@@ -45,7 +45,10 @@ test('the tree contains the required files at the expected paths', () => {
       ...[
         'usr/lib/picket/bin/node',
         'usr/lib/picket/dist/picketd.mjs',
+        'usr/lib/picket/dist/koffi.node',
         'usr/lib/picket/packaging/libvirt/picket',
+        'usr/lib/picket/packaging/selinux/picket.cil',
+        'usr/lib/firewalld/services/picket.xml',
       ],
       ...['picket', 'picket-shutdown', 'picket-witness'].map(
         (name) => `usr/lib/systemd/system/${name}.service`,
@@ -57,9 +60,15 @@ test('the tree contains the required files at the expected paths', () => {
       ),
     ]),
   );
-  expect(readFileSync(`${tree}/usr/share/doc/picket/copyright`, 'utf8')).toContain(
-    'Node.js is licensed for use',
-  );
+  const copyright = readFileSync(`${tree}/usr/share/doc/picket/copyright`, 'utf8');
+  for (const text of ['Node.js is licensed for use', '--- koffi ', 'node-addon-api'])
+    expect(copyright).toContain(text);
+});
+
+test('the SELinux module labels the DRBD handlers at their installed paths', () => {
+  const policy = readFileSync(`${tree}/usr/lib/picket/packaging/selinux/picket.cil`, 'utf8');
+  const labeled = [...policy.matchAll(/^\(filecon "\/(.*?)"/gm)].map(([, path]) => path);
+  expect(labeled).toEqual(files.filter((path) => path.startsWith('usr/lib/picket/bin/picket-drbd-')));
 });
 
 test.skipIf(missing)('all packages have the same files, which belong to root', async () => {
@@ -76,7 +85,7 @@ test.skipIf(missing)('all packages have the same files, which belong to root', a
       .filter((line) => !line.startsWith('d'));
     expect(lines.filter((line) => !/ root(\/| +)root /.test(line))).toEqual([]);
     const paths = lines.map((line) => / \.?\/?(usr\/\S+)/.exec(line)?.[1] ?? line);
-    const own = ['usr/lib/picket/files', 'usr/lib/picket/setup'];
+    const own = ['usr/lib/picket/files', 'usr/lib/picket/setup', 'usr/share/lintian/overrides/picket'];
     expect(paths.filter((path) => !own.includes(path)).sort()).toEqual(files);
   }
 });

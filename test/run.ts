@@ -13,7 +13,7 @@ import { installPackages } from './packages.ts';
 
 /** Real BMCs, fence agents and resource agents, and the network tools that the laboratory is built with. */
 const PACKAGES = [
-  ...['openipmi', 'ipmitool', 'fence-agents', 'resource-agents'],
+  ...['openipmi', 'ipmitool', 'python3-pyghmi', 'fence-agents', 'resource-agents'],
   // Programs that other agents call (gnutls-cli, snmpget, ssh), and the matching servers.
   ...['gnutls-bin', 'openssl', 'snmp', 'snmpd', 'openssh-client', 'openssh-server'],
   ...[

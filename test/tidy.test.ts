@@ -163,6 +163,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/process-table.ts': 'readFileSync readdirSync',
   'host/watchdog.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
+  'apps/daemon/lock-code.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
   // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
   'host/commands.ts': 'spawnGroup',

@@ -12,7 +12,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { withContext } from '#test/deadline.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { partition } from '#test/lab/faults.ts';
-import { createLab, type Lab } from '#test/lab/lab.ts';
+import { createLab, type Lab, type LabOptions } from '#test/lab/lab.ts';
 import {
   type LabCluster,
   lastOutput,
@@ -53,6 +53,8 @@ export interface Duel {
   heal(outcome: Outcome): Promise<void>;
   /** Resolves when both are members, and everything runs. */
   together(): Promise<void>;
+  /** Resolves when this node runs both services. */
+  takenOverBy(node: string): Promise<void>;
   runs(): Promise<readonly Run[]>;
   logs(): Promise<string>;
   destroy(): Promise<void>;
@@ -67,11 +69,20 @@ const POLL_MS = 50;
 const SERVICES = ['a', 'b'] as const;
 
 /** Builds the lab, boots both nodes, and resolves when they are members. Cleans up on failure. */
-export async function createDuel(fencing: Fencing): Promise<Duel> {
+export async function createDuel(fencing: Fencing, bmcs: Pick<LabOptions, 'protocols'> = {}): Promise<Duel> {
   const { watchdogMs } = fencing;
-  const lab = await createLab({ password: PASSWORD, ...(watchdogMs && { smallBmc: { watchdogMs } }) });
+  const options = { ...bmcs, ...(watchdogMs && { smallBmc: { watchdogMs } }) };
+  return startDuel(options, (lab, services) => install(lab, services, fencing));
+}
+
+/** Like `createDuel`, but `configure` writes the cluster's files and boot scripts. It gets the contents of <rm>. */
+export async function startDuel(
+  options: LabOptions,
+  configure: (lab: Lab, services: string) => Promise<void>,
+): Promise<Duel> {
+  const lab = await createLab({ password: PASSWORD, ...options });
   try {
-    await install(lab, fencing);
+    await configure(lab, await witnessedServices(lab));
     const duel = assemble(lab);
     lab.audit(async () => overlaps(await duel.runs()));
     await Promise.all(lab.nodes.map((node) => lab.boot(node)));
@@ -84,9 +95,7 @@ export async function createDuel(fencing: Fencing): Promise<Duel> {
   }
 }
 
-async function install(lab: Lab, fencing: Fencing): Promise<void> {
-  const { shared } = lab;
-  await writeKey(lab);
+async function witnessedServices({ shared }: Lab): Promise<string> {
   await cp(join(import.meta.dirname, 'witness.py'), `${shared}/witness.py`);
   await chmod(`${shared}/witness.py`, 0o755);
   await writeFile(`${shared}/witnessed.log`, '');
@@ -94,11 +103,16 @@ async function install(lab: Lab, fencing: Fencing): Promise<void> {
     const process = `<process name="${name}" command="exec ${shared}/witness.py ${name} ${shared}/witnessed.log"/>`;
     return `    <service name="${name}" priority="5">${process}</service>`;
   });
+  return services.join('\n');
+}
+
+async function install(lab: Lab, services: string, fencing: Fencing): Promise<void> {
+  await writeKey(lab);
   await writeCluster(lab, {
     name: 'duel',
     // The short deadtime saves time in a thorough run, but a stall would cause an unplanned fence in a normal one.
     timing: { keepalive: '200ms', warntime: '700ms', deadtime: thorough ? '1500ms' : '4s', initdead: '20s' },
-    rm: `  <rm auto_failback="off">\n${services.join('\n')}\n  </rm>`,
+    rm: `  <rm auto_failback="off">\n${services}\n  </rm>`,
     ...fencing,
   });
   for (const node of lab.nodes) {
@@ -218,6 +232,7 @@ function assemble(lab: Lab): Duel {
       await together(lab);
     },
     together: () => together(lab),
+    takenOverBy: (node) => agreed(lab, `all on ${node}`, [node], runsBoth(node)),
     runs: async () => readRuns(await readFile(`${lab.shared}/witnessed.log`, 'utf8')),
     logs: () => lastOutput(lab, 40_000),
     destroy: () => lab.destroy(),

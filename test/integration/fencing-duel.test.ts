@@ -95,6 +95,14 @@ const SHORTEST_TURNS = {
   late: 0,
 };
 
+const REDFISH = {
+  ...SHORTEST_TURNS,
+  agent: 'fence_redfish_builtin',
+  delay: 'computed',
+  rounds: 10,
+  late: SLOW_BMC_S,
+};
+
 // These run concurrently because they mostly wait, and because real hosts are not idle either.
 test.skipIf(missing).concurrent.each([
   {
@@ -118,14 +126,15 @@ test.skipIf(missing).concurrent.each([
     rounds: thorough ? 10 : 3,
     late: 0,
   },
-  ...(thorough ? [SHORTEST_TURNS] : []),
+  ...(thorough ? [SHORTEST_TURNS, REDFISH] : []),
 ])(
   '$rounds times, fence_delay $delay, $agent: exactly one survives',
   {
     timeout: 900_000,
   },
   async ({ agent, fenceDaemon, rounds, late }) => {
-    const duel = await createDuel({ fence: { agent }, fenceDaemon });
+    const protocols = agent === REDFISH.agent ? 'redfish' : 'ipmi';
+    const duel = await createDuel({ fence: { agent }, fenceDaemon }, { protocols });
     try {
       await runRounds(duel, rounds, late);
     } catch (error) {

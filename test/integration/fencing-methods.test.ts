@@ -60,10 +60,13 @@ test.each([IPMILAN])(
     const killed = await lab.kill('n2');
     const fenced = await takenOver(hosts, n1, killed, 60_000);
     expect(fenced.message).toContain('status read off twice on strip-0 and strip-1');
-    const [first, ...others] = failures(n1, 'n2');
-    expect(first?.message).toMatch(/^fencing n2 with ipmi\/ipmi-n2 failed: /);
-    expect(first?.message).toMatch(message.silent);
-    expect(others).toEqual([]);
+    // The BMC is tried first only if its check has not failed by the time that the node is lost.
+    const reports = n1.seen.filter(
+      ({ name, node }) => /^fence\.(device-)?failed$/.test(name) && node === 'n2',
+    );
+    expect(reports.length).toBeGreaterThan(0);
+    for (const report of reports) expect(report.message).toMatch(message.silent);
+    expect(failures(n1, 'n2').length).toBeLessThanOrEqual(1);
 
     await hosts.together('n1');
     // The first supply is enough to boot the node.
@@ -109,7 +112,9 @@ test.each([IPMI])(
     const { hosts } = fixture;
     const { lab } = hosts;
     const mark = 'h4ngs';
-    const fence = { agent: `${lab.directory}/bin/fence_hang`, mark, timeout: '5' };
+    // The agent passes its checks, because a fence does not begin with a method that is known to hang.
+    const state = `${lab.directory}/hanging`;
+    const fence = { agent: `${lab.directory}/bin/fence_hang`, mark, state, timeout: '5' };
     const hang: GeneratedMethod = { name: 'own', lines: [{ device: 'hang', line: {}, fence }] };
     const running = async (): Promise<number> => {
       const { stdout } = await lab.exec('n1', ['pgrep', '-c', '-f', mark]);

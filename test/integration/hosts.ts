@@ -4,7 +4,7 @@ import { afterEach, beforeEach } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Events, followEvents, getStatus } from '#test/lab/control.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
-import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';
+import { createLab, type Lab, type LabOptions, labMissing } from '#test/lab/lab.ts';
 import {
   DEADTIME,
   failoverDomain,
@@ -20,7 +20,8 @@ import type { RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
 /** See LabCluster for the fencing options. */
-export interface Configured extends Pick<LabCluster, 'passwords' | 'fence' | 'methods' | 'fenceDaemon'> {
+export interface Configured
+  extends Partial<Pick<LabCluster, 'passwords' | 'fence' | 'methods' | 'fenceDaemon' | 'timing'>> {
   /** A `<health>` that service web needs. */
   readonly health?: { readonly name: string; readonly xml: string };
   /** More services, after web and base. */
@@ -81,12 +82,12 @@ function rm(witness: string, shared: string, { health, services = '' }: Configur
 }
 
 /** Call this once per test file. Each test gets its own hosts, whose logs are printed if it fails. */
-export function freshHosts(): { readonly hosts: Hosts } {
+export function freshHosts(bmcs: Pick<LabOptions, 'protocols'> = {}): { readonly hosts: Hosts } {
   let hosts: Hosts | undefined;
   beforeEach(async ({ skip }) => {
     const missing = await labMissing();
     skip(missing !== undefined, missing);
-    hosts = await createHosts();
+    hosts = await createHosts(bmcs);
   });
   afterEach(async ({ task }) => {
     // onTestFailed would be too late, because the logs are deleted with the lab.
@@ -102,15 +103,19 @@ export function freshHosts(): { readonly hosts: Hosts } {
   };
 }
 
-/** Builds the lab and writes a configuration with the correct passwords, without booting any node. */
-async function createHosts(): Promise<Hosts> {
-  const lab = await createLab({ password: PASSWORD });
+/**
+ * Builds the lab and writes a configuration with the correct passwords, without booting any node. `nodes` may add hosts
+ * after n1 and n2, which are not members.
+ */
+export async function createHosts(options: LabOptions = {}): Promise<Hosts> {
+  const lab = await createLab({ password: PASSWORD, ...options });
+  const members = { ...lab, nodes: ['n1', 'n2'] };
   const witness = `${lab.shared}/witness`;
   const followed: Events[] = [];
   await writeKey(lab);
   await writeFile(witness, WITNESS);
   await chmod(witness, 0o755);
-  for (const node of lab.nodes)
+  for (const node of members.nodes)
     await lab.install(node, `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node)}\n`);
   const entries = async (service: string): Promise<readonly { at: number; node: string }[]> => {
     const text = await readFile(`${lab.shared}/${service}.log`, 'utf8').catch(() => '');
@@ -125,7 +130,7 @@ async function createHosts(): Promise<Hosts> {
   const hosts: Hosts = {
     lab,
     configure: (version, how = {}) =>
-      writeCluster(lab, {
+      writeCluster(members, {
         name: 'hosts',
         version,
         timing: { keepalive: '200ms', warntime: '1s', deadtime: DEADTIME, initdead: '20s' },

@@ -2,11 +2,12 @@
  * Installs, upgrades, removes and purges the packages on hosts with a real systemd: the .deb on n1 and the .rpm on n2.
  * `npm run test:lab` uses a clean Debian system.
  */
+import { writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { putCleanDebian } from '#test/lab/clean-debian.ts';
 import { buildPackages } from '#test/lab/package.ts';
-import { run } from '#test/lab/run.ts';
+import { must, run } from '#test/lab/run.ts';
 import { bootSystemd, type SystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
 import { thorough } from '#test/thorough.ts';
 
@@ -194,3 +195,36 @@ test.skipIf(missing)('the .tar.gz installs and removes itself', async () => {
   await hosts.shell('n1', '/usr/lib/picket/setup purge');
   expect(await hosts.shell('n1', TRACES)).toBe('');
 });
+
+test.skipIf(missing)(
+  'the .rpm installs the hook when the QEMU driver of libvirt is added later',
+  async () => {
+    const { shared } = hosts.lab;
+    const header =
+      'Name: libvirt-daemon-driver-qemu\nVersion: 1\nRelease: 1\nSummary: -\nLicense: -\nBuildArch: noarch';
+    await writeFile(`${shared}/driver.spec`, `${header}\n%description\n%files\n`);
+    await must(['rpmbuild', '-bb', '--define', `_topdir ${shared}/driver`, `${shared}/driver.spec`]);
+    await hosts.shell('n2', 'rm -rf /etc/libvirt');
+    await install('n2', 0);
+    await hosts.shell('n2', `mkdir /etc/libvirt && rpm ${RPM} --install ${shared}/driver/RPMS/noarch/*.rpm`);
+    await hosts.shell('n2', 'test -x /etc/libvirt/hooks/qemu.d/picket');
+  },
+);
+
+test.skipIf(missing)(
+  'the .rpm loads and removes its SELinux module, and leaves firewalld usable',
+  async () => {
+    for (const name of ['semodule', 'restorecon'])
+      await hosts.write('n2', `/usr/sbin/${name}`, `#!/bin/sh\necho ${name} "$@" >>/root/calls\n`, 0o755);
+    await hosts.shell('n2', 'mkdir -p /etc/selinux /etc/firewalld/zones; touch /etc/selinux/config');
+    await hosts.write('n2', '/etc/firewalld/zones/public.xml', '<zone><service name="picket"/></zone>');
+    await install('n2', 1);
+    await hosts.shell('n2', `rpm ${RPM} --erase picket`, { timeout: 60_000 });
+    expect((await hosts.shell('n2', 'grep -v libvirt /root/calls')).split('\n')).toEqual([
+      'semodule -X 200 -i /usr/lib/picket/packaging/selinux/picket.cil',
+      'restorecon -R /usr/lib/picket/bin',
+      'semodule -X 200 -r picket',
+    ]);
+    expect(await hosts.shell('n2', 'cat /etc/firewalld/services/picket.xml')).toContain('port="694"');
+  },
+);

@@ -7,6 +7,7 @@ const ABORTED =
 interface LogLine {
   readonly stack?: unknown;
   readonly level?: unknown;
+  readonly incarnation?: { readonly boot?: string };
   readonly event?: string;
   readonly node?: string;
   readonly service?: string;
@@ -17,10 +18,16 @@ export function auditLog(host: string, output: string): readonly string[] {
   const findings: string[] = [];
   const lost = new Set<string>();
   const owners = new Map<string, string>();
+  let boot: string | undefined;
   for (const text of output.split('\n')) {
-    const { level, stack, event = '', node = '', service = '' } = parse(text);
+    const { level, stack, incarnation, event = '', node = '', service = '' } = parse(text);
     if (ABORTED.test(text) || (level === 'error' && stack !== undefined))
       findings.push(`picketd crashed on ${host}: ${text.slice(0, 300)}`);
+    // While the host was down, other nodes may have fenced or admitted a lost node, which this log does not show.
+    if (incarnation?.boot !== undefined && incarnation.boot !== boot) {
+      boot = incarnation.boot;
+      lost.clear();
+    }
     if (event === 'node.lost') lost.add(node);
     if (event === 'node.fenced' || event === 'node.joined') lost.delete(node);
     if (event === 'service.stopped') owners.delete(service);

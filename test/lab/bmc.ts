@@ -1,15 +1,22 @@
-/** One simulated BMC per node: OpenIPMI's ipmi_sim (IPMI 2.0 with cipher suite 3, and 1.5), or that of small-bmc/. */
+/**
+ * One simulated BMC per node. Its IPMI is OpenIPMI's ipmi_sim (IPMI 2.0 with cipher suite 3, and 1.5) or that of small-bmc/, and
+ * its Redfish is redfish-bmc.ts.
+ */
 import { spawn } from 'node:child_process';
-import { openSync } from 'node:fs';
+import { existsSync, openSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import type { Certificate } from '#test/fencing/support/management.ts';
+import type { Quirks } from '#test/fencing/support/redfish/quirks.ts';
+import { type Layout, smallTree } from '#test/fencing/support/redfish/trees.ts';
 import { bmcAddress } from './network.ts';
+import type { RedfishSettings } from './redfish-bmc.ts';
 import { run } from './run.ts';
 import type { SmallBmcSettings } from './small-bmc/main.ts';
 import { until } from './until.ts';
 
 /** The BMC's only administrator. */
 export const BMC_USER = 'admin';
-/** A user with the same password, but without power control. */
+/** A user with the same password, but without power control. It exists only for IPMI. */
 export const BMC_VIEWER = 'viewer';
 
 const EMULATOR = `mc_setbmc 0x20
@@ -25,6 +32,15 @@ export interface BmcPlace {
   readonly index: number;
   /** The small BMC in place of ipmi_sim. */
   readonly small?: SmallBmcChoice | undefined;
+  readonly withoutIpmi?: boolean;
+  /** Undefined if the BMC has no Redfish service. A change applies from the next start of the service. */
+  redfish?: RedfishChoice | undefined;
+}
+
+export interface RedfishChoice {
+  readonly tls: Certificate;
+  readonly layout?: Layout;
+  readonly quirks?: Quirks;
 }
 
 export interface SmallBmcChoice {
@@ -32,6 +48,8 @@ export interface SmallBmcChoice {
   readonly watchdogMs?: number;
   /** See SmallBmcOptions. */
   readonly hostSocket?: string;
+  /** The number of healthy fan sensors. */
+  readonly fans?: number;
 }
 
 /** The node's /dev/watchdog, where its BMC is the small one. */
@@ -49,7 +67,7 @@ set_working_mc 0x20
     addr ${bmcAddress(index)} 623
     priv_limit admin
 ${auths.join('\n')}
-    guid a123456789abcdefa12345678900000${index}
+    guid ${bmcUuid(index).replaceAll('-', '')}
   endlan
   chassis_control "${lab}/bin/chassis.sh ${lab} ${node}"
   user 1 false "" "" user 10 none md2 md5 straight
@@ -90,7 +108,7 @@ async function prepareSmallBmc(
   const settings: SmallBmcSettings = {
     host: bmcAddress(index),
     port: 623,
-    guid: `a123456789abcdefa12345678900000${index}`,
+    guid: bmcUuid(index).replaceAll('-', ''),
     users: [
       { name: BMC_USER, password, level: 4 },
       { name: BMC_VIEWER, password, level: 2 },
@@ -105,16 +123,56 @@ async function prepareSmallBmc(
   return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${directory}/settings.json`];
 }
 
-/** Starts or restarts the BMC with this password, and resolves when it responds. Rejects with its output after 10 s. */
+/** The UUID that the BMC of node number `index` (0 ..) reports with either protocol. */
+export function bmcUuid(index: number): string {
+  return `a1234567-89ab-cdef-a123-45678900000${index}`;
+}
+
+const ipmiDirectory = ({ lab, node }: BmcPlace): string => `${lab}/bmc/${node}`;
+const redfishDirectory = ({ lab, node }: BmcPlace): string => `${lab}/bmc/${node}-redfish`;
+
+/** Starts or restarts the BMC with this password, and resolves when it responds. Rejects with its output after 30 s. */
 export async function startBmc(place: BmcPlace, password: string): Promise<void> {
-  const directory = `${place.lab}/bmc/${place.node}`;
   await stopBmc(place);
+  await Promise.all([place.withoutIpmi || startIpmi(place, password), startRedfish(place, password)]);
+}
+
+async function startIpmi(place: BmcPlace, password: string): Promise<void> {
+  const directory = ipmiDirectory(place);
   await mkdir(directory, { recursive: true });
-  const program = await (place.small === undefined ? prepareIpmiSim : prepareSmallBmc)(
-    place,
-    password,
-    directory,
-  );
+  const prepare = place.small === undefined ? prepareIpmiSim : prepareSmallBmc;
+  const responds = async () => (await ipmitool(place, password, ['chassis', 'power', 'status'])).code === 0;
+  await launch(place, directory, await prepare(place, password, directory), responds);
+}
+
+/** Starts or restarts only the Redfish service, if the BMC has one. */
+export async function startRedfish(place: BmcPlace, password: string): Promise<void> {
+  const { lab, node, index, redfish } = place;
+  if (redfish === undefined) return;
+  const directory = redfishDirectory(place);
+  const file = `${directory}/settings.json`;
+  const settings: RedfishSettings = {
+    tls: redfish.tls,
+    tree: smallTree({ uuid: bmcUuid(index), serial: `LAB00${index}`, ...redfish.layout }),
+    quirks: redfish.quirks ?? {},
+    account: { user: BMC_USER, password },
+    address: { host: bmcAddress(index), port: 443 },
+    script: [`${lab}/bin/chassis.sh`, lab, node],
+  };
+  await stop(directory);
+  await mkdir(directory, { recursive: true });
+  await rm(`${file}.ready`, { force: true });
+  await writeFile(file, JSON.stringify(settings));
+  const program = [process.execPath, `${import.meta.dirname}/redfish-bmc.ts`, file];
+  await launch(place, directory, program, () => Promise.resolve(existsSync(`${file}.ready`)));
+}
+
+async function launch(
+  place: BmcPlace,
+  directory: string,
+  program: readonly string[],
+  isReady: () => Promise<boolean>,
+): Promise<void> {
   const out = openSync(`${directory}/out`, 'a');
   const child = spawn('ip', ['netns', 'exec', `${place.prefix}sw`, ...program], {
     detached: true,
@@ -124,27 +182,40 @@ export async function startBmc(place: BmcPlace, password: string): Promise<void>
   await writeFile(`${directory}/pid`, `${child.pid}\n`);
   await until(
     `BMC of ${place.node}`,
-    async () =>
-      (await ipmitool(place, password, ['chassis', 'power', 'status'])).code === 0 ? true : undefined,
-    10_000,
+    async () => ((await isReady()) ? true : undefined),
+    30_000,
     () => readFile(`${directory}/out`, 'utf8'),
   );
 }
 
-/** Stops the BMC, which closes its port. Resolves when the process has exited. */
+/** Stops the BMC, which closes its ports. Resolves when its processes have exited. */
 export async function stopBmc(place: BmcPlace): Promise<void> {
-  const pid = await pidOf(place);
+  await stop(ipmiDirectory(place));
+  await stop(redfishDirectory(place));
+}
+
+async function stop(directory: string): Promise<void> {
+  const pid = await pidOf(directory);
   if (pid === undefined) return;
   process.kill(pid, 'SIGKILL');
-  await until('end of the old BMC', async () => ((await bmcRuns(place)) ? undefined : true), 5_000);
+  await until(
+    'end of the old BMC',
+    async () => ((await pidOf(directory)) === undefined ? true : undefined),
+    5_000,
+  );
 }
 
 export async function bmcRuns(place: BmcPlace): Promise<boolean> {
-  return (await pidOf(place)) !== undefined;
+  return (await pidOf(place.withoutIpmi ? redfishDirectory(place) : ipmiDirectory(place))) !== undefined;
 }
 
-async function pidOf({ lab, node }: BmcPlace): Promise<number | undefined> {
-  const directory = `${lab}/bmc/${node}`;
+/** Counts the lines that small-bmc/main.ts prints for logins. */
+export async function loginsOf(place: BmcPlace): Promise<number> {
+  const output = await readFile(`${ipmiDirectory(place)}/out`, 'utf8');
+  return output.split('\n').filter((line) => line === 'login').length;
+}
+
+async function pidOf(directory: string): Promise<number | undefined> {
   const pid = Number(await readFile(`${directory}/pid`, 'utf8').catch(() => '0'));
   const line = pid > 0 ? await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '') : '';
   return line.includes(directory) ? pid : undefined;

@@ -2,6 +2,7 @@
 # The chassis script for ipmi_sim: chassis.sh LAB NODE [ADDRESS] get|set NAME VALUE ...
 # These files in LAB/nodes/NODE inject BMC faults:
 #   stuck        acknowledges every command and does nothing
+#   drops-on     acknowledges "on" and does nothing
 #   order-delay  waits that many seconds before acknowledging each command
 #   off-delay    acknowledges "off" immediately, and cuts the power that many seconds later
 #   false-off    "always": reports off and discards commands; "early": reports off from the power-off command on
@@ -31,7 +32,7 @@ case $1 in
       'ordered power 1') echo early >"$dir/false-off" ;;
     esac
     case "$2 $3" in
-      'power 1') power on ;;
+      'power 1') [ -e "$dir/drops-on" ] || power on ;;
       'power 0' | 'shutdown '*)
         if [ -e "$dir/off-delay" ]; then power off-in "$(cat "$dir/off-delay")"; else power off; fi ;;
       'reset '* | 'cycle '*) power reset ;;

@@ -15,14 +15,19 @@ import { libvirtMissing } from './libvirt.ts';
 import { until } from './until.ts';
 
 /** The handlers from packaging/drbd. */
-const HANDLERS: Readonly<Record<string, string>> = {
-  'fence-peer': `${PICKET_HOME}/bin/picket-drbd-fence-peer --timeout 60`,
-  'unfence-peer': `${PICKET_HOME}/bin/picket-drbd-unfence-peer unfence-peer`,
-  'after-resync-target': `${PICKET_HOME}/bin/picket-drbd-unfence-peer after-resync-target`,
-};
+export const picketHandlers = (home = PICKET_HOME): Readonly<Record<string, string>> => ({
+  'fence-peer': `${home}/bin/picket-drbd-fence-peer --timeout 60`,
+  'unfence-peer': `${home}/bin/picket-drbd-unfence-peer unfence-peer`,
+  'after-resync-target': `${home}/bin/picket-drbd-unfence-peer after-resync-target`,
+});
 const HANDLER_LIMIT_MS = 700_000;
-/** The time to detect a silent peer. A Secondary has no pending writes, and pings every 2 s with the packaged settings. */
-const LOST_MS = { Primary: 1_000, Secondary: 3_500 };
+/**
+ * The longest time to detect a silent peer with the packaged settings: `ping-int` plus `ping-timeout`. A Secondary that has
+ * just received writes skips one ping (drbd_ack_receiver).
+ */
+const LOST_MS = { Primary: 2_500, Secondary: 4_500 };
+/** After this silence, the peer is treated as unreachable for a ping or a new connection. */
+const UNREACHABLE_MS = 500;
 
 export interface HandlerCall {
   readonly node: string;
@@ -78,7 +83,7 @@ export async function drbdMissing(): Promise<string | undefined> {
 /** Call this before the first boot of the lab's two hosts. `handlers` replaces Picket's own handlers. */
 export async function installDrbd(
   lab: Lab,
-  handlers: Readonly<Record<string, string>> = HANDLERS,
+  handlers: Readonly<Record<string, string>> = picketHandlers(),
 ): Promise<LabDrbd> {
   const [first = '', second = ''] = lab.nodes;
   const peerOf = (node: string): string => (node === first ? second : first);
@@ -121,7 +126,7 @@ export async function installDrbd(
     const heard = (silence: number): void => {
       const before = reached.has(node);
       if (silence === 0) reached.add(node);
-      else if (silence >= LOST_MS.Primary / 2) reached.delete(node);
+      else if (silence >= UNREACHABLE_MS) reached.delete(node);
       if (silence === 0 && !before) each((resource) => resource.meet());
       each((resource) => {
         if (silence >= LOST_MS[resource.side(node).role]) resource.lose(node);

@@ -3,13 +3,22 @@
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Events, followEvents, getStatus } from './control.ts';
-import { installDrbd, type LabDrbd } from './drbd.ts';
+import { installDrbd, type LabDrbd, picketHandlers } from './drbd.ts';
 import type { ConsoleLine, GuestOptions } from './guest/guest.ts';
 import { type GuestWatch, watchGuests } from './guest-watch.ts';
 import { PICKET_HOME } from './install.ts';
-import { createLab, type Lab } from './lab.ts';
+import { createLab, type Lab, type LabOptions } from './lab.ts';
 import { type Guest, installLibvirt, type LibvirtHosts } from './libvirt.ts';
-import { failoverDomain, lastOutput, PASSWORD, picketd, SOCKET, writeCluster, writeKey } from './picket.ts';
+import {
+  failoverDomain,
+  type LabCluster,
+  lastOutput,
+  PASSWORD,
+  picketd,
+  SOCKET,
+  writeCluster,
+  writeKey,
+} from './picket.ts';
 import type { RunResult } from './run.ts';
 import { until } from './until.ts';
 
@@ -96,21 +105,26 @@ interface GuestHostsOptions {
   readonly picket?: string;
   /** The default suits benchmarks on an idle machine. Tests need more, such as `DEADTIME`. */
   readonly deadtime?: string;
+  readonly smallBmc?: LabOptions['smallBmc'];
+  /** Replaces these parts of cluster.xml. */
+  readonly cluster?: Partial<LabCluster>;
+  /** Replaces the script that starts the daemon at boot. */
+  readonly daemon?: typeof daemonScript;
 }
 
 /** Boots both nodes and waits until every guest runs at home. */
 export async function createGuestHosts(
   plans: Readonly<Record<string, GuestPlan>>,
-  { rm = '', picket, deadtime = '2s' }: GuestHostsOptions = {},
+  { rm = '', picket, deadtime = '2s', smallBmc, cluster, daemon = daemonScript }: GuestHostsOptions = {},
 ): Promise<GuestHosts> {
-  const lab = await createLab({ nodes: NODES, password: PASSWORD });
+  const lab = await createLab({ nodes: NODES, password: PASSWORD, ...(smallBmc && { smallBmc }) });
   let drbd: LabDrbd | undefined;
   try {
     const libvirt = await installLibvirt(lab);
     const guests = new Map<string, Guest>();
     for (const [name, plan] of Object.entries(plans)) guests.set(name, await libvirt.addGuest(name, plan));
     const replicated = [...guests.keys()].filter((name) => plans[name]?.drbd === true);
-    if (replicated.length > 0) drbd = await installDrbd(lab);
+    if (replicated.length > 0) drbd = await installDrbd(lab, picketHandlers(picket));
     for (const name of replicated) await drbd?.addResource(name);
     await writeKey(lab);
     await writeCluster(lab, {
@@ -123,9 +137,10 @@ export async function createGuestHosts(
         [...guests].map(([name, { xmlFile }]) => vmElement(name, xmlFile, plans[name] as GuestPlan)),
         rm,
       ),
+      ...cluster,
     });
     for (const node of lab.nodes)
-      await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemonScript(lab, node, picket)}`);
+      await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemon(lab, node, picket)}`);
     const hosts = assemble(lab, libvirt, guests, drbd);
     await Promise.all(lab.nodes.map((node) => hosts.boot(node)));
     lab.audit(() => hosts.neverTwice().then(() => []));

@@ -12,19 +12,25 @@ import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/prom
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type Audit, registerAudit } from '#test/deadline.ts';
+import { selfSigned } from '#test/fencing/support/management.ts';
+import { fingerprintOf } from '#test/fencing/support/redfish/serve.ts';
 import { auditLog, auditPower } from './audit.ts';
 import {
   type BmcPlace,
   bmcRuns,
   ipmitool,
+  loginsOf,
+  type RedfishChoice,
   type SmallBmcChoice,
   startBmc,
+  startRedfish,
   stopBmc,
   watchdogFile,
 } from './bmc.ts';
 import { applyFaults, type Fault, silence } from './faults.ts';
 import { ROOT } from './install.ts';
 import {
+  addRouter,
   bmcAddress,
   bootLines,
   buildNetwork,
@@ -51,6 +57,12 @@ export interface Lab {
   readonly nodes: readonly string[];
   address(node: string, network: NetworkName): string;
   bmcAddress(node: string): string;
+  /** Adds a ping target to lan0, and resolves with its address. */
+  addRouter(): Promise<string>;
+  /** The SHA-256 fingerprint of the current certificate of the node's Redfish service. */
+  fingerprint(node: string): string;
+  /** Restarts the node's Redfish service with another certificate, layout or set of quirks. */
+  setRedfish(node: string, change: Partial<RedfishChoice>): Promise<void>;
   /** The node's disk: a directory that survives its power cuts. */
   disk(node: string): string;
   /** The node's file with the boot id: another value after every boot. */
@@ -71,6 +83,13 @@ export interface Lab {
   kill(node: string): Promise<number>;
   /** As `kill`, with the power off. */
   powerOff(node: string): Promise<number>;
+  /**
+   * Pulls the power cords at the host. The node and its BMC go silent, its outlets keep their state, and nothing can power it
+   * on. Resolves with the time in ms.
+   */
+  pullCords(node: string): Promise<number>;
+  /** Plugs the cords in again. The BMC responds and reports off until the node is powered on, for example with `boot`. */
+  plugCords(node: string): Promise<void>;
   /** Unplugs all heartbeat links or only one, and optionally the BMC network. Resolves with the time in ms. */
   cutLinks(node: string, options?: { readonly bmc?: boolean; readonly only?: NetworkName }): Promise<number>;
   /** Atomically replaces the faults at the switch. Cables stay plugged in. Resolves with the time in ms. */
@@ -86,14 +105,18 @@ export interface Lab {
   exec(node: string, command: readonly string[], options?: RunOptions): Promise<RunResult>;
   /** Whether the node's pid 1 runs. */
   alive(node: string): Promise<boolean>;
-  /** The power state that the node's BMC reports to ipmitool. */
+  /** The power state that the node's BMC reports, to ipmitool if the BMC has IPMI. */
   power(node: string): Promise<'on' | 'off'>;
   /** The power commands that the node's BMC has received (`set power 0`), oldest first, with times in ms. */
   orders(node: string): Promise<readonly { readonly at: number; readonly order: string }[]>;
+  /** With `smallBmc`: the number of IPMI logins that the node's BMC has seen. */
+  logins(node: string): Promise<number>;
   /** From now on the node's BMC accepts this password and no other. */
   setPassword(node: string, password: string): Promise<void>;
   /** A stuck BMC acknowledges commands and does nothing. */
   setStuck(node: string, stuck: boolean): Promise<void>;
+  /** Makes the BMC acknowledge and discard power-on commands. */
+  setDropsOn(node: string, drops: boolean): Promise<void>;
   /** `always`: the BMC reports off and discards commands. `early`: it reports off from the command on; see `setSlow`. */
   setFalseOff(node: string, when: 'always' | 'early' | 'never'): Promise<void>;
   /**
@@ -127,6 +150,8 @@ export interface LabOptions {
   readonly password?: string;
   /** The small BMC, which has a watchdog and cipher suite 17, in place of ipmi_sim. */
   readonly smallBmc?: SmallBmcChoice;
+  /** Default `ipmi`. Redfish is on port 443, with the same account and a self-signed certificate for each BMC. */
+  readonly protocols?: 'ipmi' | 'redfish' | 'both';
 }
 
 /** Builds the network and the BMCs, without powering on any node. Cleans up on failure. */
@@ -134,6 +159,7 @@ export async function createLab({
   nodes = ['n1', 'n2'],
   password = 's3cret',
   smallBmc,
+  protocols = 'ipmi',
 }: LabOptions = {}): Promise<Lab> {
   const directory = await mkdtemp(join(tmpdir(), 'picket-lab-'));
   await chmod(directory, 0o755);
@@ -160,15 +186,18 @@ export async function createLab({
     await gone;
     await rm(directory, { recursive: true, force: true, maxRetries: 10 });
   };
-  const places = new Map(
-    nodes.map((node, index) => [node, { lab: directory, prefix, node, index, small: smallBmc }]),
-  );
+  const places = new Map<string, BmcPlace>();
   const passwords = new Map(nodes.map((node) => [node, password]));
   try {
     // `ip netns exec` hides the cgroup file system, so the nodes and BMCs reach it through the mounts of the guard.
     await writeFile(`${directory}/cgroup`, `/proc/${guard.pid}/root${await cgroupMount()}/${prefix}`);
     await writeFile(`${directory}/checkout`, ROOT);
     await buildNetwork(prefix, nodes);
+    for (const [index, node] of nodes.entries()) {
+      const redfish = protocols === 'ipmi' ? undefined : { tls: await selfSigned() };
+      const withoutIpmi = protocols === 'redfish';
+      places.set(node, { lab: directory, prefix, node, index, small: smallBmc, withoutIpmi, redfish });
+    }
     await Promise.all([...places.values()].map((place) => startBmc(place, password)));
   } catch (error) {
     await destroy();
@@ -200,6 +229,11 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     if (found === undefined) throw new Error(`the lab has no node ${node}`);
     return found;
   };
+  const redfishOf = (node: string): RedfishChoice => {
+    const { redfish } = place(node);
+    if (redfish === undefined) throw new Error(`the BMC of ${node} has no Redfish service`);
+    return redfish;
+  };
   const silent = new Set<string>();
   const audits: (() => Promise<void>)[] = [];
   const own = (node: string, name: string): string => `${directory}/nodes/${place(node).node}/${name}`;
@@ -217,12 +251,18 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
   };
   const unplug = (node: string, name: NetworkName): Promise<string> =>
     must(['ip', '-n', `${place(node).prefix}sw`, 'link', 'set', name + node, 'down']);
-  return {
+  const lab: Lab = {
     directory,
     shared: `${directory}/shared`,
     nodes,
     address: (node, network) => nodeAddress(network, place(node).index),
     bmcAddress: (node) => bmcAddress(place(node).index),
+    addRouter: () => addRouter(prefix),
+    fingerprint: (node) => fingerprintOf(redfishOf(node).tls),
+    async setRedfish(node, change) {
+      place(node).redfish = { ...redfishOf(node), ...change };
+      await startRedfish(place(node), passwords.get(node) ?? '');
+    },
     disk: (node) => own(node, 'disk'),
     bootIdFile: (node) => own(node, 'boot-id'),
     watchdogFile: (node) => watchdogFile(place(node)),
@@ -236,6 +276,16 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     setBootDelay: (node, seconds) => writeFile(own(node, 'boot-delay'), `${seconds}\n`),
     kill: async (node) => Number(await mains(node, 'crash')),
     powerOff: async (node) => Number(await mains(node, 'off')),
+    async pullCords(node) {
+      await setFile(own(node, 'unplugged'), '');
+      // The BMC goes first, so that it never reports off.
+      await lab.setReach(node, 'silent');
+      return await lab.powerOff(node);
+    },
+    async plugCords(node) {
+      await setFile(own(node, 'unplugged'), undefined);
+      await lab.setReach(node, 'well');
+    },
     async cutLinks(node, { bmc = false, only } = {}) {
       const at = Date.now();
       // The BMC network goes first, so that the node cannot fence its peer between two cuts.
@@ -261,6 +311,10 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     },
     alive: async (node) => (await pid1(node)) !== undefined,
     async power(node) {
+      if (place(node).withoutIpmi) {
+        const state = await must([`${directory}/bin/chassis.sh`, directory, node, 'get', 'power']);
+        return state.trim() === 'power:1' ? 'on' : 'off';
+      }
       const password = passwords.get(node) ?? '';
       const { code, stdout, stderr } = await ipmitool(place(node), password, ['chassis', 'power', 'status']);
       if (code !== 0) throw new Error(`BMC of ${node}: ${stderr}`);
@@ -271,10 +325,12 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
       const lines = text.split('\n').map((line) => /^(\d+) (set .*)$/.exec(line));
       return lines.filter((line) => line !== null).map(([, at, order = '']) => ({ at: Number(at), order }));
     },
+    logins: (node) => loginsOf(place(node)),
     async setPassword(node, password) {
       passwords.set(node, password);
       await startBmc(place(node), password);
     },
+    setDropsOn: (node, drops) => setFile(own(node, 'drops-on'), drops ? '' : undefined),
     setStuck: (node, stuck) => setFile(own(node, 'stuck'), stuck ? '' : undefined),
     setFalseOff: (node, when) => setFile(own(node, 'false-off'), when === 'never' ? undefined : when),
     async setReach(node, reach) {
@@ -304,6 +360,7 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
       await destroy();
     },
   };
+  return lab;
 }
 
 /** Removes the file if `text` is undefined. */

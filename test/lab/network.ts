@@ -17,6 +17,13 @@ export function bmcAddress(index: number): string {
   return `10.77.2.${index + 101}`;
 }
 
+/** Gives the switch an address in lan0, where it responds to ping like a router. Resolves with the address. */
+export async function addRouter(prefix: string): Promise<string> {
+  const address = '10.77.0.254';
+  await must(['ip', '-n', `${prefix}sw`, 'addr', 'replace', `${address}/24`, 'dev', 'lan0']);
+  return address;
+}
+
 /** Faults of a plugged-in interface, as caused by `ip` or by a network service. */
 export type InterfaceState = 'well' | 'down' | 'no-address' | 'no-route';
 

@@ -47,11 +47,10 @@ export function bmcFence(
   more: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
   const { agent = 'fence_ipmilan' } = more;
+  const login = { agent, ip: lab.bmcAddress(node), username: BMC_USER, password: PASSWORD };
+  if (agent === 'fence_redfish_builtin') return { ...login, ssl_fingerprint: lab.fingerprint(node), ...more };
   return {
-    agent,
-    ip: lab.bmcAddress(node),
-    username: BMC_USER,
-    password: PASSWORD,
+    ...login,
     lanplus: '1',
     cipher: '3',
     // This matches the default of the built-in agent.

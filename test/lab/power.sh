@@ -1,6 +1,7 @@
 #!/bin/bash
 # Controls the power of one node: power.sh LAB NODE on|off|off-in|reset|crash|plug|get
 #   on     powers the node; it boots after LAB/nodes/NODE/boot-delay seconds ("never": it stays at its firmware)
+#          Does nothing while LAB/nodes/NODE/unplugged exists
 #   off    disconnects the cables and kills the node's pid 1; no process of the node runs when this returns
 #   off-in returns immediately, and powers off after that many seconds
 #   crash  like off, but the BMC still reports on, as after a kernel crash
@@ -76,6 +77,7 @@ case $do in
   reset) locked; dead >/dev/null; happened off; exec 9>&-; "$0" "$lab" "$node" on ;;
   on)
     locked
+    [ ! -e "$dir/unplugged" ] || exit 0
     reads 1
     delay=$(cat "$dir/boot-delay")
     case $delay in

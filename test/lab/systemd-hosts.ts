@@ -7,7 +7,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { auditJournal } from './audit.ts';
 import { getStatus } from './control.ts';
-import { cgroupMount, createLab, type Lab, labMissing } from './lab.ts';
+import { cgroupMount, createLab, type Lab, type LabOptions, labMissing } from './lab.ts';
 import { buildPackages } from './package.ts';
 import { clusterFile, type LabCluster, ROOT, SOCKET, writeCluster, writeKey } from './picket.ts';
 import { type RunOptions, run } from './run.ts';
@@ -67,8 +67,9 @@ export async function commandsOf(page: string, heading: string): Promise<string>
 export async function bootSystemd(
   nodes: readonly string[],
   prepare?: (lab: Lab) => Promise<void>,
+  bmcs: Pick<LabOptions, 'protocols'> = {},
 ): Promise<SystemdHosts> {
-  const lab = await createLab({ nodes });
+  const lab = await createLab({ nodes, ...bmcs });
   const hosts = hostsOf(lab);
   for (const node of nodes)
     lab.audit(async () =>
@@ -96,8 +97,9 @@ export async function bootSystemd(
 export async function createSystemdHosts(
   prepare?: (lab: Lab) => Promise<void>,
   nodes: readonly string[] = ['n1', 'n2'],
+  bmcs: Pick<LabOptions, 'protocols'> = {},
 ): Promise<SystemdHosts> {
-  const hosts = await bootSystemd(nodes, prepare);
+  const hosts = await bootSystemd(nodes, prepare, bmcs);
   try {
     const [file = ''] = await buildPackages(hosts.lab.shared, { '.deb': ['0.1.0'] });
     await Promise.all(hosts.lab.nodes.map((node) => hosts.dpkg(node, `--install ${file}`)));

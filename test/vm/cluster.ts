@@ -28,6 +28,8 @@ export interface VmCluster extends Hardware {
   readonly rm: string;
   /** An emulated host may stall for seconds, and must not be fenced for that. Default 20 s. */
   readonly deadtime?: string;
+  /** Whether evidence from the BMC may shorten the deadtime. */
+  readonly fastFailover?: boolean;
   /** How long a host waits for its peer after a power outage. Default 1200 s. */
   readonly initdead?: string;
   /** Additional elements, such as <watchdog>. */
@@ -45,6 +47,7 @@ export async function createVmCluster({
   rm,
   deadtime = '20s',
   initdead = '1200s',
+  fastFailover = false,
   more = '',
   files = {},
   agent = 'fence_ipmilan',
@@ -56,7 +59,13 @@ export async function createVmCluster({
     version: 1,
     keyFile: '/etc/picket/authkey',
     port: 694,
-    timing: { keepalive: '2s', warntime: '8s', deadtime, initdead },
+    timing: {
+      keepalive: '2s',
+      warntime: '8s',
+      deadtime,
+      initdead,
+      ...(fastFailover && { fast_failover: 'yes' }),
+    },
     // The delay must be longer than a fence takes here. The host with the higher fencing priority fences immediately,
     // while its peer reads the power state.
     fenceDaemon: `<fence_daemon fence_delay="${agent === 'fence_ipmi' ? 30 : 600}s"/>\n  ${more}`,

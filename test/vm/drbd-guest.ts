@@ -18,6 +18,7 @@ import {
   statusOf,
   statusWhen,
   together,
+  type VmCluster,
   WAIT_MS,
 } from './cluster.ts';
 import { DESIGNS, type Design, type DesignName, rolesAtRest } from './designs.ts';
@@ -64,11 +65,12 @@ const rm = (services: string): string => `  <rm auto_failback="off" failback_del
 
 /**
  * Boots both hosts, creates the guest's disk and starts Picket. Resolves when the guest runs on n1. `done` is called after
- * each step.
+ * each step. `settings` replaces the defaults of the cluster.
  */
 export async function createDrbdGuest(
   name: DesignName,
   done: (step: string) => void = () => {},
+  settings: Partial<VmCluster> = {},
 ): Promise<DrbdGuest> {
   const design: Design = DESIGNS[name];
   const kind = design.guest;
@@ -82,6 +84,7 @@ export async function createDrbdGuest(
     disks: [design.size],
     // As docs/drbd.md requires, this is longer than deadtime plus a fence, and shorter than the start timeout.
     files: await drbdFiles({ rate: '4M', fenceTimeout: 80, shared: design.isShared }),
+    ...settings,
   });
   done('created two hosts with their disks, networks and BMCs');
   try {

@@ -15,6 +15,8 @@ export interface DrbdFiles {
   readonly shared?: boolean;
   /** The handler's timeout in seconds. A fence with fence_ipmilan takes minutes here. */
   readonly fenceTimeout?: number;
+  /** Replaces the packaged `ping-int`, in seconds. */
+  readonly pingInterval?: number;
 }
 
 /**
@@ -25,9 +27,12 @@ export async function drbdFiles({
   rate = '100M',
   fenceTimeout = 600,
   shared = false,
+  pingInterval,
 }: DrbdFiles = {}): Promise<Readonly<Record<string, string>>> {
   const packaged = await readFile(PACKAGED, 'utf8');
-  const tolerant = packaged.replace(/--timeout \d+/, `--timeout ${fenceTimeout}`);
+  const tolerant = packaged
+    .replace(/--timeout \d+/, `--timeout ${fenceTimeout}`)
+    .replace(/(?<=ping-int )\d+/, (usual) => String(pingInterval ?? usual));
   return {
     'drbd.d/global_common.conf': `global { usage-count no; }\ncommon {\n${tolerant}}\n`,
     'drbd.d/r0.res': `resource r0 {

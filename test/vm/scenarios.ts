@@ -1,5 +1,6 @@
 /** Shared by all tests of a guest on DRBD: the lab, skipping after a failure, and the check for a second copy. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
+import type { VmCluster } from './cluster.ts';
 import type { DesignName } from './designs.ts';
 import { createDrbdGuest, type DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
@@ -22,12 +23,13 @@ export function defineScenarios(
   design: DesignName,
   made: (guest: DrbdGuest) => void,
   isExpected: (line: string) => boolean = () => false,
+  settings: Partial<VmCluster> = {},
 ): void {
   let guest: DrbdGuest | undefined;
   /** After a failure, the following tests would start from the wrong state and wait for minutes. */
   let isBroken = false;
   beforeAll(async () => {
-    guest = await createDrbdGuest(design);
+    guest = await createDrbdGuest(design, undefined, settings);
     made(guest);
   });
   beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));

@@ -21,8 +21,8 @@ export const REFUSALS = {
 } as const;
 export type Refusal = keyof typeof REFUSALS;
 
-/** DRBD's `ping-timeout`: how long a peer may take to respond during a promotion. */
-const PING_TIMEOUT_MS = 500;
+/** A promotion waits this long for the peer's response: DRBD's `ping-timeout` plus 100 ms. */
+const PING_TIMEOUT_MS = 600;
 const MOST_TRIES = 4;
 /** The real handshake takes milliseconds. This one is long enough for a daemon to read its state. */
 const HANDSHAKE_MS = 500;

@@ -39,8 +39,8 @@ export async function control(
   return [0];
 }
 
-function setPrivilege(_: Parts, [level = 0]: Buffer, session: Asker): Reply {
-  if (level > (session.login?.asked ?? 0)) return [0x81];
+function setPrivilege({ access }: Parts, [level = 0]: Buffer, session: Asker): Reply {
+  if (level > Math.min(session.login?.asked ?? 0, access.highestLevel ?? level)) return [0x81];
   if (level !== 0) session.level = level;
   return [0, session.level];
 }

@@ -20,6 +20,8 @@ export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Acc
   readonly watchdogMs?: number;
   /** The Unix socket through which a QEMU machine uses this as its own BMC. */
   readonly hostSocket?: string;
+  /** Called for each Open Session request. */
+  readonly onLogin?: () => void;
 }
 
 export interface SmallBmc {
@@ -67,6 +69,7 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
       const message = response(request, capabilities(request.subarray(6), access));
       return Buffer.concat([packet.subarray(0, 13), Buffer.of(message.length), message]);
     }
+    if (packet[5] === 0x10) options.onLogin?.();
     if (packet[5] !== 0xc0) return sessions.handshake(packet);
     const { session, message } = sessions.unseal(packet) ?? {};
     if (session === undefined || message === undefined) return undefined;

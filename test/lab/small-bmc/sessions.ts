@@ -18,6 +18,8 @@ export interface Access {
     | undefined;
   readonly users: readonly User[];
   readonly suites: readonly (3 | 17)[];
+  /** A privilege limit that only Set Session Privilege Level enforces. */
+  readonly highestLevel?: number;
   readonly kg: Buffer | undefined;
   /** The maximum number of sessions, including those that are being opened. */
   readonly slots: number;

@@ -1,0 +1,70 @@
+/** Configures lab hosts with the files that `picket init` writes, so that tests and benchmarks follow its defaults. */
+import { writeFile } from 'node:fs/promises';
+import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+import { CONFIG_DIRECTORY } from '#src/apps/setup/inventory.ts';
+import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
+import { IPMI, REDFISH } from '#src/apps/setup/protocols.ts';
+import { RECOMMENDED } from '#src/config/recommended.ts';
+import { BMC_USER } from './bmc.ts';
+import { DAEMON_PID } from './disturbances.ts';
+import type { Lab, LabOptions } from './lab.ts';
+import { clusterFile, PASSWORD, picketd, writeKey } from './picket.ts';
+
+export interface Initialized {
+  /** The contents of <rm>. */
+  readonly services: string;
+  /** Whether init found a watchdog in the BMCs. */
+  readonly bmcWatchdog?: boolean;
+  /** Whether the BMCs have only Redfish. */
+  readonly redfish?: boolean;
+  /** Additional attributes of <heartbeat>. */
+  readonly heartbeat?: string;
+  /** Additional attributes of <fence_daemon>. */
+  readonly fenceDaemon?: string;
+}
+
+const LINKS = ['lan0', 'lan1'] as const;
+
+/** The options for `createLab`. The small BMC is used because the watchdog of ipmi_sim does not work. */
+export function bmcsFor({ redfish }: Partial<Initialized>): LabOptions {
+  return redfish ? { protocols: 'redfish' } : { smallBmc: { watchdogMs: RECOMMENDED.bmcWatchdogTimeout } };
+}
+
+/** Writes cluster.xml, the key and the password files. They are in the lab's shared directory instead of /etc/picket. */
+export async function initialize(lab: Lab, options: Initialized): Promise<void> {
+  const { services, bmcWatchdog = false, redfish = false, heartbeat = '', fenceDaemon = '' } = options;
+  const nodes = lab.nodes.map((name): NodeAnswers => {
+    const method = redfish
+      ? { agent: REDFISH.agent, attributes: { ssl_fingerprint: lab.fingerprint(name) } }
+      : { agent: IPMI.agent, attributes: {} };
+    return {
+      name,
+      ips: LINKS.map((link) => lab.address(name, link)),
+      bmc: { ip: lab.bmcAddress(name), user: BMC_USER, password: PASSWORD, methods: [method] },
+      outlets: [],
+      self: false,
+    };
+  });
+  const ping = await lab.addRouter();
+  const text = clusterText({
+    name: 'lab',
+    links: LINKS,
+    nodes,
+    ping,
+    witness: undefined,
+    watchdog: false,
+    bmcWatchdog,
+  })
+    .replace('<heartbeat', `<heartbeat auth="${CONFIG_DIRECTORY}/authkey" ${heartbeat}`)
+    .replace('<fence_daemon', `<fence_daemon ${fenceDaemon}`)
+    .replace(/<rm (.*)\/>/, `<rm $1>${services}</rm>`);
+  const inLab = (path: string): string => path.replaceAll(CONFIG_DIRECTORY, lab.shared);
+  await writeKey(lab);
+  await writeFile(clusterFile(lab), inLab(text));
+  for (const file of passwordFiles(nodes)) await writeFile(inLab(file.path), file.text, { mode: 0o600 });
+}
+
+/** The boot script of a node. The daemon uses the watchdog only if cluster.xml has one. */
+export function bootScript(lab: Lab, node: string, home?: string): string {
+  return `echo $$ >${DAEMON_PID}\nexec ${picketd(lab, node, home)} --watchdog ${lab.watchdogFile(node)}\n`;
+}

@@ -1,0 +1,62 @@
+/** With fast_failover, a real kernel panic is detected from the timer that the kernel's ipmi_watchdog leaves in the BMC. */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { followEvents } from '#test/lab/control.ts';
+import {
+  boot,
+  createVmCluster,
+  lastConsoles,
+  ownerOf,
+  startPicket,
+  statusWhen,
+  together,
+} from './cluster.ts';
+import type { VmLab } from './lab.ts';
+
+const RM = '<rm><service name="web"><process name="web" command="/bin/sleep 1000000"/></service></rm>';
+/** The wait is shorter than the watchdog's timeouts and the deadtime, so only evidence can explain the fence. */
+const FENCE_MS = 80_000;
+/** The host stays in the panic instead of rebooting. */
+const PANIC = 'echo 0 >/proc/sys/kernel/panic; echo c >/proc/sysrq-trigger';
+
+let lab: VmLab;
+
+beforeAll(async () => {
+  lab = await createVmCluster({
+    rm: RM,
+    more: '<watchdog timeout="90s"/>',
+    deadtime: '120s',
+    fastFailover: true,
+    agent: 'fence_ipmi',
+    bmcWatchdog: true,
+    later: true,
+  });
+  await boot(lab);
+  for (const node of lab.nodes) await lab.must(node, ['modprobe', 'ipmi_watchdog']);
+  await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
+  await together(lab);
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
+});
+afterAll(async () => lab?.destroy());
+
+test('a host whose kernel has panicked is fenced before the deadtime', async () => {
+  const status = await statusWhen(lab, 'n1', 'web', (one) => ownerOf(one, 'web') !== undefined);
+  const [victim, survivor] = ownerOf(status, 'web') === 'n1' ? ['n1', 'n2'] : ['n2', 'n1'];
+  const events = followEvents(lab.socket(survivor));
+  try {
+    const since = Date.now();
+    // The command never returns, because the connection dies with the kernel.
+    void lab.exec(victim, ['sh', '-c', PANIC], { timeout: FENCE_MS }).catch(() => undefined);
+    const fenced = await events.wait('the fence', ({ name }) => name === 'fence.succeeded', FENCE_MS);
+    const dead = events.seen.findLast(({ name }) => name === 'peer.dead');
+    expect(dead?.data?.['evidence']).toMatch(/BMC watchdog/);
+    expect(await lab.console(victim)).toContain('Kernel panic');
+    await statusWhen(lab, survivor, 'the takeover', (one) => ownerOf(one, 'web') === survivor);
+    expect((await lab.orders(victim))[0]?.order).toBe('set power 0');
+    expect(await lab.orders(survivor)).toEqual([]);
+    console.log(`figure: fenced ${fenced.at - since} ms after the panic: ${dead?.message}`);
+  } finally {
+    events.close();
+  }
+});
