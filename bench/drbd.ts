@@ -4,6 +4,7 @@ import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts } from '#test/lab/guest-hosts.ts';
 import { options } from './lib/args.ts';
 import { migration, quietCalls, type TakeOver, takeOver, twoAllowed } from './lib/drbd.ts';
+import { type DeadHost, deadHost } from './lib/drbd-dead-host.ts';
 import { createDeviceHosts } from './lib/drbd-hosts.ts';
 import { progress, report, type Spread, spread } from './lib/stats.ts';
 
@@ -17,15 +18,23 @@ fence-peer handler as separate programs. Requires root and the test packages.
   --runs N      number of failovers (3)
   --parallel M  max_parallel in cluster.xml: concurrent starts per host (8, the default)
   --pairs P     number of migrations, each of one guest with a device and one without (10)
+  --guests G    number of guests on the host that loses power (10)
+  --only A,B    run only these measurements: devices (quiet, promoted), migrations (device, allowed), dead-host
 
 quiet: calls to the DRBD tools while idle. Target: none.
 promoted: time from the confirmed fence to the last promotion on the survivor. Target: under 3000.
 device: extra time that picket migrate takes for a guest with a device. Target: a median under 300.
 allowed: time after the migration until both hosts allow only one Primary. Target: under 2000.
+dead host: time from a power loss to the last guest's start call, with the settings of picket init. Each node fails once.
 
 For a quick run, use --seconds 10 --runs 1 --pairs 3. All times are in ms.`;
 
-const { numbers } = options(HELP, { devices: 30, seconds: 60, runs: 3, parallel: 8, pairs: 10 });
+const { numbers, lists } = options(
+  HELP,
+  { devices: 30, seconds: 60, runs: 3, parallel: 8, pairs: 10, guests: 10 },
+  [],
+  { only: ['devices', 'migrations', 'dead-host'] },
+);
 const missing = await drbdMissing();
 if (missing !== undefined) throw new Error(`bench:drbd ${missing}`);
 
@@ -99,32 +108,55 @@ async function measureMigrations(): Promise<Migrations> {
   }
 }
 
-const load = [loadavg()[0]];
-const { calls, takeOvers } = await measureDevices();
-const { plain, replicated, allowed } = await measureMigrations();
-load.push(loadavg()[0]);
-const promotedMs = spread(takeOvers.map(({ fencedToLast }) => fencedToLast));
-const deviceMs = spread(replicated.map((ms, index) => ms - (plain[index] ?? Number.NaN)));
-const allowedMs = spread(allowed);
+type Figures = Readonly<Record<string, unknown>>;
+
 const format = ({ min, median, max }: Spread): string => `${median} ms (${min} to ${max})`;
-progress(`fence to last of ${numbers.devices} promotions: ${format(promotedMs)}, target 3000`);
-progress(`extra migration time with a device: ${format(deviceMs)}, target 300`);
-progress(`two Primaries allowed after a migration: ${format(allowedMs)}, target 2000`);
-progress(`tool calls for ${numbers.devices} idle devices in ${numbers.seconds} s: ${calls}, target 0`);
-report({
-  bench: 'drbd',
-  devices: numbers.devices,
-  runs: numbers.runs,
-  parallel: numbers.parallel,
-  pairs: numbers.pairs,
-  promotedMs,
-  firstPromotedMs: spread(takeOvers.map(({ fencedToFirst }) => fencedToFirst)),
-  promotionCalls: spread(takeOvers.map((one) => one.calls)),
-  deviceMs,
-  migrationMs: spread(replicated),
-  plainMigrationMs: spread(plain),
-  allowedMs,
-  quietSeconds: numbers.seconds,
-  quietCalls: calls,
-  load,
-});
+
+function deviceFigures({ calls, takeOvers }: Devices): Figures {
+  const promotedMs = spread(takeOvers.map(({ fencedToLast }) => fencedToLast));
+  progress(`fence to last of ${numbers.devices} promotions: ${format(promotedMs)}, target 3000`);
+  progress(`tool calls for ${numbers.devices} idle devices in ${numbers.seconds} s: ${calls}, target 0`);
+  return {
+    devices: numbers.devices,
+    runs: numbers.runs,
+    promotedMs,
+    firstPromotedMs: spread(takeOvers.map(({ fencedToFirst }) => fencedToFirst)),
+    promotionCalls: spread(takeOvers.map((one) => one.calls)),
+    quietSeconds: numbers.seconds,
+    quietCalls: calls,
+  };
+}
+
+function migrationFigures({ plain, replicated, allowed }: Migrations): Figures {
+  const deviceMs = spread(replicated.map((ms, index) => ms - (plain[index] ?? Number.NaN)));
+  const allowedMs = spread(allowed);
+  progress(`extra migration time with a device: ${format(deviceMs)}, target 300`);
+  progress(`two Primaries allowed after a migration: ${format(allowedMs)}, target 2000`);
+  return {
+    pairs: numbers.pairs,
+    deviceMs,
+    migrationMs: spread(replicated),
+    plainMigrationMs: spread(plain),
+    allowedMs,
+  };
+}
+
+async function deadHostFigures(): Promise<Figures> {
+  const deadHostMs: Record<string, DeadHost> = {};
+  for (const victim of ['n1', 'n2']) {
+    const times = await deadHost(victim, numbers.guests, numbers.parallel);
+    deadHostMs[victim] = times;
+    const steps = Object.entries(times).map(([step, ms]) => `${step} ${ms}`);
+    progress(`${victim} loses power with ${numbers.guests} guests: ${steps.join(', ')}`);
+  }
+  return { guests: numbers.guests, deadHostMs };
+}
+
+const load = [loadavg()[0]];
+const figures = {
+  ...(lists.only.includes('devices') && deviceFigures(await measureDevices())),
+  ...(lists.only.includes('migrations') && migrationFigures(await measureMigrations())),
+  ...(lists.only.includes('dead-host') && (await deadHostFigures())),
+};
+load.push(loadavg()[0]);
+report({ bench: 'drbd', parallel: numbers.parallel, ...figures, load });

@@ -1,7 +1,10 @@
 /**
  * bench:fence compares the built-in fence_ipmi with fence_ipmilan, with and without its default waits. It measures a
- * power reading, a fence from verdict to confirmation, and the time to report an error.
+ * power reading, a fence from verdict to confirmation, and the time to report an error. It also compares the built-in Redfish
+ * driver with fence_redfish.
  */
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { loadavg } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { FenceDevice } from '#src/config/model.ts';
@@ -12,11 +15,13 @@ import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
 import { startFence } from '#src/fencing/fencer.ts';
 import type { DatagramSocket, Datagrams } from '#src/host/ports.ts';
 import { type Bmc, startBmc } from '#test/fencing/support/bmc.ts';
+import { selfSigned } from '#test/fencing/support/management.ts';
+import { type RedfishBmc, startRedfish } from '#test/fencing/support/redfish.ts';
 import { method, realPorts, request } from '#test/fencing/support/world.ts';
 import { options } from './lib/args.ts';
 import { progress, report, type Spread, spread } from './lib/stats.ts';
 
-const HELP = `Usage: npm run bench:fence -- [--runs N] [--silent-runs N] [--built-in]
+const HELP = `Usage: npm run bench:fence -- [--runs N] [--silent-runs N] [--built-in] [--protocols ipmi,redfish]
 
 Compare fence_ipmi, fence_ipmi through ipmitool, fence_ipmilan (cipher 3, default waits), and fence_ipmilan with
 power_wait=0. The BMC is ipmi_sim on loopback. Requires openipmi, ipmitool and fence-agents. Results are in ms:
@@ -29,20 +34,27 @@ power_wait=0. The BMC is ipmi_sim on loopback. Requires openipmi, ipmitool and f
   unreachable         time to report a port that does not respond
   firstStatus         the first reading, in which fence_ipmi detects that ipmi_sim lacks cipher suite 17
 
+Also compare fence_redfish_builtin with fence_redfish, against the Redfish test server on loopback. These rows have
+firstStatus, which includes the discovery of the system, status, and verdictToConfirmed. redfishSpeedup is the ratio
+of the medians of verdictToConfirmed.
+
   --runs N          runs of each measurement except unreachable (15)
   --silent-runs N   runs of unreachable, which takes 20 s with fence_ipmilan (2)
-  --built-in        skip fence_ipmilan
+  --built-in        skip fence_ipmilan and fence_redfish
+  --protocols LIST  the protocols to measure (ipmi,redfish)
 
 Every fence is verified: exactly one command reached the BMC, and the power is off.`;
 
-const { numbers, flags } = options(HELP, { runs: 15, 'silent-runs': 2 }, ['built-in']);
+const { numbers, flags, lists } = options(HELP, { runs: 15, 'silent-runs': 2 }, ['built-in'], {
+  protocols: ['ipmi', 'redfish'],
+});
 
 interface Contender {
   readonly name: string;
   readonly device: (bmc: Bmc, attributes?: Readonly<Record<string, string>>) => FenceDevice;
 }
 
-/** Restores the default waits of fence_ipmilan. */
+/** Restores the default waits of an agent from the fence-agents package. */
 function defaultWaits({ attributes, ...device }: FenceDevice): FenceDevice {
   const { power_wait: _, power_timeout: __, ...rest } = attributes;
   return { ...device, attributes: rest, timeout: 60_000 };
@@ -116,35 +128,42 @@ function forgetful(real: Datagrams): Datagrams & { readonly silence: () => void 
 }
 
 /** Resolves with the ms between the start of the job and the report of the confirmed fence. */
+function timeFence(ports: Ports, device: FenceDevice): Promise<number> {
+  return new Promise<number>((resolve, reject) => {
+    const began = performance.now();
+    startFence(request({ methods: [method('bmc', device)] }), ports, (event) => {
+      if (event.type === 'confirmed') resolve(performance.now() - began);
+      if (event.type === 'attempt-failed') reject(new Error(event.reason));
+    });
+  });
+}
+
+function verify(commands: readonly string[], off: string, power: string): void {
+  if (commands.join() !== off) throw new Error(`the BMC received these commands: ${commands.join(', ')}`);
+  if (power !== 'off') throw new Error('CONFIRMED WHILE THE POWER IS ON');
+}
+
+async function portsFor(agent: string): Promise<Ports> {
+  const plain = realPorts();
+  const catalog = createAgentCatalog(plain);
+  await catalog.metadata(agent);
+  return { ...plain, catalog, datagrams: forgetful(plain.datagrams) };
+}
+
 async function fence(ports: Ports, bmc: Bmc, device: FenceDevice, ahead: Ahead): Promise<number> {
   const sessions = ahead === 'none' ? undefined : keepSessions(ports, device, 60_000);
   await sessions?.open();
   if (ahead === 'forgotten') ports.datagrams.silence();
   await bmc.setPower(true);
   const before = (await bmc.orders()).length;
-  const took = await new Promise<number>((resolve, reject) => {
-    const began = performance.now();
-    startFence(request({ methods: [method('ipmi', device)] }), ports, (event) => {
-      if (event.type === 'confirmed') resolve(performance.now() - began);
-      if (event.type === 'attempt-failed') reject(new Error(event.reason));
-    });
-  });
+  const took = await timeFence(ports, device);
   sessions?.release();
-  const commands = (await bmc.orders()).slice(before);
-  if (commands.join() !== 'power 0')
-    throw new Error(`the BMC received these commands: ${commands.join(', ')}`);
-  if ((await bmc.power()) !== 'off') throw new Error('CONFIRMED WHILE THE POWER IS ON');
+  verify((await bmc.orders()).slice(before), 'power 0', await bmc.power());
   return took;
 }
 
 async function measure({ name, device }: Contender, bmc: Bmc): Promise<Readonly<Record<string, unknown>>> {
-  const plain = realPorts();
-  const ports: Ports = {
-    ...plain,
-    catalog: createAgentCatalog(plain),
-    datagrams: forgetful(plain.datagrams),
-  };
-  await ports.catalog.metadata(device(bmc).agent);
+  const ports = await portsFor(device(bmc).agent);
   await bmc.setPower(true);
   const firstStatus = await timed('on', () => reading(ports, device(bmc)));
   const status = await series(numbers.runs, () => timed('on', () => reading(ports, device(bmc))));
@@ -156,13 +175,19 @@ async function measure({ name, device }: Contender, bmc: Bmc): Promise<Readonly<
     sessionsForgotten: await fences('forgotten'),
   };
   const wrong = device(bmc, { password: 'wrong' });
-  const wrongPassword = await series(numbers.runs, () => timed('failure', () => reading(ports, wrong)));
+  const wrongPassword = await series(numbers.runs, () => {
+    // Use fresh ports, because the built-in drivers report a rejected password from memory.
+    const fresh = realPorts();
+    return timed('failure', () => reading(fresh, wrong));
+  });
+  const silent = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(silent, 'listening');
   const unreachable = await series(numbers['silent-runs'], () => {
     // Use fresh ports, because fence_ipmi waits longer for a BMC that recently failed to respond.
     const fresh = realPorts();
-    const unresponsive = device(bmc, { ipport: '9' });
+    const unresponsive = device(bmc, { ipport: String(silent.address().port) });
     return timed('failure', () => reading(fresh, unresponsive));
-  });
+  }).finally(() => silent.close());
   const times = {
     firstStatus: Math.round(firstStatus),
     status,
@@ -175,18 +200,49 @@ async function measure({ name, device }: Contender, bmc: Bmc): Promise<Readonly<
   return times;
 }
 
-const loadBefore = loadavg()[0] ?? Number.NaN;
-const bmc = await startBmc();
-try {
-  const results: [string, unknown][] = [];
-  const chosen = CONTENDERS.filter(({ name }) => !flags['built-in'] || !name.startsWith('fence_ipmilan'));
-  for (const contender of chosen) results.push([contender.name, await measure(contender, bmc)]);
-  report({
-    bench: 'fence',
-    runs: numbers.runs,
-    load: [loadBefore, loadavg()[0]],
-    ms: Object.fromEntries(results),
+async function measureRedfish(
+  { machine }: RedfishBmc,
+  device: FenceDevice,
+): Promise<{ readonly verdictToConfirmed: Spread }> {
+  const ports = await portsFor(device.agent);
+  machine.power = 'on';
+  const firstStatus = Math.round(await timed('on', () => reading(ports, device)));
+  const status = await series(numbers.runs, () => timed('on', () => reading(ports, device)));
+  const verdictToConfirmed = await series(numbers.runs, async () => {
+    machine.power = 'on';
+    const took = await timeFence(ports, device);
+    verify(machine.orders.splice(0), 'ForceOff', machine.power);
+    return took;
   });
-} finally {
-  await bmc.stop();
+  const times = { firstStatus, status, verdictToConfirmed };
+  progress(`${device.agent}: ${JSON.stringify(times)}`);
+  return times;
 }
+
+const loadBefore = loadavg()[0] ?? Number.NaN;
+const ms: Record<string, unknown> = {};
+let redfishSpeedup: number | undefined;
+if (lists.protocols.includes('ipmi')) {
+  const bmc = await startBmc();
+  try {
+    const chosen = CONTENDERS.filter(({ name }) => !flags['built-in'] || !name.startsWith('fence_ipmilan'));
+    for (const contender of chosen) ms[contender.name] = await measure(contender, bmc);
+  } finally {
+    await bmc.stop();
+  }
+}
+if (lists.protocols.includes('redfish')) {
+  const bmc = await startRedfish(await selfSigned());
+  try {
+    const builtIn = await measureRedfish(bmc, bmc.builtIn({}, 60_000));
+    ms['fence_redfish_builtin'] = builtIn;
+    if (!flags['built-in']) {
+      const external = await measureRedfish(bmc, defaultWaits(bmc.fence()));
+      ms['fence_redfish'] = external;
+      redfishSpeedup = Math.round(external.verdictToConfirmed.median / builtIn.verdictToConfirmed.median);
+    }
+  } finally {
+    await bmc.stop();
+  }
+}
+report({ bench: 'fence', runs: numbers.runs, load: [loadBefore, loadavg()[0]], ms, redfishSpeedup });

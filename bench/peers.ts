@@ -1,57 +1,88 @@
-/** bench:peers compares the same failovers under Picket, Pacemaker with Corosync, and Heartbeat on one machine. */
+/** bench:peers compares the same failures under Picket, Pacemaker with Corosync, and Heartbeat on one machine. */
 import { existsSync } from 'node:fs';
 import { loadavg } from 'node:os';
+import { type Disturbance, restartBmc, stallDaemon, unplugLinks } from '#test/lab/disturbances.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { options } from './lib/args.ts';
 import { progress, report, spread } from './lib/stats.ts';
+import type { Contender } from './peers/contender.ts';
+import { crash, type Fault, falseAlarm, powerLoss } from './peers/faults.ts';
 import { heartbeat } from './peers/heartbeat.ts';
-import { pacemaker, quickPacemaker } from './peers/pacemaker.ts';
+import { defaultPacemakers, quickPacemaker, tunedPacemaker } from './peers/pacemaker.ts';
 import { type Peer, peerContender } from './peers/peer.ts';
-import { type PicketSetup, picketContender } from './peers/picket.ts';
-import { type Contender, measure, type Takeover } from './peers/rounds.ts';
+import { defaultPickets, tunedPicket } from './peers/picket.ts';
+import { runRound, type Trial } from './peers/rounds.ts';
 
 const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
 
-Kill a whole node with SIGKILL, and measure how the survivor fences it through ipmi_sim and starts its services.
-Requires root. Installs nothing, and skips a cluster manager that is missing. Each ratio is that manager's median divided
-by Picket's, so above 1 Picket is faster. overheadMs is Picket's verdictToStartMs minus the fence agent's run time.
+Inject a fault into the node that runs the services, and measure how each cluster manager reacts. Requires root.
+Installs nothing, and skips a cluster manager that is missing. Each ratio is that manager's median divided by Picket's
+slowest median, so above 1 Picket is faster. overheadMs is Picket's verdictToStartMs minus the fence agent's run time.
 
-  --runs N   number of runs (5)
+  --runs N   number of rounds (3)
   --rows     (all)
-      failover   time from kill to the start of one service; Picket uses its built-in fence_ipmi
+    With default settings, the time from the failure of either node to the start of its service:
+      power      the host loses power, and its BMC stays up
+      power-wd   the same, and the BMC has a watchdog
+      watchdog   the kernel crashes, and the BMC has a watchdog
+      crash      the kernel crashes, and the BMC has no watchdog
+    With default settings, the number of rounds in which a node was fenced or a service was restarted:
+      stall      the daemon is stopped for 8 s
+      links      all heartbeat links are down for 8 s
+      bmc        the BMC restarts, which takes 8 s
+    With a timeout of 1 s:
+      tuned      time from a crash to the start of one service; Picket uses its built-in fence_ipmi
       ipmilan    the same, but Picket uses fence_ipmilan, as Pacemaker does
-      lighter    like failover, but Picket's survivor has the lower fencing priority
-      watchdog   like lighter, and Picket feeds the BMC watchdogs
       hundred    time from the confirmed fence to the last of 100 starts, with the same fence and resource agents for all
   --peers    (all)
-      pacemaker        Corosync token 1 s, fence_ipmilan with power_wait=0
-      pacemaker-quick  also tuned for two nodes: consensus 100 ms, and the node stays off. Not in hundred
-      heartbeat        keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
+      pacemaker-coordinator  default settings, and the coordinator fails
+      pacemaker-member       default settings, and the other node fails
+      pacemaker-tuned        Corosync token 1 s, fence_ipmilan with power_wait=0
+      pacemaker-quick        also tuned for two nodes: consensus 100 ms, and the node stays off. Not in hundred
+      heartbeat              keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
 
 interface Row {
-  readonly picket: PicketSetup;
-  readonly services: number;
-  readonly time: keyof Takeover;
+  readonly name: string;
+  /** Rows of one group share their rounds, and the trials that they have in common. */
+  readonly group: 'failures' | 'alarms' | 'tuned' | 'hundred';
+  readonly fault: Fault;
+  readonly pickets: readonly Contender[];
   readonly peers: readonly Peer[];
 }
 
-const PEERS = [pacemaker, quickPacemaker, heartbeat];
-const ONE = { services: 1, time: 'killToStart', peers: PEERS } as const;
+const TUNED = [tunedPacemaker, quickPacemaker, heartbeat];
+const PEERS = [...defaultPacemakers, ...TUNED];
+const failure = (name: string, fault: Fault, bmcWatchdog: boolean): Row => ({
+  name,
+  group: 'failures',
+  fault,
+  pickets: defaultPickets(bmcWatchdog),
+  peers: defaultPacemakers,
+});
+/** Picket has a BMC watchdog here, because an unfed watchdog is what could mislead it. */
+const alarm = (name: string, disturbance: Disturbance): Row => ({
+  name,
+  group: 'alarms',
+  fault: falseAlarm(disturbance),
+  pickets: defaultPickets(true).slice(-1),
+  peers: defaultPacemakers.slice(-1),
+});
+const ipmilan = { fault: crash, pickets: [tunedPicket('fence_ipmilan')] };
 const ROWS: readonly Row[] = [
-  { ...ONE, picket: { name: 'failover', agent: 'fence_ipmi' } },
-  { ...ONE, picket: { name: 'ipmilan', agent: 'fence_ipmilan' } },
-  { ...ONE, picket: { name: 'lighter', agent: 'fence_ipmi', isLighter: true } },
-  { ...ONE, picket: { name: 'watchdog', agent: 'fence_ipmi', isLighter: true, feedsBmc: true } },
-  {
-    picket: { name: 'hundred', agent: 'fence_ipmilan' },
-    services: 100,
-    time: 'fencedToAllStarted',
-    peers: [pacemaker],
-  },
+  failure('power', powerLoss, false),
+  failure('power-wd', powerLoss, true),
+  failure('watchdog', crash, true),
+  failure('crash', crash, false),
+  alarm('stall', stallDaemon),
+  alarm('links', unplugLinks),
+  alarm('bmc', restartBmc),
+  { name: 'tuned', group: 'tuned', fault: crash, pickets: [tunedPicket('fence_ipmi')], peers: TUNED },
+  { name: 'ipmilan', group: 'tuned', ...ipmilan, peers: TUNED },
+  { name: 'hundred', group: 'hundred', ...ipmilan, peers: [tunedPacemaker] },
 ];
 
-const { numbers, lists } = options(HELP, { runs: 5 }, [], {
-  rows: ROWS.map(({ picket }) => picket.name),
+const { numbers, lists } = options(HELP, { runs: 3 }, [], {
+  rows: ROWS.map(({ name }) => name),
   peers: PEERS.map(({ name }) => name),
 });
 const absent = await labMissing();
@@ -69,36 +100,78 @@ const present = PEERS.filter(({ name, needs }) => {
 });
 for (const [name, why] of Object.entries(skipped)) progress(`${name}: skipped because ${why}`);
 
-/** Rows with the same number of services are measured together, and share the runs of the other cluster managers. */
-async function compare(services: number, rows: readonly Row[]): Promise<readonly object[]> {
-  const peersOf = (row: Row): readonly Peer[] => row.peers.filter((peer) => present.includes(peer));
-  const own = new Map(rows.map((row) => [row, picketContender(row.picket)]));
-  const peers = [...new Set(rows.flatMap(peersOf))].map(peerContender);
-  const runs = await measure([...own.values()], peers, { services, rounds: numbers.runs });
-  return [...own].map(([row, picket]) => {
-    const figures = ({ name, settings }: Pick<Contender, 'name' | 'settings'>) => ({
-      settings,
-      runs: runs.get(name)?.length,
-      ms: spread((runs.get(name) ?? []).map((times) => times[row.time])),
+/** Pacemaker idles for the first 6 s of a failover and needs 4 s for the rest, so the busy phases do not coincide. */
+const PACEMAKER_OVERLAP_MS = 5_000;
+
+function trialOf({ name, group, fault }: Row, contender: Contender, isPeer: boolean): Trial {
+  const overlap = isPeer && group === 'failures' ? PACEMAKER_OVERLAP_MS : undefined;
+  return {
+    label: `${name}, ${contender.name}`,
+    contender,
+    fault,
+    services: group === 'hundred' ? 100 : 1,
+    // False alarms are not timed, so they all run concurrently.
+    overlapAfterMs: group === 'alarms' ? 0 : overlap,
+    outcomes: [],
+  };
+}
+
+async function compare(rows: readonly Row[]): Promise<readonly object[]> {
+  const shared: Trial[] = [];
+  const sharedTrial = (row: Row, peer: Peer): Trial => {
+    const known = shared.find(({ contender, fault }) => contender.name === peer.name && fault === row.fault);
+    const trial = known ?? trialOf(row, peerContender(peer), true);
+    if (known === undefined) shared.push(trial);
+    return trial;
+  };
+  const plans = rows.map((row) => ({
+    row,
+    own: row.pickets.map((picket) => trialOf(row, picket, false)),
+    peers: row.peers.filter((peer) => present.includes(peer)).map((peer) => sharedTrial(row, peer)),
+  }));
+  // Picket's survivors are idle again before the first of the other managers loses a node.
+  const trials = [...plans.flatMap(({ own }) => own), ...shared];
+  for (let round = 1; round <= numbers.runs; round++) await runRound(round, trials);
+  return plans.map(({ row, own, peers }) => summarize(row, own, peers));
+}
+
+function summarize({ name, group }: Row, own: readonly Trial[], peers: readonly Trial[]): object {
+  const values = ({ outcomes }: Trial, key: string) => outcomes.map((outcome) => outcome[key] ?? Number.NaN);
+  const each = (trials: readonly Trial[], figures: (trial: Trial) => object) =>
+    Object.fromEntries(
+      trials.map((trial) => [
+        trial.contender.name,
+        { settings: trial.contender.settings, runs: trial.outcomes.length, ...figures(trial) },
+      ]),
+    );
+  if (group === 'alarms') {
+    const counts = (trial: Trial) => ({
+      fenced: values(trial, 'fenced').filter((nodes) => nodes > 0).length,
+      bothFenced: values(trial, 'fenced').filter((nodes) => nodes > 1).length,
+      restarted: values(trial, 'restarted').filter((starts) => starts > 0).length,
     });
-    const ours = figures(picket);
-    const theirs = peersOf(row).map((peer) => {
-      const found = figures(peer);
-      return [peer.name, { ...found, ratio: Math.round((found.ms.median / ours.ms.median) * 100) / 100 }];
-    });
-    const of = (time: keyof Takeover) => spread((runs.get(picket.name) ?? []).map((times) => times[time]));
-    return {
-      row: picket.name,
-      time: row.time,
-      picket: { ...ours, verdictToStartMs: of('verdictToStart'), overheadMs: of('overhead') },
-      peers: Object.fromEntries(theirs),
-    };
-  });
+    return { row: name, picket: each(own, counts), peers: each(peers, counts) };
+  }
+  const time = group === 'hundred' ? 'fencedToAllStarted' : 'failureToStart';
+  const ms = (trial: Trial, key = time) => spread(values(trial, key));
+  const slowest = Math.max(...own.map((trial) => ms(trial).median));
+  return {
+    row: name,
+    time,
+    picket: each(own, (trial) => ({
+      ms: ms(trial),
+      verdictToStartMs: ms(trial, 'verdictToStart'),
+      overheadMs: ms(trial, 'overhead'),
+    })),
+    peers: each(peers, (trial) => ({
+      ms: ms(trial),
+      ratio: Math.round((ms(trial).median / slowest) * 100) / 100,
+    })),
+  };
 }
 
 const before = loadavg()[0];
-const chosen = ROWS.filter(({ picket }) => lists.rows.includes(picket.name));
+const chosen = ROWS.filter(({ name }) => lists.rows.includes(name));
 const rows: object[] = [];
-for (const [count, group] of Map.groupBy(chosen, ({ services }) => services))
-  rows.push(...(await compare(count, group)));
+for (const group of Map.groupBy(chosen, ({ group }) => group).values()) rows.push(...(await compare(group)));
 report({ bench: 'peers', runs: numbers.runs, rows, skipped, load: [before, loadavg()[0]] });

@@ -1,5 +1,5 @@
 /** Reads a process's resource use from /proc, on this machine or on a lab host. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 const TICKS_PER_SECOND = 100; // USER_HZ: the same on every Linux that Node runs on
 
@@ -25,8 +25,23 @@ export function cpuSeconds(pid: number, proc?: string): number {
   return own + children;
 }
 
-/** Resident memory, MiB. */
-export function memoryMiB(pid: number, proc = '/proc'): number {
-  const kib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`${proc}/${pid}/status`, 'latin1'))?.[1];
+/** Resident memory in MiB, or the part of it that `field` of /proc/PID/status names. */
+export function memoryMiB(pid: number, proc = '/proc', field = 'VmRSS'): number {
+  const status = readFileSync(`${proc}/${pid}/status`, 'latin1');
+  const kib = new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0;
   return Math.round((Number(kib) / 1024) * 10) / 10;
+}
+
+/** Returns the sum of `measure` over a process and its living descendants. */
+export function sumOverTree(pid: number, proc: string, measure: (pid: number) => number): number {
+  const children = readdirSync(`${proc}/${pid}/task`).flatMap(
+    (thread) => readFileSync(`${proc}/${pid}/task/${thread}/children`, 'latin1').match(/\d+/g) ?? [],
+  );
+  return children.reduce((sum, child) => {
+    try {
+      return sum + sumOverTree(Number(child), proc, measure);
+    } catch {
+      return sum; // The child has just exited.
+    }
+  }, measure(pid));
 }

@@ -27,12 +27,6 @@ install -D ${lab.shared}/stamp-ocf.sh /usr/lib/ocf/resource.d/picket/Stamp`;
   for (const node of lab.nodes) await lab.install(node, `${common}\n${boot(node)}\n`);
 }
 
-/** Boots the nodes that are down. */
-export async function bootAll(lab: Lab): Promise<void> {
-  for (const node of lab.nodes) await lab.setBootDelay(node, 0);
-  await Promise.all(lab.nodes.map((node) => lab.boot(node)));
-}
-
 export function otherThan(lab: Lab, node: string): string {
   return lab.nodes.find((one) => one !== node) ?? '';
 }

@@ -1,23 +1,30 @@
-/** Pacemaker on Corosync, tuned with a 1000 ms token, no waits in the fence agent, and no action throttling. */
+/** Pacemaker on Corosync, with default settings or tuned for a short failover. */
 import { readFile } from 'node:fs/promises';
 import { BMC_USER } from '#test/lab/bmc.ts';
+import { DAEMON_PID } from '#test/lab/disturbances.ts';
 import type { Lab } from '#test/lab/lab.ts';
+import { PASSWORD } from '#test/lab/picket.ts';
 import { file, privateDirectory } from './hosts.ts';
 import type { Peer } from './peer.ts';
 
-const TOKEN_MS = 1_000;
-const ACTIONS_AT_A_TIME = 8;
+type Values = Readonly<Record<string, string>>;
 
-interface Tuning {
-  /** How long Corosync waits for consensus after losing the token. */
-  readonly consensusMs: number;
-  readonly action: 'reboot' | 'off';
+interface Setup extends Pick<Peer, 'name' | 'settings' | 'bmcs'> {
+  /** Whether the services run on the coordinator (DC), which is then the node that fails. */
+  readonly onCoordinator: boolean;
+  /** Settings that differ from the defaults. */
+  readonly totem?: Values;
+  readonly device?: Values;
+  readonly properties?: Values;
+  readonly operations?: Values;
 }
 
-function corosyncConf(lab: Lab, { consensusMs }: Tuning): string {
+function corosyncConf(lab: Lab, { totem = {} }: Setup): string {
+  const timeouts = Object.entries(totem).map(([name, value]) => `  ${name}: ${value}`);
   const nodes = lab.nodes.map(
     (node, index) => `  node {
     ring0_addr: ${lab.address(node, 'lan0')}
+    ring1_addr: ${lab.address(node, 'lan1')}
     name: ${node}
     nodeid: ${index + 1}
   }`,
@@ -28,8 +35,7 @@ function corosyncConf(lab: Lab, { consensusMs }: Tuning): string {
   transport: knet
   crypto_cipher: aes256
   crypto_hash: sha256
-  token: ${TOKEN_MS}
-  consensus: ${consensusMs}
+${timeouts.join('\n')}
 }
 nodelist {
 ${nodes.join('\n')}
@@ -46,18 +52,18 @@ logging {
 }
 
 /** The initial configuration on both nodes, with one fence device per node and the resources. */
-function cib(lab: Lab, { action }: Tuning, services: number): string {
+function cib(lab: Lab, setup: Setup, services: number): string {
   const devices = lab.nodes.map((node) => {
     const values = {
       ip: lab.bmcAddress(node),
       username: BMC_USER,
-      password: 's3cret',
+      password: PASSWORD,
       lanplus: '1',
       cipher: '3',
-      power_wait: '0',
       pcmk_host_list: node,
+      ...setup.device,
     };
-    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes></primitive>`;
+    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes>${monitor(`f-${node}`)}</primitive>`;
   });
   const bans = lab.nodes.map(
     (node) => `<rsc_location id="l-${node}" rsc="f-${node}" node="${node}" score="-INFINITY"/>`,
@@ -66,39 +72,38 @@ function cib(lab: Lab, { action }: Tuning, services: number): string {
   const names = Array.from({ length: services }, (_, index) => `r${index}`);
   const resources = names.map(
     (name) =>
-      `<primitive id="${name}" class="ocf" provider="picket" type="Stamp"><operations><op id="${name}-m" name="monitor" interval="60s"/></operations></primitive>`,
+      `<primitive id="${name}" class="ocf" provider="picket" type="Stamp">${monitor(name)}</primitive>`,
   );
-  // This score starts all resources on one node, but is too low to move them back.
-  const together = '<rsc_location id="l-all" rsc-pattern="^r" node="n2" score="1"/>';
+  const together = `<rsc_location id="l-all" rsc-pattern="^r"><rule id="l-rule" score="1"><expression id="l-dc" attribute="#is_dc" operation="eq" value="${setup.onCoordinator}"/></rule></rsc_location>`;
   const properties = {
-    'stonith-enabled': 'true',
-    'stonith-action': action,
-    // The same limit as Picket's. Pacemaker's default is two actions per CPU, and fewer on a loaded host.
-    'node-action-limit': String(ACTIONS_AT_A_TIME),
+    // All lab hosts share one load average, for which Pacemaker would throttle its actions.
     'load-threshold': '10000%',
     // Only the first boot waits for this.
     'dc-deadtime': '3s',
+    ...setup.properties,
   };
   return `<cib validate-with="pacemaker-3.9" admin_epoch="1" epoch="1" num_updates="0"><configuration>
 <crm_config><cluster_property_set id="o">${pairs('o', properties)}</cluster_property_set></crm_config>
 <nodes>${nodes.join('')}</nodes>
 <resources>${[...devices, ...resources].join('')}</resources>
 <constraints>${bans.join('')}${together}</constraints>
-<rsc_defaults><meta_attributes id="rd">${pairs('rd', { 'resource-stickiness': '100' })}</meta_attributes></rsc_defaults>
-<op_defaults><meta_attributes id="od">${pairs('od', { 'record-pending': 'false' })}</meta_attributes></op_defaults>
+<op_defaults><meta_attributes id="od">${pairs('od', setup.operations ?? {})}</meta_attributes></op_defaults>
 </configuration><status/></cib>`;
 }
 
-function pairs(id: string, values: Readonly<Record<string, string>>): string {
+function monitor(id: string): string {
+  return `<operations><op id="${id}-m" name="monitor" interval="60s"/></operations>`;
+}
+
+function pairs(id: string, values: Values): string {
   return Object.entries(values)
     .map(([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`)
     .join('');
 }
 
-function tuned(name: string, tuning: Tuning): Peer {
+function pacemaker(setup: Setup): Peer {
   return {
-    name,
-    settings: `token ${TOKEN_MS} ms, consensus ${tuning.consensusMs} ms, fence_ipmilan with power_wait=0, stonith-action=${tuning.action}, ${ACTIONS_AT_A_TIME} actions at a time`,
+    ...setup,
     needs: ['/usr/sbin/corosync', '/usr/sbin/pacemakerd', '/usr/sbin/crm_mon', '/usr/sbin/fence_ipmilan'],
     boot: (lab, _node, services) =>
       [
@@ -107,12 +112,13 @@ function tuned(name: string, tuning: Tuning): Peer {
         privateDirectory('/var/lib/pacemaker', 'hacluster:haclient', '750'),
         privateDirectory('/var/log/corosync'),
         privateDirectory('/var/log/pacemaker', 'hacluster:haclient', '770'),
-        file('/etc/corosync/corosync.conf', corosyncConf(lab, tuning)),
+        file('/etc/corosync/corosync.conf', corosyncConf(lab, setup)),
         file('/etc/corosync/authkey', 'k'.repeat(256), '400'),
         'mkdir -p /var/lib/pacemaker/cib && chown hacluster:haclient /var/lib/pacemaker/cib && chmod 750 /var/lib/pacemaker/cib',
-        file('/var/lib/pacemaker/cib/cib.xml', cib(lab, tuning, services), '600'),
+        file('/var/lib/pacemaker/cib/cib.xml', cib(lab, setup, services), '600'),
         'chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml',
         'corosync -f &',
+        `echo $! >${DAEMON_PID}`,
         'for _ in $(seq 1000); do corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.02; done',
         'exec pacemakerd',
       ].join('\n'),
@@ -121,10 +127,32 @@ function tuned(name: string, tuning: Tuning): Peer {
   };
 }
 
+export const defaultPacemakers: readonly Peer[] = [true, false].map((onCoordinator) =>
+  pacemaker({
+    name: onCoordinator ? 'pacemaker-coordinator' : 'pacemaker-member',
+    settings: `defaults (token 3 s, fence_ipmilan); the failing node is ${onCoordinator ? '' : 'not '}the coordinator`,
+    onCoordinator,
+    bmcs: { smallBmc: {} },
+  }),
+);
+
+function tuned(name: string, consensusMs: number, action: 'reboot' | 'off'): Peer {
+  return pacemaker({
+    name,
+    settings: `token 1000 ms, consensus ${consensusMs} ms, fence_ipmilan with power_wait=0, stonith-action=${action}, 8 actions at a time`,
+    onCoordinator: true,
+    totem: { token: '1000', consensus: String(consensusMs) },
+    device: { power_wait: '0' },
+    // The action limit is the same as Picket's. Pacemaker's default is two actions per CPU.
+    properties: { 'stonith-action': action, 'node-action-limit': '8' },
+    operations: { 'record-pending': 'false' },
+  });
+}
+
 /** Uses the consensus timeout that Corosync derives from the token. */
-export const pacemaker: Peer = tuned('pacemaker', { consensusMs: 1.2 * TOKEN_MS, action: 'reboot' });
+export const tunedPacemaker: Peer = tuned('pacemaker-tuned', 1_200, 'reboot');
 /** Per corosync.conf(5), any consensus above `join` (50 ms) is safe for two nodes. `off` does not wait for power-on. */
-export const quickPacemaker: Peer = tuned('pacemaker-quick', { consensusMs: 100, action: 'off' });
+export const quickPacemaker: Peer = tuned('pacemaker-quick', 100, 'off');
 
 async function steady(lab: Lab, node: string): Promise<boolean> {
   const script = `crm_mon -1 --exclude=all --include=nodes | grep -q 'Online: . n1 n2 ' && crmadmin -S $(crmadmin -q -D | sed 's/.* //')`;

@@ -1,144 +1,94 @@
-/**
- * Measures several cluster managers in rounds. Booting and joining is mostly waiting, so the other managers do it
- * concurrently. Each cluster then loses a node while the rest are idle, so background load affects all of them equally.
- */
+/** Runs trials in rounds. Each trial gets a new cluster, and all clusters of a round boot before the first fault. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Lab } from '#test/lab/lab.ts';
+import { createLab, type Lab } from '#test/lab/lab.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { progress } from '../lib/stats.ts';
-import { otherThan, startsOf } from './hosts.ts';
+import type { Contender } from './contender.ts';
+import { type Cluster, type Fault, type Outcome, UnsafeStart } from './faults.ts';
 
-export interface Contender {
-  readonly name: string;
-  /** A description of its tuning, for the report. */
-  readonly settings: string;
-  /** Resolves when both nodes are idle members and one of them runs that many services. */
-  ready(services: number): Promise<Cluster>;
-  /** Destroys the cluster that `ready` created. */
-  end(): Promise<void>;
+export interface Trial {
+  readonly label: string;
+  readonly contender: Contender;
+  readonly fault: Fault;
+  readonly services: number;
+  /** The time after which the next trial starts while this one is in progress. Without it, the trial runs alone. */
+  readonly overlapAfterMs: number | undefined;
+  /** One entry for each valid round. */
+  readonly outcomes: Outcome[];
 }
 
-export interface Cluster {
-  readonly lab: Lab;
-  /** The node that runs the services. */
-  readonly holder: string;
-  /** When the survivor reported the holder as fenced, at or after `since`, in ms since 1970. */
-  confirmed(since: number): Promise<number>;
-  /** When it declared the holder dead, and the fence agent's run time. Absent if the manager does not report them. */
-  verdict?(since: number): Promise<{ readonly at: number; readonly agentMs: number }>;
-}
-
-/** All in ms. */
-export interface Takeover {
-  readonly killToStart: number;
-  readonly fencedToAllStarted: number;
-  /** Unlike kill to start, it does not depend on where between two heartbeats the node died. */
-  readonly verdictToStart: number;
-  /** The same, minus the fence agent's run time. */
-  readonly overhead: number;
-}
-
-/** The pause before each kill, which lets the previous takeover finish. */
-const CALM_MS = 400;
-/** Random jitter for that pause, because a node can die at any point between two heartbeats. */
-const PHASE_MS = 200;
-/** The polling interval. The timestamp file holds the exact times, so faster polling would only waste CPU. */
-const POLL_MS = 100;
-/** The wait between the last boot and the first kill, because a new cluster is still checking its devices. */
-const SETTLE_MS = 1_500;
-
-class UnsafeStart extends Error {}
-
+/** The range of the random pause before each fault, because a node can fail at any point between two heartbeats. */
+const PHASE_MS = 1_000;
+/** The wait between the last boot and the first fault, because a new cluster is still checking its devices. */
+const SETTLE_MS = 8_000;
 /**
- * Measures one takeover per contender and round, keyed by the contender's name. A failed round is reported and skipped,
- * and the contender starts the next round with a new cluster. The `own` contenders boot sequentially, and in the first
- * round alone, because concurrent boots would distort the device timings from which Picket derives its fence delay.
+ * The interval between the boots of two clusters. Simultaneous boots overload the machine, and a daemon that has seen a
+ * slow BMC or has stalled takes no shortcuts for a while.
  */
-export async function measure(
-  own: readonly Contender[],
-  peers: readonly Contender[],
-  { services, rounds }: { readonly services: number; readonly rounds: number },
-): Promise<ReadonlyMap<string, readonly Takeover[]>> {
-  const all = [...own, ...peers];
-  const results = new Map(all.map(({ name }) => [name, [] as Takeover[]]));
-  try {
-    for (let round = 1; round <= rounds; round++) {
-      const clusters = new Map<Contender, Cluster>();
-      const boot = (one: Contender): Promise<void> =>
-        attempt(one, async () => {
-          const begin = performance.now();
-          clusters.set(one, await one.ready(services));
-          progress(
-            `round ${round}, ${one.name}: ready in ${((performance.now() - begin) / 1_000).toFixed(1)} s`,
-          );
-        });
-      const booting = Promise.all(peers.map(boot));
-      if (round === 1) await booting;
-      for (const one of own) await boot(one);
-      await Promise.all([booting, sleep(SETTLE_MS)]);
-      for (const one of all) {
-        const cluster = clusters.get(one);
-        if (cluster === undefined) continue;
-        await sleep(CALM_MS + PHASE_MS * Math.random());
-        await attempt(one, async () => {
-          const times = await takeover(one.name, cluster, services);
-          results.get(one.name)?.push(times);
-          progress(`round ${round}, ${one.name}: ${formatTimes(times)}`);
-        });
-      }
-    }
-    return results;
-  } finally {
-    await Promise.all(all.map((one) => one.end()));
-  }
-}
+const STAGGER_MS = 3_000;
+const BOOT_MS = 180_000;
+const POLL_MS = 500;
 
-async function attempt(contender: Contender, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
+/** Runs each trial once. A failed trial is reported and skipped, but an unsafe start rejects. */
+export async function runRound(round: number, trials: readonly Trial[]): Promise<void> {
+  const labs: Lab[] = [];
+  const skip = ({ label }: Trial, error: unknown): undefined => {
     if (error instanceof UnsafeStart) throw error;
-    progress(`${contender.name}: skipping this round: ${String(error)}`);
-    await contender.end();
+    progress(`round ${round}, ${label}: skipped: ${String(error)}`);
+  };
+  try {
+    const begin = performance.now();
+    const clusters = await Promise.all(
+      trials.map(async (one, index) => {
+        await sleep(index * STAGGER_MS);
+        return boot(one, labs).catch((error) => skip(one, error));
+      }),
+    );
+    progress(
+      `round ${round}: ${trials.length} clusters booted in ${Math.round((performance.now() - begin) / 1_000)} s`,
+    );
+    await sleep(SETTLE_MS);
+    const running: Promise<void>[] = [];
+    for (const [index, trial] of trials.entries()) {
+      const cluster = clusters[index];
+      if (cluster === undefined) continue;
+      if (trial.overlapAfterMs === undefined) await Promise.all(running);
+      await sleep(PHASE_MS * Math.random());
+      const record = (outcome: Outcome): void => {
+        trial.outcomes.push(outcome);
+        progress(`round ${round}, ${trial.label}: ${format(outcome)}`);
+      };
+      running.push(trial.fault(cluster).then(record, (error) => skip(trial, error)));
+      const overlap = trial.overlapAfterMs === undefined ? [] : [sleep(trial.overlapAfterMs)];
+      await Promise.race([Promise.all(running), ...overlap]);
+    }
+    await Promise.all(running);
+  } finally {
+    await Promise.all(labs.map((lab) => lab.destroy()));
   }
 }
 
-function formatTimes(times: Takeover): string {
-  return Object.entries(times)
-    .filter(([, ms]) => !Number.isNaN(ms))
-    .map(([name, ms]) => `${name} ${Math.round(ms)}`)
-    .join(', ');
-}
-
-/** Kills the holder, which stays down. Rejects when a service started before the holder's BMC had cut the power. */
-async function takeover(name: string, cluster: Cluster, services: number): Promise<Takeover> {
-  const { lab, holder } = cluster;
-  const survivor = otherThan(lab, holder);
-  await lab.setBootDelay(holder, 'never');
-  const killed = await lab.kill(holder);
-  const times = await until(
-    `${name}: all services on ${survivor}`,
-    async () => {
-      const starts = (await startsOf(lab)).filter(({ at, node }) => at >= killed && node === survivor);
-      const isAll = new Set(starts.map(({ resource }) => resource)).size >= services;
-      return isAll ? starts.map(({ at }) => at) : undefined;
-    },
-    20_000 + 300 * services,
+async function boot({ contender, services }: Trial, labs: Lab[]): Promise<Cluster> {
+  const lab = await createLab(contender.bmcs);
+  labs.push(lab);
+  await contender.install(lab, services);
+  await Promise.all(lab.nodes.map((node) => lab.boot(node)));
+  const holder = await until(
+    'both nodes steady, and the services on one',
+    () => contender.holder(lab, services),
+    BOOT_MS,
     () => lastOutput(lab, 2_000),
     POLL_MS,
   );
-  const first = Math.min(...times);
-  const off = (await lab.powerLog(holder)).find(({ at, what }) => at >= killed && what === 'off');
-  if (off === undefined || first < off.at)
-    throw new UnsafeStart(
-      `STARTED BEFORE THE FENCE: ${name}: kill ${killed}, off ${off?.at}, first start ${first}`,
-    );
-  const { at = Number.NaN, agentMs = 0 } = (await cluster.verdict?.(killed)) ?? {};
-  return {
-    killToStart: first - killed,
-    fencedToAllStarted: Math.max(...times) - (await cluster.confirmed(killed)),
-    verdictToStart: first - at,
-    overhead: first - at - agentMs,
-  };
+  // A fenced node stays down, because its boot would compete with the measurements for the CPUs.
+  for (const node of lab.nodes) await lab.setBootDelay(node, 'never');
+  return { contender, lab, services, holder };
+}
+
+function format(outcome: Outcome): string {
+  return Object.entries(outcome)
+    .filter(([, value]) => !Number.isNaN(value))
+    .map(([name, value]) => `${name} ${Math.round(value)}`)
+    .join(', ');
 }
