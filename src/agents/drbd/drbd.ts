@@ -35,6 +35,8 @@ const ATTRIBUTES: Agent['attributes'] = [
   }),
 ];
 
+type Change = (operation: Operation) => Promise<OperationResult>;
+
 /** All resources share one DRBD event listener. */
 export function createDrbdAgent(): Agent {
   let watch: DrbdWatch | undefined;
@@ -45,6 +47,11 @@ export function createDrbdAgent(): Agent {
     const { ports, log } = operation;
     watch ??= createDrbdWatch(ports, toolsFor({ ...operation, cancel: NEVER }), { PATH, LC_ALL }, log);
     return watch;
+  }
+
+  /** DRBD's event can arrive after the command has returned, and the next probe must not see the previous state. */
+  function invalidating(change: Change): Change {
+    return (operation) => change(operation).finally(() => watch?.invalidate(resourceOf(operation)));
   }
 
   /** Returns a problem instead of timing out, because a configured monitor timeout would stop everything that uses the device. */
@@ -116,12 +123,16 @@ export function createDrbdAgent(): Agent {
             ),
           ],
     timing: TIMING,
-    start: (operation) => promote(operation, watch?.query),
-    stop: demote,
+    start: invalidating((operation) => promote(operation, watch?.query)),
+    stop: invalidating(demote),
     monitor,
     watch: (operation, changed) => watching(operation).listen(changed),
-    share,
-    prerequisites: { restore, check: checkReadiness, takeDown },
+    share: invalidating(share),
+    prerequisites: {
+      restore: invalidating(restore),
+      check: checkReadiness,
+      takeDown: invalidating(takeDown),
+    },
   };
 }
 

@@ -17,6 +17,8 @@ import { type ResyncPace, resyncDone } from './condition.ts';
 export interface DrbdWatch {
   /** Returns the current state, undefined if the resource is not up, or the reason why the query failed. */
   query(name: string): Promise<DrbdResource | DrbdProblem | undefined>;
+  /** Discards the cached state of the resource. */
+  invalidate(name: string): void;
   /** Progress of the resource's resync; undefined without one. */
   pace(name: string): ResyncPace | undefined;
   /** `changed` is called after each change of any resource, and when some may have been missed. */
@@ -71,18 +73,18 @@ export function createDrbdWatch(
 
   /** `name` is the resource that changed, or undefined if any resource may have. */
   function notifyAll(name?: string): void {
-    outdate(name);
+    invalidate(name);
     const isFirst = pending.size === 0;
     pending.add(name);
     if (!isFirst) return;
     clock.after(DEBOUNCE_MS, () => {
-      for (const one of pending) outdate(one);
+      for (const one of pending) invalidate(one);
       pending.clear();
       for (const listener of [...listeners]) listener();
     });
   }
 
-  function outdate(name: string | undefined): void {
+  function invalidate(name: string | undefined): void {
     if (name === undefined) last = undefined;
     else changed.add(name);
   }
@@ -147,6 +149,7 @@ export function createDrbdWatch(
       const all = await queryAll(name);
       return 'problem' in all ? all : all.find((resource) => resource.name === name);
     },
+    invalidate,
     pace(name) {
       const found = progress.get(name);
       if (found === undefined) return undefined;

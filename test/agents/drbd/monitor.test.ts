@@ -4,20 +4,40 @@ import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { TEXT_84 } from './samples.ts';
+
+const operationWith = (ports: object) =>
+  ({
+    resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0' } },
+    ports,
+    log: SILENT,
+    timeout: 10_000,
+    cancel: new AbortController().signal,
+  }) as unknown as Operation;
 
 test('an unresponsive DRBD does not stop the resources that use it', async () => {
   const clock = manualClock();
   const commands = { run: () => new Promise(() => {}), follow: () => () => {} };
-  const check = createDrbdAgent().monitor(
-    {
-      resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0' } },
-      ports: { clock, commands },
-      log: SILENT,
-      timeout: 10_000,
-      cancel: new AbortController().signal,
-    } as unknown as Operation,
-    0,
-  );
+  const check = createDrbdAgent().monitor(operationWith({ clock, commands }), 0);
   clock.advance(10_000);
   expect(await check).toMatchObject({ status: 'degraded', reason: 'DRBD did not respond within 10s' });
+});
+
+test('a monitor sees a role change before DRBD has sent its event', async () => {
+  let role = 'Primary';
+  const commands = {
+    async run({ args: [verb] }: { args: string[] }) {
+      if (verb === 'primary') role = 'Primary';
+      if (verb === 'secondary') role = 'Secondary';
+      return { kind: 'exited', code: 0, stdout: TEXT_84.synced.replace('Primary', role), stderr: '' };
+    },
+    follow: (_program: unknown, line: (text: string) => void) => line('exists -'),
+  };
+  const operation = operationWith({ clock: manualClock(), commands });
+  const agent = createDrbdAgent();
+  expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'running' });
+  await agent.stop(operation);
+  expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'not-running' });
+  await agent.start(operation);
+  expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'running' });
 });
