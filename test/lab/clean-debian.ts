@@ -1,7 +1,7 @@
 /** A minimal Debian system for lab hosts, in place of this machine's system. */
 import { mkdir } from 'node:fs/promises';
 import { cached } from '#test/vm/image/cache.ts';
-import { packageSources } from '#test/vm/image/debian.ts';
+import { packageSource } from '#test/vm/image/debian.ts';
 import type { Lab } from './lab.ts';
 import { must } from './run.ts';
 
@@ -12,8 +12,8 @@ const MINUTES = 60_000;
 export async function putCleanDebian(lab: Lab): Promise<void> {
   const directory = await cached('clean-debian', PACKAGES, async (work) => {
     const options = ['--mode=root', '--variant=minbase', `--include=${PACKAGES.join(',')}`];
-    const sources = await packageSources();
-    await must(['mmdebstrap', ...options, 'bookworm', `${work}/root.tar`, ...sources], {
+    const source = await packageSource('bookworm');
+    await must(['mmdebstrap', ...options, 'bookworm', `${work}/root.tar`, source], {
       timeout: 30 * MINUTES,
     });
   });

@@ -95,7 +95,8 @@ function bmcOnBoard(place: MachinePlace): readonly string[] {
 
 function plainBoot({ kernel, initrd }: Image, line: string, memory: number): readonly string[] {
   return [
-    ...['-cpu', 'max', '-m', String(memory), '-bios', 'qboot.rom'],
+    // Fast string operations and five-level paging are slower than the alternatives under emulation.
+    ...['-cpu', 'max,-erms,-la57', '-m', String(memory), '-bios', 'qboot.rom'],
     ...['-kernel', kernel, '-initrd', initrd, '-append', line],
   ];
 }

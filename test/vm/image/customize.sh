@@ -8,19 +8,23 @@ systemctl() { command systemctl --root="$root" --quiet "$@"; }
 systemctl set-default multi-user.target
 systemctl enable lab-network.service ssh.service libvirtd-tcp.socket
 # The kernel command line starts it on Xen hosts.
-rm -f "$root"/etc/rc?.d/*xen "$root"/etc/rc?.d/*xendomains
+rm -f "$root"/etc/rc?.d/*xen "$root"/etc/rc?.d/*xendomains "$root"/etc/systemd/system/*.wants/xen*.service
 # A host that runs for only minutes needs none of these, and each one slows its boot.
 for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service \
   fstrim.timer man-db.timer logrotate.timer systemd-tmpfiles-clean.timer systemd-timesyncd.service \
   getty@tty1.service getty.target serial-getty@ttyS0.service console-getty.service \
   systemd-hwdb-update.service systemd-pstore.service systemd-update-utmp.service systemd-random-seed.service \
   systemd-network-generator.service systemd-resolved.service systemd-networkd.service systemd-firstboot.service \
-  systemd-journal-flush.service systemd-machine-id-commit.service ldconfig.service \
+  systemd-journal-flush.service systemd-machine-id-commit.service ldconfig.service systemd-journal-catalog-update.service \
   systemd-binfmt.service proc-sys-fs-binfmt_misc.automount dev-hugepages.mount dev-mqueue.mount sys-kernel-debug.mount sys-kernel-tracing.mount \
   systemd-user-sessions.service systemd-update-utmp-runlevel.service systemd-sysusers.service \
   modprobe@efi_pstore.service modprobe@fuse.service mdmonitor.service \
   modprobe@loop.service logd.service lvm2-monitor.service blk-availability.service drbd.service libvirt-guests.service openipmi.service ipmievd.service; do
   ln -sf /dev/null "$root/etc/systemd/system/$unit"
+done
+mkdir -p "$root/etc/systemd/system-generators"
+for generator in getty gpt-auto hibernate-resume import rc-local run ssh system-update tpm2; do
+  ln -sf /dev/null "$root/etc/systemd/system-generators/systemd-$generator-generator"
 done
 # An empty file avoids the first-boot setup. Each host gets its own ID from the kernel command line.
 : >"$root/etc/machine-id"

@@ -1,9 +1,9 @@
 /** The inputs of the image: Debian's packages in one archive, and its kernel with the required modules. */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { must } from '#test/lab/run.ts';
 import { cached } from './cache.ts';
-import { KERNEL_PACKAGE, NODE_PACKAGES } from './packages.ts';
+import { KERNEL_PACKAGE, NODE_PACKAGES, SUITE } from './packages.ts';
 import { unpackKernel } from './vmlinux.ts';
 
 export interface Debian {
@@ -17,30 +17,28 @@ export interface Debian {
 }
 
 const MINUTES = 60_000;
-const SUITE = 'bookworm';
 const NEEDLESS = ['man', 'doc', 'locale', 'info'].map(
   (name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`,
 );
 
 /**
- * Resolves with the Debian system from the first call. To update it, remove the `debian-...` directory from the cache.
+ * Resolves with the Debian system from the first call. To update it, remove the cache directory.
  * Downloads 250 MB from the machine's own package sources.
  */
 export async function obtainDebian(report: (line: string) => void): Promise<Debian> {
-  const directory = await cached('debian', [SUITE, KERNEL_PACKAGE, ...NODE_PACKAGES], async (work) => {
+  const directory = await cached('debian', [SUITE, ...NODE_PACKAGES], async (work) => {
     report(`Fetching Debian ${SUITE} for the virtual hosts (some minutes, once) ...`);
-    await fetchKernel(work);
     await must(
       [
         ...['mmdebstrap', '--mode=root', '--variant=minbase', `--include=${NODE_PACKAGES.join(',')}`],
         ...['--aptopt=APT::Install-Recommends "false"', ...NEEDLESS],
-        ...[SUITE, `${work}/root.tar`, ...(await packageSources())],
+        ...[SUITE, `${work}/root.tar`, await packageSource(SUITE)],
       ],
       { timeout: 30 * MINUTES },
     );
   });
-  const suite = process.env['PICKET_LAB_KERNEL'];
-  const kernel = suite ? await cached('kernel', [suite], (work) => fetchKernelOf(suite, work)) : directory;
+  const suite = process.env['PICKET_LAB_KERNEL'] ?? SUITE;
+  const kernel = await cached('kernel', [suite], (work) => fetchKernel(suite, work));
   const [version = ''] = await readdir(`${kernel}/modules/lib/modules`);
   return {
     root: `${directory}/root.tar`,
@@ -50,12 +48,10 @@ export async function obtainDebian(report: (line: string) => void): Promise<Debi
   };
 }
 
-/** Fetches the kernel of another suite from the machine's Debian mirror, with package lists that the machine's apt never sees. */
-async function fetchKernelOf(suite: string, work: string): Promise<void> {
-  const targets = ['apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Origin: Debian', 'Label: Debian'];
-  const [mirror] = (await must(targets)).split('\n');
+/** Returns apt options for a private set of package lists, so that the machine's own lists stay unchanged. */
+async function fetchLists(suite: string, work: string): Promise<readonly string[]> {
   await mkdir(`${work}/apt/partial`, { recursive: true });
-  await writeFile(`${work}/sources.list`, `deb ${mirror} ${suite} main\n`);
+  await writeFile(`${work}/sources.list`, `${await packageSource(suite)}\n`);
   const apt = [
     `Dir::Etc::SourceList=${work}/sources.list`,
     'Dir::Etc::SourceParts=-',
@@ -64,10 +60,11 @@ async function fetchKernelOf(suite: string, work: string): Promise<void> {
     `Dir::Cache=${work}/apt`,
   ].flatMap((option) => ['-o', option]);
   await must(['apt-get', ...apt, 'update'], { timeout: 10 * MINUTES });
-  await fetchKernel(work, apt);
+  return apt;
 }
 
-async function fetchKernel(work: string, apt: readonly string[] = []): Promise<void> {
+async function fetchKernel(suite: string, work: string): Promise<void> {
+  const apt = await fetchLists(suite, work);
   const depends = await must(['apt-cache', ...apt, 'depends', '--important', KERNEL_PACKAGE]);
   const [, name, version] = /Depends: (linux-image-(\S+))/.exec(depends) ?? [];
   if (name === undefined) throw new Error(`apt-cache knows no kernel for ${KERNEL_PACKAGE}:\n${depends}`);
@@ -95,14 +92,10 @@ async function fetchKernel(work: string, apt: readonly string[] = []): Promise<v
   await rm(tree, { recursive: true });
 }
 
-/** The machine's own Debian sources, which are known to be reachable. Third-party sources are not needed. */
-export async function packageSources(): Promise<readonly string[]> {
-  const directory = '/etc/apt/sources.list.d';
-  const names = await readdir(directory).catch(() => []);
-  const files = ['/etc/apt/sources.list', ...names.map((name) => `${directory}/${name}`)];
-  const debian: string[] = [];
-  for (const file of files.filter((path) => /\.(list|sources)$/.test(path))) {
-    if (/debian\.org|debian-archive/.test(await readFile(file, 'utf8').catch(() => ''))) debian.push(file);
-  }
-  return debian;
+/** A sources.list line for the suite on the machine's own Debian mirror, which is known to be reachable. */
+export async function packageSource(suite: string): Promise<string> {
+  const targets = ['apt-get', 'indextargets', '--format', '$(REPO_URI)', 'Origin: Debian', 'Label: Debian'];
+  const [mirror] = (await must(targets)).split('\n');
+  if (!mirror) throw new Error('apt has no package list from a Debian mirror; run apt-get update');
+  return `deb ${mirror} ${suite} main`;
 }

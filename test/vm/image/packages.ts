@@ -1,5 +1,8 @@
 /** The Debian packages that the virtual machine lab needs, on the test machine and in the virtual hosts. */
 
+/** The Debian release of the virtual hosts. */
+export const SUITE: string = process.env['PICKET_LAB_SUITE'] ?? 'trixie';
+
 /** Installed by `npm run test:lab` if it is root and they are missing. */
 export const HOST_PACKAGES: readonly string[] = [
   ...['qemu-system-x86', 'mmdebstrap', 'squashfs-tools', 'busybox-static', 'cpio', 'kmod', 'e2fsprogs'],
@@ -11,7 +14,9 @@ export const HOST_PACKAGES: readonly string[] = [
 export const NODE_PACKAGES: readonly string[] = [
   ...['systemd', 'systemd-sysv', 'udev', 'kmod', 'iproute2', 'iputils-ping', 'procps', 'psmisc'],
   ...['openssh-server', 'e2fsprogs', 'util-linux', 'drbd-utils', 'mdadm'],
-  ...['resource-agents', 'fence-agents', 'ipmitool', 'python3-minimal'],
+  ...['resource-agents', 'ipmitool', 'python3-minimal'],
+  // Since Debian 13, fence-agents pulls in every agent and the libraries of several clouds.
+  SUITE === 'bookworm' ? 'fence-agents' : 'fence-agents-ipmilan',
   ...['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'systemd-container'],
   // Not dlm-controld, which brings corosync.
   ...['gfs2-utils', 'lvm2', 'lvm2-lockd'],
