@@ -35,7 +35,7 @@ import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
 import type { DrbdClaim } from './claims.ts';
 import { createConnectionTimes } from './connection-times.ts';
 import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
-import { type DrbdDecision, decideDrbd, hasAllData, isFrozen } from './decision.ts';
+import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData, isFrozen } from './decision.ts';
 import { drbdFacts, drbdProof, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdStatusCache } from './kernel-status.ts';
@@ -269,10 +269,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   ): DrbdDecision {
     const peer = peerOf(call.note);
     if (!('problem' in peer)) {
-      // No handler reports a new loss for such a call, so the findings must be discarded after every connection.
-      if (call.isMissed && (connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt) {
+      if (hasReconnected(call, peer, drbd)) {
         call.askedAt = clock.now();
-        begin(call);
+        discardFindings(call, peer);
       }
       noteFences(call, membership().agreement, peer.id);
       return decideDrbd(drbdFacts(factsDeps, { ...call, peer }, drbd));
@@ -282,6 +281,18 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /**
+   * Whether the peer has been connected since the call began. A call outlasts a connection if another peer keeps the I/O
+   * suspended, and the handler may report the next loss late or never. The earlier fence is no proof for that loss.
+   */
+  function hasReconnected(call: DrbdCall, peer: NodeConfig, drbd: DrbdFacts['drbd']): boolean {
+    if (call.state === 'held') return false;
+    const isSeen = drbd !== undefined && !('problem' in drbd);
+    if (isSeen && connectionTo(drbd, call.note)?.state === 'Connected') return true;
+    const mayBeUnreported = call.isMissed || (isSeen && drbd.connections.length > 1);
+    return mayBeUnreported && (connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt;
   }
 
   /** Replaces a claim if this node has lost most of the copies, or is yielding because of another resource. */
@@ -437,14 +448,18 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   function begin(call: DrbdCall): void {
     const peer = peerOf(call.note);
     if ('problem' in peer) return;
-    // This is a new loss, so the findings about the previous one do not apply.
+    discardFindings(call, peer);
+    deps.suspect(peer.id);
+  }
+
+  /** The findings about one loss do not apply to the next one. */
+  function discardFindings(call: DrbdCall, peer: NodeConfig): void {
     call.proof = undefined;
     call.power = undefined;
     call.beforeIsKnown = false;
     // DRBD makes a new call only if it has reconnected to the peer since the last one.
     notes.forgetHere(proofKey(call.note.resource, peer.id));
     noteFences(call, membership().agreement, peer.id);
-    deps.suspect(peer.id);
   }
 
   function openMissed(note: DrbdNote): void {

@@ -95,8 +95,13 @@ test('a working handler causes no warning, even if it times out', async () => {
   expect(isWarned(world, 1)).toBe(false);
 });
 
-test('a fence is no proof after the peer has connected again, even while another peer kept I/O suspended', async () => {
-  const { world, resumed, cut, heal, copy } = await withoutHandler(5);
+test.each([
+  ['never runs', false],
+  ['reports only the first loss', true],
+])('a fence is no proof after the peer has connected again, if the handler %s', async (_, handlerRuns) => {
+  const drbd = Object.assign(await clusterWithDrbd9(5), { handlerRuns });
+  const { world, resumed, cut, heal, copy } = drbd;
+  const fences = (): number => world.power.powerCommands.filter((command) => command === 'off node3').length;
   // Node 2 has left, so it is never fenced, and it keeps I/O suspended while node 3 is fenced and returns.
   await asked(world, world.host(2).leave());
   cut(1, 2, 3);
@@ -104,9 +109,13 @@ test('a fence is no proof after the peer has connected again, even while another
   heal();
   cut(1, 2);
   await world.until('node3 is connected', () => copy(1).connected.has(3));
-  await world.run(15_000);
+  await world.run(30_000);
+  drbd.handlerRuns = false;
   heal();
   cut(1, 3);
+  // The link gets a new grace period.
+  await world.run(10_000);
+  expect([resumed, fences()]).toEqual([[], 1]);
   await world.until('resume-io', () => resumed.length > 0);
-  expect(world.power.powerCommands.filter((command) => command === 'off node3')).toHaveLength(2);
+  expect(fences()).toBe(2);
 });
