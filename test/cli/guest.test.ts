@@ -1,5 +1,7 @@
 /** The requests and output of `picket guest`, and of `picket doctor` for guests. */
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
@@ -99,6 +101,22 @@ test('the exit code for the libvirt hook distinguishes allowed, denied and no da
   expect(await ask(socketPath, '--coming', '--', 'mine')).toBe(1);
   expect(await ask(socketPath, '--coming', '--', '-theirs')).toBe(0);
   expect(await ask(`${socketPath}.none`, 'mine')).toBe(3);
+});
+
+test('the libvirt hook can wait for a daemon that is restarting', async () => {
+  const { socketPath } = await serve();
+  const socket = `${socketPath}.new`;
+  let attempts = 0;
+  const restarting = createServer((client) => {
+    attempts += 1;
+    client.on('error', () => {});
+    if (attempts === 1) client.destroy();
+    else client.pipe(connect(socketPath).on('error', () => {})).pipe(client);
+  });
+  onTestFinished(() => void restarting.close());
+  await once(restarting.listen(socket), 'listening');
+  expect((await runCli('picket', ['guest', 'may-start', '--wait', 'mine'], { socket })).code).toBe(0);
+  expect(attempts).toBe(2);
 });
 
 test('guest list shows all guests, and doctor checks the managed ones and exits with 1 on findings', async () => {

@@ -4,6 +4,8 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import { createClock } from '#src/host/clock.ts';
+import { pause } from '#src/host/ports.ts';
 import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { question } from './node-commands.ts';
@@ -57,8 +59,16 @@ export function declareGuest(program: Command, end: End): void {
     .command('may-start <name>', { hidden: true })
     .description('exit with 0 if the guest may start on this node now (used by the libvirt hook)')
     .option('--coming', 'the guest is arriving by live migration')
-    .action((name: string, { coming }: { readonly coming?: boolean }, command: Command) =>
-      end(command, (client) => mayStart(client, name, coming === true)),
+    .option('--wait', 'retry while picketd does not respond')
+    .action(
+      (
+        name: string,
+        { coming, wait }: { readonly coming?: boolean; readonly wait?: boolean },
+        command: Command,
+      ) =>
+        end(command, (client) =>
+          mayStart(client, name, coming === true, wait === true ? MAY_START_ATTEMPTS : 1),
+        ),
     );
   subcommand(
     program,
@@ -73,14 +83,27 @@ export function declareGuest(program: Command, end: End): void {
   });
 }
 
-/** Exits with code 3 if the daemon does not respond, so that the hook can retry. */
-async function mayStart(client: ControlClient, name: string, coming: boolean): Promise<number> {
-  const { allowed, message } = await client.guests.mayStart(name, coming).catch((error: unknown) => {
-    const isAway = error instanceof ControlError && (error.kind === 'no-daemon' || error.kind === 'gone');
-    throw isAway ? new CliError(error.message, 3) : error;
-  });
-  if (!allowed) printError(oneLine(message));
-  return allowed ? 0 : 1;
+const MAY_START_ATTEMPTS = 10;
+const MAY_START_PAUSE_MS = 1_000;
+
+/** Exits with code 3 if the daemon does not respond, which the hook distinguishes from a denial. */
+async function mayStart(
+  client: ControlClient,
+  name: string,
+  coming: boolean,
+  attempts: number,
+): Promise<number> {
+  try {
+    const { allowed, message } = await client.guests.mayStart(name, coming);
+    if (!allowed) printError(oneLine(message));
+    return allowed ? 0 : 1;
+  } catch (error) {
+    if (!(error instanceof ControlError && ['no-daemon', 'gone', 'timeout'].includes(error.kind)))
+      throw error;
+    if (attempts === 1) throw new CliError(error.message, 3);
+    await pause(createClock(), MAY_START_PAUSE_MS);
+    return mayStart(client, name, coming, attempts - 1);
+  }
 }
 
 async function list(client: ControlClient, { json }: { readonly json?: boolean }): Promise<number> {

@@ -77,7 +77,11 @@ export function createGuestNotes(
       if (left > 0) counts.set(note, left);
       else counts.delete(note);
       if (left > 0 || isInvalidName(guest)) return Promise.resolve();
-      return enqueue(`that ${guest} may no longer start here`, () => files.remove(note));
+      return enqueue(`that ${guest} may no longer start here`, async () => {
+        await files.remove(note);
+        // The hook can empty its migration permit, but cannot remove the file.
+        if (what === 'coming') await files.remove(`${directories.run}/${guest}.admitted`);
+      });
     },
   };
 }

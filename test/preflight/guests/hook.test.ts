@@ -16,12 +16,12 @@ const domain = (name: string, uuid = UUID): string =>
   `<domain type='kvm'>\n  <name>${name}</name>\n  <uuid>${uuid}</uuid>\n</domain>\n`;
 
 let directory: string;
-/** picketd's successive responses, as exit code and message. The last one repeats. */
-let answers: readonly (readonly [number, string])[];
+/** picketd's response, as exit code and message. */
+let answer: readonly [number, string];
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'picket-hook-'));
-  answers = [[1, 'web0 is managed by Picket as vm:web0: it is started on n1']];
+  answer = [1, 'web0 is managed by Picket as vm:web0: it is started on n1'];
   await mkdir(`${directory}/run/guests`, { recursive: true });
   await mkdir(`${directory}/state/guests/definitions`, { recursive: true });
   await put('state/guests/managed', 'web0\tvm:web0\n');
@@ -30,7 +30,7 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 
 const put = (path: string, text: string): Promise<void> => writeFile(`${directory}/${path}`, text);
 
-/** Calls the hook as libvirt does. */
+/** Calls the hook as libvirt does. As under AppArmor, only the shell is executable. */
 async function hook(guest: string, operation: string, definition = domain(guest)): Promise<RunResult> {
   const text = (await readFile(PACKAGED, 'utf8'))
     .replace('=/var/lib/picket', `=${directory}/state`)
@@ -39,14 +39,12 @@ async function hook(guest: string, operation: string, definition = domain(guest)
     .replace('=/etc/cluster/', `=${directory}/`)
     .replace('=/usr/bin/picket', `=${directory}/picket`);
   await writeFile(`${directory}/hook`, text);
-  const cases = answers.map(([code, message], index) => `${index + 1}) echo '${message}'; exit ${code};;\n`);
-  const [lastCode, lastOutput] = answers.at(-1) ?? [0, ''];
-  await writeFile(
-    `${directory}/picket`,
-    `#!/bin/sh\necho "$@" >>${directory}/asked\ncase $(wc -l <${directory}/asked) in\n${cases.join('')}*) echo '${lastOutput}'; exit ${lastCode};; esac\n`,
-    { mode: 0o755 },
+  const [code, message] = answer;
+  await put('picket', `echo "$@" >>${directory}/asked; echo '${message}'; exit ${code}`);
+  return run(
+    ['env', 'PATH=/nonexistent', '/bin/sh', `${directory}/hook`, guest, ...operation.split(' '), '-'],
+    { input: definition },
   );
-  return run(['sh', `${directory}/hook`, guest, ...operation.split(' '), '-'], { input: definition });
 }
 
 const asked = (): Promise<string> => readFile(`${directory}/asked`, 'utf8').catch(() => '');
@@ -57,7 +55,7 @@ test('a start that picketd denies is refused with its message, and an allowed st
   const refused = await hook('web0', 'prepare begin');
   expect(refused).toMatchObject({ code: 1, stdout: '' });
   expect(refused.stderr).toBe('web0 is managed by Picket as vm:web0: it is started on n1\n');
-  answers = [[0, '']];
+  answer = [0, ''];
   expect(await hook('web0', 'prepare begin')).toEqual(PASSED);
   expect(await asked()).toBe('guest may-start -- web0\n'.repeat(2));
 });
@@ -101,22 +99,18 @@ test('an incoming cluster migration passes, but a concurrent manual start does n
 });
 
 test('an incoming migration waits for a response while picketd restarts or the host is slow', async () => {
-  answers = [
-    [3, 'picketd is not running'],
-    [124, ''],
-    [0, ''],
-  ];
+  answer = [0, ''];
   expect(await hook('web0', 'migrate begin')).toEqual(PASSED);
-  expect(await asked()).toBe('guest may-start --coming -- web0\n'.repeat(3));
+  expect(await asked()).toBe('guest may-start --coming --wait -- web0\n');
   expect(await hook('web0', 'prepare begin')).toEqual(PASSED);
 
-  answers = [[1, 'it is started on n1']];
+  answer = [1, 'it is started on n1'];
   await rm(`${directory}/asked`);
   expect((await hook('web0', 'migrate begin')).code).toBe(1);
   expect((await asked()).split('\n')).toHaveLength(2);
 
   // A start does not wait, because it can be retried.
-  answers = [[3, 'picketd is not running']];
+  answer = [3, 'picketd is not running'];
   await rm(`${directory}/asked`);
   const { stderr } = await hook('web0', 'prepare begin');
   expect(stderr).toBe(
@@ -140,6 +134,10 @@ test.each([
   ["<vm domain='a>b'\n\t name = 'web0'\n/>", 1],
   ['<service name="s"><vm\nname="web0"></vm></service>', 1],
   ['<vm hostname="web0" name="db0"/>', 0],
+  ['<vm names="a" name="web0"/>', 1],
+  ['<vm\r\nname=\r\n"web0"/>', 1],
+  ['<vm name="db0"/><fs name="web0"/>', 0],
+  ['<!--\n<vm name="web0"/>\n-->', 0],
   ['<vms name="web0"/>', 0],
   ['<service name="web0"/>', 0],
   ['<!-- <vm name="db0"/> <vm name="web0"/> --><vm name="db0"/>', 0],
@@ -187,6 +185,6 @@ test('the packaged hook has the version that doctor expects, and a change in beh
   const code = text.replaceAll(/^\s*#.*\n/gm, '');
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 8);
   // Doctor reports another version as unsafe. If only messages change, keep the version and update the digest.
-  expect([HOOK_VERSION, digest]).toEqual([4, 'e7c60edc']);
+  expect([HOOK_VERSION, digest]).toEqual([5, '39e82a36']);
   expect(text).toContain(`\nversion=${HOOK_VERSION}\n`);
 });
