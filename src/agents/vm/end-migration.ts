@@ -39,7 +39,7 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
     if (accepted && ports.clock.now() - calmSince >= CALM_MS) {
       log.warn(
         {},
-        'migration canceled, but libvirt keeps the job until the target responds; restart libvirtd to migrate the guest sooner',
+        'migration canceled, but libvirt keeps the job until the target responds; restart libvirtd (or virtqemud) to migrate the guest sooner',
       );
       return 'none';
     }

@@ -10,6 +10,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
+import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -31,7 +32,6 @@ export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeNam
 
 /** Installing an update restarts libvirt, which must not cause a warning. */
 const LIBVIRT_GRACE: Millis = 10_000;
-const ENABLED_SOCKETS = '/etc/systemd/system/sockets.target.wants';
 
 export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['polled'] {
   const shown = new Map<string, number>();
@@ -180,16 +180,12 @@ async function libvirtDown(
       fix: 'install it on this host',
       steps: [],
     };
-  const isEnabled = async (socket: string): Promise<boolean> =>
-    (await files.stat(`${ENABLED_SOCKETS}/${socket}`).catch(() => undefined)) !== undefined;
-  // Newer distributions enable one daemon per hypervisor instead of libvirtd.
-  const [daemon, listener] = (await isEnabled('virtqemud.socket'))
-    ? ['virtqemud', 'virtproxyd']
-    : ['libvirtd', 'libvirtd'];
+  const daemon = await libvirtDaemon(files, 'qemu');
+  const listener = daemon === 'libvirtd' ? daemon : 'virtproxyd';
   // The daemon does not start its migration sockets, and systemd refuses to start them once their daemon is running.
   const sockets: string[] = [];
   for (const socket of [`${listener}-tcp.socket`, `${listener}-tls.socket`])
-    if (await isEnabled(socket)) sockets.push(socket);
+    if (await isSocketEnabled(files, socket)) sockets.push(socket);
   const { text: fix, steps } =
     advise`run on this host: ${{ command: ['systemctl', 'start', ...sockets, daemon] }}`;
   return { prevents: 'start', cause: 'libvirt is not running', fix, steps };

@@ -138,7 +138,8 @@ export async function findPeers(
   };
 }
 
-const LATE = 'retry when the host is less busy, and check for a hang with systemctl status libvirtd';
+const LATE =
+  'retry when the host is less busy, and check for a hang with systemctl status libvirtd (or virtqemud)';
 
 async function fitOf(
   ports: HostPorts,

@@ -1,7 +1,9 @@
 /** Finds host settings that endanger guests, such as a missing libvirt hook or a unit that starts guests at boot. */
+
 import { advise } from '#src/conditions/advise.ts';
 import type { Commands, Files } from '#src/host/ports.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
+import { libvirtDaemon } from '#src/libvirt/units.ts';
 import { guestStarter } from '../units-here.ts';
 import type { Complaint } from '../wanted.ts';
 import type { Finding } from './guest-types.ts';
@@ -20,7 +22,10 @@ export async function checkHost(
   const isXen = await isXenHost(ports.files);
   const driver = isXen ? 'libxl' : 'qemu';
   const hook = await hookProblem(ports.files, driver);
-  if (hook !== undefined) found.push(asFinding({ message: hook, ...installation(driver) }));
+  if (hook !== undefined)
+    found.push(
+      asFinding({ message: hook, ...installation(driver, await libvirtDaemon(ports.files, driver)) }),
+    );
   for (const unit of isXen ? ['libvirt-guests', 'xendomains'] : ['libvirt-guests']) {
     const outcome = await ports.commands.run({
       file: 'systemctl',
@@ -92,9 +97,9 @@ async function hookProblem(
 const HOOK = "Picket's libvirt hook";
 const RISK = 'a guest can be started manually on this host while it runs elsewhere';
 
-function installation(driver: 'qemu' | 'libxl'): Omit<Complaint, 'message'> {
+function installation(driver: 'qemu' | 'libxl', daemon: string): Omit<Complaint, 'message'> {
   const paths = ['/usr/lib/picket/packaging/libvirt/picket', `${HOOKS}/${driver}.d/picket`];
   const install = { command: ['install', '-D', '-m', '0755', ...paths] };
-  const { text, steps } = advise`${install}; ${{ command: ['systemctl', 'restart', 'libvirtd'] }}`;
+  const { text, steps } = advise`${install}; ${{ command: ['systemctl', 'restart', daemon] }}`;
   return { hint: text, steps };
 }

@@ -108,7 +108,7 @@ function guestFindings(name: string, known: readonly Known[], definition: HostGu
 }
 
 const START_LIBVIRT =
-  'run systemctl start libvirtd on that node, and include libvirtd-tcp.socket or libvirtd-tls.socket if migration uses it';
+  'run systemctl start libvirtd on that node, and include libvirtd-tcp.socket or libvirtd-tls.socket if migration uses it; with modular daemons, start virtqemud and the sockets of virtproxyd instead';
 
 function nodeFindings(
   name: string,

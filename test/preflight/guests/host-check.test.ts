@@ -45,6 +45,17 @@ test('a Xen host has a hook and a service of its own', async () => {
   );
 });
 
+test.each(['libvirtd', 'virtqemud'])(
+  'the remedy for a missing hook restarts %s if the host uses it',
+  async (daemon) => {
+    const stat = async (path: string) =>
+      path.endsWith(`.wants/${daemon}.socket`) ? ({} as never) : undefined;
+    const run = async () => ({ kind: 'exited', code: 1, stdout: '', stderr: '' }) as never;
+    const [found] = await checkHost({ files: { read: async () => undefined, stat }, commands: { run } }, []);
+    expect(found?.steps?.at(-1)).toEqual({ command: ['systemctl', 'restart', daemon] });
+  },
+);
+
 const SYSCTL = '/proc/sys/vm/unprivileged_userfaultfd';
 const WARNING = /^vm\.unprivileged_userfaultfd is 0, .* \(web0, web1\)$/;
 
