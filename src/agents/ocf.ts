@@ -1,6 +1,7 @@
 /** The `ocf` type: runs any OCF resource agent, using the same calling convention as Pacemaker. */
 
 import { SaxesParser } from 'saxes';
+import { type Distribution, installCommand, readDistribution } from '#src/conditions/packages.ts';
 import { parseDuration } from '#src/config/duration.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type {
@@ -215,13 +216,14 @@ async function findMissing(root: string, operation: Operation): Promise<string |
   if (typeof located === 'string') return undefined;
   const { provider, agent, path } = located;
   if ((await operation.ports.files.stat(path).catch(() => 'unclear')) !== undefined) return undefined;
-  return `OCF agent ${provider}:${agent} is not installed on this host: ${originOf(provider, path)}`;
+  const origin = originOf(provider, path, await readDistribution(operation.ports.files));
+  return `OCF agent ${provider}:${agent} is not installed on this host: ${origin}`;
 }
 
 /** Explains how to install a missing agent. */
-export function originOf(provider: string, path: string): string {
+export function originOf(provider: string, path: string, distribution: Distribution): string {
   return provider === 'heartbeat'
-    ? 'apt-get install resource-agents'
+    ? installCommand(distribution, 'resource-agents')
     : `install it in ${path.slice(0, path.lastIndexOf('/'))}`;
 }
 

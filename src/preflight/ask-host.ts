@@ -1,4 +1,5 @@
 /** Queries this host by running small programs. Each has a timeout, and a hung one blocks nothing else. */
+import { type Distribution, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
 import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 
 export interface AskPorts {
@@ -69,6 +70,10 @@ export async function askForPartialOutput(
 ): Promise<string> {
   const outcome = await run(ports, file, args);
   return outcome.kind === 'not-started' ? '' : outcome.stdout;
+}
+
+export async function askDistribution(ports: AskPorts): Promise<Distribution> {
+  return parseDistribution(await ask(ports, 'cat', [OS_RELEASE]));
 }
 
 function run({ commands }: AskPorts, file: string, args: readonly string[]): Promise<CommandOutcome> {

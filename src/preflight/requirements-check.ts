@@ -1,9 +1,11 @@
 /** Finds the requirements that this host does not meet, and suggests a remedy for each. */
+
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { originOf } from '#src/agents/ocf.ts';
+import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
-import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot } from './ask-host.ts';
+import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot, askDistribution } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
 import { readLvmSettings } from './drbd/lvm-settings.ts';
 import { lockFindings, readGroups } from './lockspaces/group-check.ts';
@@ -80,6 +82,8 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     ports,
     lacking.map(({ path }) => directoryOf(path)),
   );
+  const lacksAgent = lacking.some(({ one }) => one.kind === 'agent');
+  const distribution = lacksAgent ? await askDistribution(ports) : parseDistribution();
   const guess = createGuess();
   const managed = new Set(all.flatMap((one) => (one.kind === 'guest' ? [`${one.name}.xml`] : [])));
   return wanted.flatMap(({ one, path }) => {
@@ -93,7 +97,8 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
     const names = (directories.get(directoryOf(path)) ?? []).filter(
       (name) => one.kind !== 'guest' || !managed.has(name),
     );
-    return missing(one, path, info, { names, near: guess(path.slice(path.lastIndexOf('/') + 1), names) });
+    const near = guess(path.slice(path.lastIndexOf('/') + 1), names);
+    return missing(one, path, info, { names, near, distribution });
   });
 }
 
@@ -156,11 +161,18 @@ function unfit(wanted: Wanted, path: string, { is }: Observation): readonly Find
   return [];
 }
 
+interface HintFacts {
+  /** The entries of the directory, and the one that resembles the missing name. */
+  readonly names: readonly string[];
+  readonly near: string | undefined;
+  readonly distribution: Distribution;
+}
+
 function missing(
   wanted: Wanted,
   path: string,
   { elsewhere }: Observation,
-  { names, near }: { readonly names: readonly string[]; readonly near: string | undefined },
+  { names, near, distribution }: HintFacts,
 ): readonly Finding[] {
   const guess = near && `did you mean "${path.startsWith('/') ? `${directoryOf(path)}/` : ''}${near}"?`;
   const lacks = (what: string, hint: string | undefined): readonly Finding[] => [
@@ -181,7 +193,7 @@ function missing(
         : lacks(`libvirt guest "${wanted.name}"`, `did you mean "${near.replace(/\.xml$/, '')}"?`);
     case 'agent': {
       const provider = wanted.name.replace(/:.*/, '');
-      const hint = near === undefined ? originOf(provider, path) : `did you mean "${near}"?`;
+      const hint = near === undefined ? originOf(provider, path, distribution) : `did you mean "${near}"?`;
       return lacks(`OCF agent ${wanted.name}`, hint);
     }
     case 'mountpoint':

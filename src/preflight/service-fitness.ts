@@ -2,15 +2,17 @@
  * The periodic check of what this host lacks in order to start each service. The number of programs that it starts does
  * not grow with the services. Unlike `picket check`, it omits every requirement that the service itself may provide.
  */
+
 import { originOf } from '#src/agents/ocf.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Commands } from '#src/host/ports.ts';
 import { type Account, inspectAccounts, isAccount } from './accounts-here.ts';
-import type { AskPorts } from './ask-host.ts';
+import { type AskPorts, askDistribution } from './ask-host.ts';
 import type { Provided } from './guests/fits-here.ts';
 import { inspectNetworks, type Network, networkOf } from './networks-here.ts';
 import { inspectPaths, type Observation } from './paths-here.ts';
@@ -170,6 +172,10 @@ export async function checkRequirements(
     requirements.some(({ thing }) => thing.kind === 'group') ? volumeGroups(ports) : undefined,
     inspectAccounts(ports, derived.map(({ thing }) => thing).filter(isAccount)),
   ]);
+  const lacksAgent = requirements.some(
+    ({ thing }) => thing.kind === 'agent' && seen.get(pathOf(thing) ?? '')?.is === 'missing',
+  );
+  const distribution = lacksAgent ? await askDistribution(ports) : parseDistribution();
   const absentRoots = roots.filter((root) => seen.get(root)?.is !== 'directory');
   const unmet = requirements.flatMap(({ service, thing, mayDangle, requiredBy }) => {
     const path = pathIn(thing) ?? '';
@@ -184,7 +190,7 @@ export async function checkRequirements(
             ? groupFault(thing.name, groups)
             : isAccount(thing)
               ? accountFault(thing)
-              : pathFault(thing, path, seen.get(path));
+              : pathFault(thing, path, seen.get(path), distribution);
     if (found === undefined) return [];
     const cause = requiredBy === undefined ? found.cause : `${found.cause} (required by ${requiredBy})`;
     return [{ service, cause, fix: found.fix }];
@@ -252,7 +258,12 @@ function groupFault(
   };
 }
 
-function pathFault(thing: Thing, path: string, observation: Observation | undefined): Fault | undefined {
+function pathFault(
+  thing: Thing,
+  path: string,
+  observation: Observation | undefined,
+  distribution: Distribution,
+): Fault | undefined {
   const isProgram = thing.kind === 'program' || thing.kind === 'agent';
   if (isProgram && observation?.is === 'file')
     return {
@@ -269,7 +280,7 @@ function pathFault(thing: Thing, path: string, observation: Observation | undefi
     case 'agent':
       return {
         cause: `OCF agent ${thing.name} is not installed`,
-        fix: advise`on this host, ${originOf(thing.name.replace(/:.*/, ''), path)}`,
+        fix: advise`on this host, ${originOf(thing.name.replace(/:.*/, ''), path, distribution)}`,
       };
     case 'device':
       return {

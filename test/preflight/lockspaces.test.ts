@@ -107,6 +107,11 @@ test.each<[string, PretendedHost, string]>([
     'warning: gfs2 "images": gfs2-utils is not installed on this host (apt-get install gfs2-utils)',
   ],
   [
+    'no lvmlockd on Rocky Linux',
+    { ...print('cat /etc/os-release', 'ID="rocky"\nID_LIKE="rhel centos fedora"\n'), units: {} },
+    'warning: lvm "vg": lvmlockd is not installed on this host (dnf install lvm2-lockd)',
+  ],
+  [
     'a volume group with other locks',
     group('vg0 sanlock 1.0.0:lvmlock'),
     `error: lvm "vg": volume group "vg0" uses sanlock locking instead of DLM (vgchange --lock-type none --lock-opt force vg0 && vgchange --lock-type dlm vg0, ${UNUSED})`,

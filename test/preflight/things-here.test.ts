@@ -298,3 +298,20 @@ test.each([
 test('another managed guest is not suggested for a guest that is not defined on this host yet', async () => {
   expect(await messagesFor(file('<vm name="web0"/><vm name="web1"/>'))).toEqual([]);
 });
+
+test.each([
+  ['ID=debian\nVERSION_ID="13"', 'apt-get install resource-agents'],
+  [
+    'ID=ubuntu\nID_LIKE=debian\nVERSION_ID="24.04"',
+    'apt-get install resource-agents-base resource-agents-extra',
+  ],
+  ['ID="almalinux"\nID_LIKE="rhel centos fedora"', 'dnf install resource-agents'],
+  ['ID="opensuse-leap"\nID_LIKE="suse opensuse"', 'zypper install resource-agents'],
+])('a hint names the package manager and the packages of %j', async (release, hint) => {
+  const text = file('<service name="s"><ocf name="o" agent="pgsql"/></service>');
+  const { config, fencePlaces, problems } = loadConfig(text, 'f', agents);
+  if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
+  const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'n1');
+  const host = pretend({ ...HOST, prints: { 'cat /etc/os-release': release } });
+  expect(await checkHostRequirements(host, wanted)).toMatchObject([{ hint }]);
+});

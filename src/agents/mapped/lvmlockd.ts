@@ -33,7 +33,7 @@ async function begin(operation: Operation): Promise<string | undefined> {
   if (outcome.kind === 'exited' && outcome.code === 0) return enableLocking(operation);
   if (outcome.kind === 'cancelled') return 'canceled';
   const reason = systemctlReason(outcome, operation.timeout);
-  return `cannot start lvmlockd: ${reason}; on Debian, it is provided by the lvm2-lockd package`;
+  return `cannot start lvmlockd: ${reason}; it is provided by the lvm2-lockd package`;
 }
 
 /**

@@ -2,8 +2,9 @@
  * Checks this host's DRBD configuration against cluster.xml, and finds other software that interferes with DRBD. The
  * number of programs run does not depend on the number of resources.
  */
+import { installCommand } from '#src/conditions/packages.ts';
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
-import { type AskPorts, ask, askAsRoot, runAsRoot } from '#src/preflight/ask-host.ts';
+import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
 import { inspectPaths } from '#src/preflight/paths-here.ts';
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
@@ -240,16 +241,20 @@ async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
     templates.set(file, dump.stdout);
   }
   if (templates.size > 0) definitions = parseDefinitions(stdout, templates);
-  return { definitions, complaints: definitions === undefined ? [whyUnread(code, stderr)] : [] };
+  return { definitions, complaints: definitions === undefined ? [await whyUnread(ports, code, stderr)] : [] };
 }
 
-function whyUnread(code: number, stderr: string): Complaint {
+async function whyUnread(ports: AskPorts, code: number, stderr: string): Promise<Complaint> {
   if (code === 0)
     return error(
       'DRBD was not checked because the output of drbdadm dump-xml on this host cannot be parsed',
       'see drbdadm dump',
     );
-  if (code === 127) return error('drbdadm is not installed on this host', 'apt-get install drbd-utils');
+  if (code === 127)
+    return error(
+      'drbdadm is not installed on this host',
+      installCommand(await askDistribution(ports), 'drbd-utils'),
+    );
   // Only the position is reported, because the rest of the message may quote a secret.
   const place = /^(\S+:\d+): /m.exec(stderr)?.[1];
   return error(

@@ -4,7 +4,8 @@
  */
 
 import { countJournals, readSuperblock, whyNotOurs } from '#src/agents/mapped/gfs2.ts';
-import { type AskPorts, askAsRoot, runAsRoot } from '#src/preflight/ask-host.ts';
+import { installCommand } from '#src/conditions/packages.ts';
+import { type AskPorts, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { inspectPaths } from '#src/preflight/paths-here.ts';
 import {
   isActive,
@@ -57,7 +58,7 @@ export async function lockspaceFindings(
   ]);
   return [
     ...(states === undefined ? [] : leaderFindings(first, states)),
-    ...(states === undefined || group === undefined ? [] : lvmlockdFindings(group, states)),
+    ...(states === undefined || group === undefined ? [] : await lvmlockdFindings(ports, group, states)),
     ...(setting === undefined || group === undefined ? [] : settingFindings(group, setting)),
     ...ofFileSystems.flat(),
   ];
@@ -71,7 +72,7 @@ async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Prom
     {
       wanted: first.wanted,
       message: 'gfs2-utils is not installed on this host',
-      hint: 'apt-get install gfs2-utils',
+      hint: installCommand(await askDistribution(ports), 'gfs2-utils'),
     },
   ];
 }
@@ -147,12 +148,20 @@ function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
 }
 
 /** The resource starts lvmlockd itself, so the unit only has to be startable. */
-function lvmlockdFindings(wanted: Wanted, states: States): readonly Finding[] {
+async function lvmlockdFindings(
+  ports: AskPorts,
+  wanted: Wanted,
+  states: States,
+): Promise<readonly Finding[]> {
   const state = states.get(LVMLOCKD);
   const load = state?.['LoadState'];
   if (load === 'not-found')
     return [
-      { wanted, message: 'lvmlockd is not installed on this host', hint: 'apt-get install lvm2-lockd' },
+      {
+        wanted,
+        message: 'lvmlockd is not installed on this host',
+        hint: installCommand(await askDistribution(ports), 'lvm2-lockd'),
+      },
     ];
   if (load !== 'masked') return [];
   return [{ wanted, message: `${LVMLOCKD} is masked on this host`, ...systemctl(['unmask', 'lvmlockd']) }];
