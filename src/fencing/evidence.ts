@@ -5,7 +5,9 @@
 import type { FenceDevice, HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import { outagesOf } from '#src/fencing/agents/outages.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
+import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { judgeTimer, type PeerSilence, type ReadBmcTimer, sinceFeeding } from './bmc-watchdog.ts';
 import { responsiveFirst } from './method-order.ts';
@@ -46,14 +48,20 @@ export async function findEvidence(
     .filter((one) => one.kind === 'plan')
     .find(({ off }) => off.every((step) => step.cutsPower && step.doubted !== true));
   if (plan !== undefined) {
+    const devices = plan.off.map(({ device }) => device);
+    if (devices.some((device) => mayLockAccount(query, device))) return NONE;
     const askedAt = ports.clock.now();
     const reading = await readAll(attemptPorts(ports, node.name, undefined), plan.off, cancel);
-    const devices = plan.off.map(({ device }) => device);
     if (reading.kind === 'off')
       return (await findFeeding(query, cancel)) ?? { kind: 'off', askedAt, devices };
     if (reading.kind === 'unreadable') return NONE;
   }
   return readWatchdog(query, cancel);
+}
+
+/** An external agent does not limit failed logins, so after a failure it is left to the device checks. */
+function mayLockAccount({ ports, node }: EvidenceQuery, device: FenceDevice): boolean {
+  return !isBuiltIn(device.agent) && outagesOf(ports.clock, device, node.name).lastResult() === 'failed';
 }
 
 /**
