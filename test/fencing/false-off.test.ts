@@ -102,6 +102,12 @@ test('a storage device is not turned on after the fence when its metadata could 
   expect(planOf(device({ agent: 'fence_scsi' }), undefined).on).toEqual([]);
 });
 
+test('Redfish waits a minute for a cached power state to change', async () => {
+  const plan = planOf(device({ agent: 'fence_redfish_builtin', attributes: {} }), POWER);
+  expect(await setUp(0, 55_000).fence(plan)).toMatchObject({ kind: 'proven' });
+  expect(await setUp(0, 65_000).fence(plan)).toMatchObject({ kind: 'failed' });
+});
+
 describe('power_wait', () => {
   const waiting = device({ agent: 'fence_ipmi', attributes: { power_wait: '30', power_timeout: '40' } });
 

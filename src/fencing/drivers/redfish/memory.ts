@@ -16,6 +16,8 @@ export interface Learned {
   machine?: { readonly path: string; readonly uuid: string | undefined };
   /** The chassis that contains only this system, or null. `hasPowerState` is set once it has reported one. */
   chassis?: { readonly path: string; hasPowerState: boolean } | null;
+  /** Whether an "off" after a server error has been reported as an outage since the system last read on. */
+  hasReportedOutage?: boolean;
   sessionsPath?: string | undefined;
   /** The IP address of the last connection. */
   address?: string;

@@ -21,6 +21,7 @@ export async function readPower(call: Call): Promise<boolean> {
   const { learned } = call;
   const system = await readSystem(call);
   const isOn = powerOf(call, system, 'system');
+  if (isOn) learned.hasReportedOutage = false;
   // The first check also reads the chassis of a running system, so that a fence does not have to discover it.
   if (isOn && learned.chassis !== undefined) return true;
   const chassis = await (isOn
@@ -54,10 +55,13 @@ export async function powerOff(call: Call): Promise<Answer> {
   let hasFailed = false;
   while (!isAccepted(reply)) {
     if (!isTemporary(reply)) throw refusal(call.settings, 'ForceOff', reply);
-    hasFailed ||= reply.status === 503;
+    // A BMC may always return 500 for a host that is off. Reporting that every time would keep "off" from becoming stable.
+    hasFailed ||= reply.status > 500 || (reply.status === 500 && call.learned.hasReportedOutage !== true);
     const isOn = await tryReadPower(call);
-    if (isOn === false && hasFailed)
+    if (isOn === false && hasFailed) {
+      call.learned.hasReportedOutage = true;
       throw invalid(call.settings, 'reports off after it was unavailable, and may have restarted');
+    }
     if (isOn === false) return { kind: 'ok', text: '', readOff: true };
     hasFailed = isOn === undefined;
     if (clock.now() >= until) throw refusal(call.settings, 'ForceOff', reply);

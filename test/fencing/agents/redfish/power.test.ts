@@ -2,11 +2,13 @@
 import { describe, expect, test } from 'vitest';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
+import { STABLE_FOR } from '#src/fencing/agents/outages.ts';
 import { redfishDriver } from '#src/fencing/drivers/redfish/index.ts';
+import { fenceOnce } from '#src/fencing/one-round.ts';
 import { planMethod } from '#src/fencing/plan.ts';
 import type { Damage, Quirks } from '#test/fencing/support/redfish/quirks.ts';
 import { smallTree } from '#test/fencing/support/redfish/trees.ts';
-import { method } from '#test/fencing/support/world.ts';
+import { method, request } from '#test/fencing/support/world.ts';
 import { failure, OFF, ON, setUp } from './fixture.ts';
 
 const SYSTEM = '/redfish/v1/Systems/1';
@@ -127,6 +129,33 @@ describe('a power command', () => {
   test('names the missing privilege', async () => {
     const { call } = await setUp({ quirks: { readOnly: true } });
     expect(await call('off')).toMatchObject(failure('refused', 'the Operator role'));
+  });
+});
+
+describe('a fence', () => {
+  async function setUpFence(quirks: Quirks) {
+    const fixture = await setUp({ quirks });
+    const round = request({ methods: [method('bmc', fixture.bmc.builtIn())] });
+    const fence = () => fenceOnce(round, fixture.ports, () => {}, new AbortController().signal);
+    return { ...fixture, fence };
+  }
+
+  test.each([500, 502, 503])('is not confirmed by a false off after status %d', async (status) => {
+    const { bmc, ports, fence } = await setUpFence({ fail: { method: 'POST', status, times: Infinity } });
+    for (let restart = 0; restart < 2; restart += 1) {
+      expect(await checkDevice(ports, bmc.builtIn(), 'node2')).toMatchObject({ power: 'on' });
+      Object.assign(bmc.quirks, { powerState: 'Off', chassisPowerState: 'Off' });
+      expect([await fence(), await fence()]).toMatchObject([{ kind: 'failed' }, { kind: 'failed' }]);
+      Object.assign(bmc.quirks, { powerState: undefined, chassisPowerState: undefined });
+    }
+  });
+
+  test('is confirmed by a stable off if the BMC always returns status 500 for a host that is off', async () => {
+    const { bmc, skip, fence } = await setUpFence({ fail: { method: 'POST', status: 500, times: Infinity } });
+    bmc.machine.power = 'off';
+    await fence();
+    skip(STABLE_FOR);
+    expect(await fence()).toMatchObject({ kind: 'proven' });
   });
 });
 
