@@ -4,7 +4,7 @@
  */
 import { constants } from 'node:crypto';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { isIP, isIPv6 } from 'node:net';
+import { createConnection, isIP, isIPv6, type Socket } from 'node:net';
 import { connect, createSecureContext, DEFAULT_CIPHERS, type SecureContext, type TLSSocket } from 'node:tls';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
@@ -113,41 +113,44 @@ async function handshake(
 ): Promise<HttpsConnection | HttpsFailure | Untrusted> {
   const { result, settle, limit } = operation<HttpsConnection | Untrusted>(cancel);
   const name = isIP(host) === 0 ? { servername: host } : {};
-  // The certificate is verified below, so that its fingerprint can be reported.
-  const socket = connect({ host, port, ...name, secureContext, rejectUnauthorized: false }).setNoDelay();
-  let isConnected = false;
+  // Only a plain socket can be reset, so the TCP connection is opened separately.
+  const tcp = createConnection({ host, port, noDelay: true });
+  let outermost = tcp;
+  const unreachable = (error: Error): void =>
+    settle({ kind: 'unreachable', reason: hostError(firstOf(error), 'connect').message });
   limit(connectTimeout, { kind: 'unreachable', reason: `no response within ${connectTimeout / 1_000} s` });
-  socket.once('connect', () => {
-    isConnected = true;
+  tcp.on('error', unreachable).once('connect', () => {
     const reason = `the TLS handshake timed out after ${handshakeTimeout / 1_000} s`;
     limit(handshakeTimeout, { kind: 'stalled', reason });
+    // The certificate is verified below, so that its fingerprint can be reported.
+    const socket = connect({ socket: tcp, host, ...name, secureContext, rejectUnauthorized: false });
+    outermost = socket;
+    socket.on('error', (error) =>
+      settle({ kind: 'broken', reason: `the TLS handshake failed (${errorCode(error)})` }),
+    );
+    socket.once('secureConnect', () => settle(verify(socket)));
   });
-  socket.on('error', (error) =>
-    settle(
-      isConnected
-        ? { kind: 'broken', reason: `the TLS handshake failed (${errorCode(error)})` }
-        : { kind: 'unreachable', reason: hostError(firstOf(error), 'connect').message },
-    ),
-  );
-  socket.once('secureConnect', () => {
+
+  const verify = (socket: TLSSocket): HttpsConnection | Untrusted => {
     const fingerprint = socket.getPeerX509Certificate()?.fingerprint256 ?? '';
     if (trust.kind === 'pinned' && fingerprint !== trust.fingerprint)
-      return settle({ kind: 'untrusted', fingerprint, code: '' });
+      return { kind: 'untrusted', fingerprint, code: '' };
     if (trust.kind === 'ca' && !socket.authorized)
-      return settle({ kind: 'untrusted', fingerprint, code: String(socket.authorizationError) });
+      return { kind: 'untrusted', fingerprint, code: String(socket.authorizationError) };
     const address = socket.remoteAddress ?? host;
     const authority = `${isIPv6(address) ? `[${address.replace(/%.*/, '')}]` : address}${port === 443 ? '' : `:${port}`}`;
-    settle({
+    return {
       kind: 'connected',
       address,
       fingerprint,
       isOpen: () => socket.readyState === 'open',
-      request: (request, timeout, stop) => exchange(socket, authority, request, timeout, stop),
+      request: (request, timeout, stop) => exchange({ tcp, socket }, authority, request, timeout, stop),
       close: () => void socket.destroy(),
-    });
-  });
+    };
+  };
+
   const outcome = await result;
-  if (outcome.kind !== 'connected') socket.destroy();
+  if (outcome.kind !== 'connected') outermost.destroy();
   return outcome;
 }
 
@@ -158,7 +161,7 @@ function firstOf(error: unknown): unknown {
 
 /** `authority` contains the IP address, because iDRAC refuses host names that it does not know. */
 async function exchange(
-  socket: TLSSocket,
+  { tcp, socket }: { readonly tcp: Socket; readonly socket: TLSSocket },
   authority: string,
   { method, path, headers, body }: HttpRequest,
   timeout: Millis,
@@ -207,6 +210,12 @@ async function exchange(
     fail(`the request is invalid (${errorCode(error)})`);
   }
   const outcome = await result;
+  if (outcome.kind === 'stalled' || outcome.kind === 'cancelled') {
+    // This may be running within a callback of OpenSSL, where destroying both sockets crashes Node.js.
+    await new Promise((resolve) => setImmediate(resolve));
+    // After a normal close, the kernel keeps retransmitting, and could deliver an abandoned power command much later.
+    if (socket.readyState === 'open') tcp.resetAndDestroy();
+  }
   socket.destroy();
   return outcome;
 }

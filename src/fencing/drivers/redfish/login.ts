@@ -152,6 +152,9 @@ function loginFailure(call: Call, password: string, reply: Reply): CallFailure {
     [call.account.scheme, call.learned.sessionsPath] = ['basic', undefined];
     return reject(call, password, { ...reply, status: 401 });
   }
+  // Basic needs no free session, and may have been enabled since it was rejected.
+  if (names.includes('SessionLimitExceeded') && !limitOf(call, password).hasFailedRecently)
+    [call.account.scheme, call.account.accepted] = ['basic', undefined];
   const hasOtherCause = names.some((name) => /SessionLimitExceeded|licen[cs]e/i.test(name));
   // iLO rejects a wrong password with 400.
   if ([400, 401, 403].includes(status) && !hasOtherCause) return reject(call, password, reply);

@@ -1,7 +1,7 @@
 /** The built-in Redfish driver sends the password only to a verified BMC, and does not lock its account. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
-import { createServer as createTcpServer } from 'node:net';
+import { connect, createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -79,6 +79,38 @@ describe('a connection', () => {
     onTestFinished(stop);
     expect(await redfishDriver.detect?.(ports, { ip: '127.0.0.1', port })).toMatchObject({
       description: 'Hp',
+    });
+  });
+
+  test('is reset when its command is canceled, so that the kernel cannot deliver the command later', async () => {
+    const { bmc, call, ports } = await setUp();
+    const errors: unknown[] = [];
+    const { port, stop } = await listen(
+      createTcpServer((client) => {
+        if (bmc.machine.mood === 'silent') client.on('error', (error) => errors.push(error));
+        client.pipe(connect(bmc.port, '127.0.0.1').on('error', () => {})).pipe(client);
+      }),
+    );
+    onTestFinished(stop);
+    const device = bmc.builtIn({ ipport: String(port) });
+    await call('status', device);
+    bmc.machine.mood = 'silent';
+    const cancel = new AbortController();
+    const answer = redfishDriver.call(ports, device, 'off', 'node2', cancel.signal);
+    await expect.poll(() => bmc.requests.at(-1)?.method).toBe('POST');
+    cancel.abort();
+    expect(await answer).toMatchObject({ failure: 'cancelled' });
+    await expect.poll(() => errors).toMatchObject([{ code: 'ECONNRESET' }]);
+  });
+
+  test('can be canceled immediately after its handshake', async () => {
+    const { bmc, ports } = await setUp();
+    const target = { host: '127.0.0.1', port: bmc.port, connectTimeout: 30_000, handshakeTimeout: 30_000 };
+    const connection = await ports.https.connect({ ...target, trust: { kind: 'any' } });
+    if (connection.kind !== 'connected') expect.fail(connection.kind);
+    const request = { method: 'GET', path: '/', headers: {} } as const;
+    expect(await connection.request(request, 30_000, AbortSignal.abort())).toMatchObject({
+      kind: 'cancelled',
     });
   });
 
@@ -180,6 +212,20 @@ describe('the login', () => {
     const { bmc, call } = await setUp({ tree, quirks: { basic: 'disabled', sessionLimit: 0 } });
     expect(await call('status')).toMatchObject(failure('refused', 'close unused sessions'));
     bmc.quirks.sessionLimit = 1;
+    expect(await call('status')).toEqual(ON);
+  });
+
+  test('returns to Basic, at most once a minute, while no session is free', async () => {
+    const { bmc, call, skip } = await setUp({ quirks: { basic: 'disabled', sessionLimit: 0 } });
+    const full = failure('refused', 'enable Basic authentication');
+    for (const wait of [0, 0, 2 * LOGIN_PAUSE, 0, 0]) {
+      skip(wait);
+      expect(await call('status')).toMatchObject(full);
+    }
+    expect(bmc.requests.filter(({ headers }) => headers.authorization !== undefined)).toHaveLength(2);
+    bmc.quirks.basic = undefined;
+    skip(2 * LOGIN_PAUSE);
+    await call('status');
     expect(await call('status')).toEqual(ON);
   });
 
