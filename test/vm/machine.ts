@@ -38,8 +38,8 @@ export interface Hardware {
 const DISK_MIB = 64;
 /** The memory that a Xen host reserves for guests. */
 const XEN_GUESTS_MIB = 384;
-/** The cache for translated code. Without a limit, each QEMU grows to 1.5 GB. */
-const TRANSLATIONS_MIB = 128;
+/** The cache for translated code. QEMU discards all of it whenever it is full. */
+const TRANSLATIONS_MIB = 768;
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
 
@@ -54,7 +54,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
   const bmc = hardware.bmcWatchdog ? ' systemd.wants=lab-bmc.service' : '';
-  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
+  // With randomized addresses, QEMU would translate the same libraries again for every process.
+  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off norandmaps net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
   const drive = (id: string, file: string, more = ''): readonly string[] => [
     ...['-drive', `if=none,id=${id},file=${file},format=raw${more}`],
     ...['-device', `virtio-blk-pci,drive=${id}`],
