@@ -152,8 +152,11 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
     const [starts, before] = [await guest.starts(), await ordersOf(lab)];
     for (const node of lab.nodes) {
       const replayed = await replays(peerOf(node));
-      await shell(peerOf(node), `picket reboot ${node} --timeout 15m`);
+      // By then the guest is on n2, where systemd must keep the lock services running until it has migrated.
+      if (node === 'n2') await lab.exec(node, ['systemctl', 'reboot']);
+      else await shell('n2', `picket reboot ${node} --timeout 15m`);
       await guest.returned(node);
+      expect(await lab.console(node)).not.toMatch(/lvmlock[ds]\.service: .*timed out/);
       expect(await replays(peerOf(node))).toBe(replayed);
       await whole(await guest.place());
     }
