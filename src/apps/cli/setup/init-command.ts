@@ -21,6 +21,7 @@ import { awaitMembers, equip, type HostOutcome, start, testFences } from './fini
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { type SetupHost, withShells } from './hosts.ts';
+import { ignoredOptionLines } from './ignored-options.ts';
 import type { InitOptions } from './options.ts';
 import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
@@ -109,17 +110,22 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
 async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts): Promise<Plan> {
   const { asker, open, random } = ports;
   const output = options.json === true ? (): void => {} : print;
+  const resume = async (from: SetupHost, known: readonly SetupHost[]): Promise<Plan> => {
+    const existing = await existingClusterPlan(from, known, open, random);
+    for (const line of ignoredOptionLines(options, existing.config)) ports.report(line);
+    return withBmcWatchdogs(existing, options, ports);
+  };
   if (has(own, CLUSTER_FILE)) {
     output(
       `${CLUSTER_FILE} already exists and will not be changed. Missing files will be copied to its nodes.`,
     );
-    return withBmcWatchdogs(await existingClusterPlan(own, [own], open, random), options, ports);
+    return resume(own, [own]);
   }
   const hosts = await gatherHosts(options, own, ports);
   const source = hosts.find((host) => has(host, CLUSTER_FILE));
   if (source !== undefined) {
     output(`${source.name} already has ${CLUSTER_FILE}, which will be copied to this host.`);
-    return withBmcWatchdogs(await existingClusterPlan(source, hosts, open, random), options, ports);
+    return resume(source, hosts);
   }
   const old = hosts.find(({ inventory }) => inventory?.hasOldConfig === true);
   if (old !== undefined)

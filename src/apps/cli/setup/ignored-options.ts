@@ -1,0 +1,43 @@
+/** Reports the options of `picket init` that have no effect once cluster.xml exists. */
+import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
+import { listed } from '#src/conditions/format.ts';
+import { APPLY_CHANGE, correctPassword } from '#src/conditions/remedies.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { InitOptions } from './options.ts';
+
+const NEW_CLUSTER_ONLY = [
+  'bmc',
+  'bmcUser',
+  'bmcPasswordFile',
+  'bmcAgent',
+  'bmcOption',
+  'pdu',
+  'pduAgent',
+  'pduUser',
+  'pduPasswordFile',
+  'pduOption',
+  'watchdog',
+  'watchdogFallback',
+  'witness',
+  'name',
+] as const satisfies readonly (keyof InitOptions)[];
+
+/** These options are not an error, because repeating the original command resumes an interrupted setup. */
+export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfig): readonly string[] {
+  const flags = NEW_CLUSTER_ONLY.filter((name) => options[name] !== undefined).map(
+    (name) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+  );
+  if (typeof options.ping === 'string') flags.push('--ping');
+  if (flags.length === 0) return [];
+  const hasPassword = (options.bmcPasswordFile ?? options.pduPasswordFile) !== undefined;
+  const hasFallback = (options.pdu ?? options.watchdogFallback) !== undefined;
+  const remedies = [
+    `to change a setting, edit ${CLUSTER_FILE}, ${APPLY_CHANGE}`,
+    ...(hasPassword ? correctPassword(nodes.flatMap(({ fence }) => fence)).map(({ text }) => text) : []),
+    ...(hasFallback ? ['to add a PDU or a watchdog method, see docs/power-loss.md'] : []),
+  ];
+  return [
+    `These options are ignored because the cluster already exists: ${listed(flags)}`,
+    ...remedies.map((remedy) => `  ${remedy}`),
+  ];
+}
