@@ -30,10 +30,11 @@ const FAILURES: Readonly<Record<FailureKind, string>> = {
 export function timingText(status: StatusDocument, style: OutputStyle): string {
   const { timing } = status;
   if (timing === undefined) return 'this version of picketd does not measure heartbeat timing';
-  return [heartbeatText(status, timing, style), ...failoverLines(timing, style)].join('\n');
+  return [heartbeatText(status, timing, style), ...failoverLines(status, timing, style)].join('\n');
 }
 
 function failoverLines(
+  { nodes }: StatusDocument,
   { failover, speedups = [] }: TimingStatus,
   { palette, width }: OutputStyle,
 ): readonly string[] {
@@ -49,7 +50,17 @@ function failoverLines(
   const assumed = failover.filter(({ assumedFence }) => assumedFence !== undefined);
   const names = listed(assumed.map(({ node }) => node));
   const isManual = failover.some(({ failures }) => failures.some(({ time }) => time === null));
+  const unarmed = nodes.filter(({ fencing }) => fencing?.armed === 'no' && fencing.alone !== true);
+  const blocked = failover.filter(
+    ({ node, failures }) =>
+      unarmed.some(({ name }) => name === node) && failures.some(({ time }) => time !== null),
+  );
   const remarks = [
+    ...blocked.map(({ node }) =>
+      palette.careful(
+        `${node} cannot be fenced now, so its times do not apply; picket status shows the cause`,
+      ),
+    ),
     ...(isManual ? ['manual: the services stay down until an operator confirms that the node is off'] : []),
     ...(assumed.length === 0
       ? []
