@@ -4,8 +4,10 @@ import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { wellOf } from '#src/apps/cli/doctor/command.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { correctFile } from '#src/conditions/remedies.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
@@ -76,6 +78,35 @@ test.each([
   const lines = survives === 'yes' ? healthyClusterAreas(status) : notes;
   expect(lines).toContainEqual(expect.objectContaining({ text: expect.stringMatching(text) }));
   expect(notes).toHaveLength(survives === 'yes' ? 0 : 1);
+});
+
+test.each([
+  [
+    'power on node2 with its BMC or power button',
+    condition('power.not-restored', { node: 'node2', cause: 'still off' }),
+  ],
+  [
+    'restore the power or the network of node2',
+    condition('fence.failed', {
+      node: 'node2',
+      since: NOW,
+      fencer: 'node1',
+      hasServices: true,
+      signs: [],
+      ownLinks: advise``,
+      resetSeconds: undefined,
+      remedies: [correctFile({})],
+      cause: 'timed out',
+      attempts: 1,
+      seconds: 2,
+      isUnreachable: true,
+    }),
+  ],
+])('a node without power gets the remedy that has no command: %s', (remedy, one) => {
+  const status = healthy({ conditions: [one], ...textFields([one]) });
+  expect(shown(clusterFindings(status, [status]))).toContainEqual(
+    expect.stringMatching(new RegExp(`${remedy}.* [|] picket why node2$`)),
+  );
 });
 
 test('the same problem on two hosts is merged only if the remedy is the same', () => {

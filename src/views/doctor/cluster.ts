@@ -43,7 +43,8 @@ export function clusterFindings(
     ...distinct(all).flatMap(([one, reporter]) => {
       if (hasOwnFinding(one, reporter, status, all) || isRetested(one)) return [];
       if (hasCode(one, 'witness.unreachable') && reporter.witness) return witnessFindings(reporter);
-      return one.kind === 'wait' ? waitFindings(one, reporter) : warningFindings(one, reporter);
+      const found = one.kind === 'wait' ? waitFindings(one, reporter) : warningFindings(one, reporter);
+      return found.map((finding) => withManualRemedy(finding, one));
     }),
   ];
 }
@@ -200,6 +201,15 @@ function warningFindings(warning: Condition, status: StatusDocument): readonly F
       steps: action ? [action] : oneLine(steps, fallback(area, node)),
     },
   ];
+}
+
+/** No command restores a node's power or corrects a password file, so such a remedy becomes part of the text. */
+function withManualRemedy(finding: Finding, one: Condition): Finding {
+  const { kind, node, ends = [] } = one;
+  if (node === undefined || !hasCode(one, 'fence.failed', 'power.not-restored')) return finding;
+  const first = ends.find(({ manual }) => kind === 'warning' || manual);
+  if (first === undefined || first.steps.length > 0) return finding;
+  return { ...finding, text: `${finding.text} (${first.text})`, steps: [picket('why', node)] };
 }
 
 function isUnarmed({ fencing: state }: NodeStatus): boolean {
