@@ -44,6 +44,14 @@ export function correctFile(
   };
 }
 
+/** The remedy for a lost node whose fence device does not respond either. */
+export function restorePower(node: string): Ending {
+  return {
+    ...advise`restore the power or the network of ${node}; its services are recovered once its fence device responds`,
+    manual: true,
+  };
+}
+
 /** The part of a node's fence methods that shows where their passwords are. */
 export type FenceDevices = readonly {
   readonly devices: readonly { readonly attributes: Readonly<Record<string, string>> }[];

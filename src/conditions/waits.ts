@@ -2,7 +2,7 @@
 import { type Advice, advise, joined } from './advise.ts';
 import { by, firstOf, times } from './format.ts';
 import { picket } from './picket.ts';
-import { APPLY_CHANGE, correctFile, freeSpaceAdvice, toRun } from './remedies.ts';
+import { APPLY_CHANGE, correctFile, freeSpaceAdvice, restorePower, toRun } from './remedies.ts';
 import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
@@ -156,11 +156,7 @@ export const WAITS = {
     ) {
       const { node, cause, attempts, seconds, isUnreachable } = facts;
       const progress = `failed ${times(attempts)} so far${seconds === undefined ? ', retrying now' : ''}`;
-      const check: Ending = {
-        ...advise`restore the power or the network of ${node}; its services are recovered once its fence device responds`,
-        manual: true,
-      };
-      const remedies = isUnreachable ? [check, ...facts.remedies] : facts.remedies;
+      const remedies = isUnreachable ? [restorePower(node), ...facts.remedies] : facts.remedies;
       return lost({ ...facts, remedies }, cause, `${confirmsOff(facts)} (${progress})`);
     },
   },

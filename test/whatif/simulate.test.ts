@@ -46,6 +46,8 @@ describe('a node that loses power', () => {
 
   test('together with its BMC needs an operator if there is no other fence method', async () => {
     const result = await simulated({}, ['unplug node1']);
+    expect(result.todo[0]?.text).toMatch(/^restore the power or the network of node1/);
+    expect(result.services.flatMap(({ why }) => why).join()).toContain('has probably lost all power');
     const stuck = result.services.filter(({ before }) => before === 'node1');
     expect(stuck.length).toBeGreaterThan(0);
     for (const { lost, why } of stuck) {

@@ -19,6 +19,7 @@ import {
   STOPPED_RESPONDING,
 } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
+import { restorePower } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -39,9 +40,9 @@ function lastFence(node: NodeId, { ledger }: Pick<FenceInput, 'ledger'>): FenceR
 export function fenceProgress(node: NodeId, input: FenceInput): readonly string[] {
   const name = nameOf(node, input);
   const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
-  const hosts = observationsOf(node, input);
-  if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   const fence = lastFence(node, input);
+  const hosts = observationsOf(node, input, fence !== undefined && isMute(fence));
+  if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   if (fence === undefined) return [];
   if (fence.helper !== undefined)
     return [`fencing failed: ${fence.lastError}`, `${nameOf(fence.helper, input)} is trying now`, ...hosts];
@@ -64,6 +65,7 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
   // The safe remedies come first.
   const remedies = [
     ownLinks.text === '' ? ownLinks : advise`make sure that ${ownLinks}`,
+    ...(run !== undefined && isMute(run) ? [restorePower(name)] : []),
     ...correctDevice(methods, run, input),
     manual.text === '' || signOfPower(node, input) === undefined ? manual : advise`make sure that ${manual}`,
   ];
