@@ -92,6 +92,7 @@ export const WARNINGS = {
     render(
       facts: Named<'node' | 'device' | 'cause' | 'from'> & {
         canTest: boolean;
+        distrusted?: boolean | undefined;
         hasView: boolean;
         configFile: string | undefined;
         fence?: FenceDevices | undefined;
@@ -99,11 +100,13 @@ export const WARNINGS = {
     ) {
       const { node, device, cause, from, canTest, hasView } = facts;
       const test = advise`repair the device, then verify it with: ${picket('fence', node, '--test')}`;
+      const restore = advise`if ${node} has lost all power, restore it, because a BMC does not respond without power`;
+      const ifOffline = hasView && facts.distrusted !== true ? [restore] : [];
       // Without a view, no configuration can be pushed.
       const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
       return {
         summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
-        remedies: [...(canTest ? [test] : []), ...correctPassword(facts.fence ?? []), correct],
+        remedies: [...(canTest ? [test] : ifOffline), ...correctPassword(facts.fence ?? []), correct],
       };
     },
   },
