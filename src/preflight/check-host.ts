@@ -5,6 +5,7 @@
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
+import { readDistribution } from '#src/conditions/packages.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/problems.ts';
@@ -71,7 +72,8 @@ async function checkFenceAgents(
       return true;
     }
   };
-  await checkAgents(uses, { commands, clock, log: NO_LOG, exists }, problems);
+  const distribution = await readDistribution(files);
+  await checkAgents(uses, { commands, clock, log: NO_LOG, exists, distribution }, problems);
 }
 
 async function checkAddresses(

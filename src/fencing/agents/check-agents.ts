@@ -3,6 +3,7 @@
  * attributes. Only `metadata` and `validate-all` are called, so no device is contacted.
  */
 
+import type { Distribution } from '#src/conditions/packages.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import type { Place, Problems } from '#src/config/problems.ts';
@@ -12,11 +13,12 @@ import type { Millis } from '#src/host/ports.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
 import { type AgentMetadata, parameterNames } from './metadata.ts';
-import { installHint, neededPrograms, usesLibrary } from './packages.ts';
+import { installHint, neededPrograms, programHint, usesLibrary } from './packages.ts';
 
 export interface AgentCheckPorts extends ProgramPorts {
   /** Whether a file exists on this host. */
   readonly exists: (path: string) => Promise<boolean>;
+  readonly distribution?: Distribution;
 }
 
 /** Each agent takes 10 to 600 ms, mostly of CPU time. */
@@ -57,7 +59,7 @@ export async function checkAgents(
   for (const use of uses) {
     const { agent } = use.device;
     const description = described.get(agent);
-    reportAgent(use, description, problems);
+    reportAgent(use, description, problems, ports.distribution);
     if (description?.kind !== 'described') continue;
     const validation = canValidate(use) ? validated.get(keyOf(use)) : undefined;
     const before = countErrors(problems);
@@ -73,7 +75,12 @@ function agentPlace({ template }: DeviceUse): Place {
   return { at: template.attributes.get('agent')?.at ?? template.at, path: template.path };
 }
 
-function reportAgent(use: DeviceUse, description: AgentDescription | undefined, problems: Problems): void {
+function reportAgent(
+  use: DeviceUse,
+  description: AgentDescription | undefined,
+  problems: Problems,
+  distribution: Distribution | undefined,
+): void {
   const { agent, name } = use.device;
   const label = `fencedevice "${name}"`;
   const warn = (message: string, hint?: string): void => {
@@ -90,7 +97,7 @@ function reportAgent(use: DeviceUse, description: AgentDescription | undefined, 
   }
   switch (description.kind) {
     case 'missing':
-      warn(`${agent} is not installed on this host`, installHint(agent));
+      warn(`${agent} is not installed on this host`, installHint(agent, distribution));
       return;
     case 'silent':
       warn(
@@ -137,7 +144,11 @@ async function checkPrograms(
     to.programs.add(path);
     if (await to.ports.exists(path)) continue;
     const message = `fencedevice "${name}": ${agent} requires ${path}, which is not installed on this host`;
-    to.problems.warning(agentPlace(use), message, `apt-get install ${packageName}`);
+    to.problems.warning(
+      agentPlace(use),
+      message,
+      programHint({ path, package: packageName }, to.ports.distribution),
+    );
   }
 }
 

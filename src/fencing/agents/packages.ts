@@ -1,5 +1,6 @@
-/** The Debian packages that provide fence agents and the programs that they call, for `picket check`. */
+/** The packages that provide fence agents and the programs that they call, for `picket check`. */
 
+import { type Distribution, installCommand, parseDistribution } from '#src/conditions/packages.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 import { BUILT_IN } from '#src/fencing/drivers/select.ts';
 import type { AgentMetadata } from './metadata.ts';
@@ -47,14 +48,38 @@ export function usesLibrary(agent: string): boolean {
   return FENCE_AGENTS.has(agent) && !WITHOUT_LIBRARY.has(agent);
 }
 
-/** Returns a remedy for an agent that cannot be run. */
-export function installHint(agent: string): string {
-  if (agent.startsWith('/')) return 'check that the path is correct and the file is executable';
+/** Agents whose package is not named after them, where fence-agents is split into one package per agent. */
+const PACKAGED_WITH: readonly (readonly [agents: RegExp, suffix: string])[] = [
+  [/^(idrac|ilo[345]|imm|ipmilanplus)$/, 'ipmilan'],
+  [/^ilo[345]-ssh$/, 'ilo-ssh'],
+  [/^ilo$/, 'ilo2'],
+  [/^tripplite-snmp$/, 'apc-snmp'],
+  [/^evacuate$/, 'compute'],
+  [/^lindypdu$/, 'lindy-pdu'],
+  [/^zvmip$/, 'zvm'],
+];
+
+/** Prefers the agent's own package, because fence-agents then installs the libraries of every cloud provider. */
+function packageOf(agent: string, { id, version }: Distribution): string {
   const other = OTHER_PACKAGES.get(agent);
-  if (other !== undefined) return `apt-get install ${other}`;
-  if (FENCE_AGENTS.has(agent)) {
-    return 'apt-get install fence-agents; some releases split it into fence-agents-base and -extra';
-  }
+  if (other !== undefined) return other;
+  if (id === 'ubuntu' && version === 22) return 'fence-agents-base fence-agents-extra';
+  const isSplit = (id === 'debian' && version >= 13) || (id === 'ubuntu' && version >= 24);
+  if (!isSplit) return 'fence-agents';
+  const name = agent.replace(/^fence_/, '').replaceAll('_', '-');
+  return `fence-agents-${PACKAGED_WITH.find(([agents]) => agents.test(name))?.[1] ?? name}`;
+}
+
+/** Returns the command that installs a program. The RPM package managers find the package by the program's path. */
+export function programHint(program: NeededProgram, distribution = parseDistribution()): string {
+  return installCommand(distribution, distribution.manager === 'apt-get' ? program.package : program.path);
+}
+
+/** Returns a remedy for an agent that cannot be run. */
+export function installHint(agent: string, distribution = parseDistribution()): string {
+  if (agent.startsWith('/')) return 'check that the path is correct and the file is executable';
+  if (FENCE_AGENTS.has(agent) || OTHER_PACKAGES.has(agent))
+    return programHint({ path: `/usr/sbin/${agent}`, package: packageOf(agent, distribution) }, distribution);
   const name = agent.replace(/^fence_/, '');
   if (Object.hasOwn(DROPPED, name)) {
     const today = DROPPED[name] ?? 'copy it from the old host and specify its absolute path';
