@@ -235,9 +235,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (doubt !== undefined) return doubt;
     const isSeen = drbd !== undefined && !('problem' in drbd);
     if (isSeen) call.frozen = isFrozen(drbd);
+    if (isSeen && !call.frozen) copies.resumed(drbd);
     call.decision = decide(call, drbd);
     if (isSeen && isClaim(call.decision)) call.decision = decideClaim(call, call.decision, drbd);
-    if (isSeen && call.state === 'frozen' && call.decision.kind === 'fenced')
+    if (isSeen && call.frozen && call.state === 'frozen' && call.decision.kind === 'fenced')
       call.decision = decideResume(call.decision, drbd);
     // Before a promotion, the kernel calls the handler four times before it gives up, and cannot be interrupted.
     const isUsed = isSeen ? drbd.role === 'Primary' : call.frozen;
@@ -331,8 +332,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       .filter((call) => call.note.resource === drbd.name && decide(call, drbd).kind === 'fenced')
       .map(({ note }) => connectionTo(drbd, note));
     const why = whyNotResume(drbd, off);
-    if (why === undefined) return proven;
-    return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
+    if (why !== undefined)
+      return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
+    if (copies.prepareResume(drbd)) return proven;
+    return { kind: 'wait', why: proven.why, ends: 'all members have recorded that this copy continues' };
   }
 
   async function act(call: DrbdCall, decision: DrbdDecision): Promise<void> {

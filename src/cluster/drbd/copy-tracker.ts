@@ -4,11 +4,17 @@
 
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type CopyRecord, copyRecordsOf, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
+import {
+  type CopyRecord,
+  copyRecordsOf,
+  type Divergence,
+  drbdKey,
+} from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { nodeOfHost } from '#src/config/node-names.ts';
+import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -39,6 +45,13 @@ export interface CopyTracker {
   choose(resource: string, who: string): Promise<boolean>;
   /** Withdraws the last decision for the resource, because it could not be executed. */
   withdraw(resource: string): void;
+  /**
+   * `resume-io` also lifts the suspension for a peer that is lost just before it runs. If any peer is still connected,
+   * this copy is therefore marked as diverged first. Returns false until all members have stored the mark.
+   */
+  prepareResume(drbd: DrbdResource): boolean;
+  /** Removes that mark if those peers are still connected. Call this once I/O has resumed. */
+  resumed(drbd: DrbdResource): void;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -54,6 +67,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
    */
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
   const beforeChoice = new Map<string, CopyRecord | undefined>();
+  /** The precautionary marks from `prepareResume`, with the peers that were connected. */
+  const precautions = new Map<string, { readonly mark: Divergence; readonly peers: Set<string> }>();
   const stored = (resource: string): CopyRecord | undefined =>
     copyRecordsOf(committedLedger(agreement()), self.id)[resource];
   const publisher = createPublisher({
@@ -82,6 +97,14 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     });
     const peers = deps.config().nodes.filter(({ id }) => id !== self.id);
     return { resource, boot, own: copy(self), peers: peers.map(copy) };
+  }
+
+  /** Omits peers without a record, which are diskless or run an earlier release that ignores marks. */
+  function connectedCopies({ name: resource, connections }: DrbdResource): readonly string[] {
+    return connections.flatMap(({ name, state }) => {
+      const node = state === 'Connected' ? nodeOfHost(deps.config().nodes, name) : undefined;
+      return node && copyRecordsOf(agreement().ledger, node.id)[resource] ? [name] : [];
+    });
   }
 
   function follow(): void {
@@ -120,6 +143,25 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const before = beforeChoice.get(resource);
       if (before === undefined) records.delete(resource);
       else records.set(resource, before);
+      follow();
+    },
+    prepareResume(drbd) {
+      const [record, peers] = [records.get(drbd.name), connectedCopies(drbd)];
+      if (record === undefined || peers.length === 0) return true;
+      const mark = record.diverged ?? { since: Math.round(clock.wall()) };
+      if (record.diverged === undefined) precautions.set(drbd.name, { mark, peers: new Set() });
+      for (const peer of peers) precautions.get(drbd.name)?.peers.add(peer);
+      records.set(drbd.name, { ...record, diverged: mark });
+      publisher.follow();
+      return stored(drbd.name)?.diverged?.since === mark.since;
+    },
+    resumed(drbd) {
+      const [record, precaution] = [records.get(drbd.name), precautions.get(drbd.name)];
+      precautions.delete(drbd.name);
+      if (precaution === undefined || record?.diverged !== precaution.mark) return;
+      const connected = connectedCopies(drbd);
+      if ([...precaution.peers].some((peer) => !connected.includes(peer))) return;
+      records.set(drbd.name, { ...record, diverged: undefined });
       follow();
     },
     warnings() {

@@ -69,6 +69,30 @@ test('with three copies, the proof for one lost peer does not resume I/O', async
   await world.until('resume-io', () => resumed.length > 0);
 });
 
+test.each([
+  ['is lost during resume-io is never used', true, []],
+  ['stays connected during resume-io can take over', false, [expect.any(Number)]],
+])('a copy that %s', async (_, isLost, owners) => {
+  const drbd = await withoutHandler(5);
+  const { world, resumed, cut } = drbd;
+  if (isLost) drbd.beforeResume = () => cut(1, 3, 4, 5);
+  world.power.setMode(2, 'fails');
+  world.host(2).powerOff();
+  await world.run(30_000);
+  world.confirmOff(2);
+  void world.host(1).daemon?.confirmDown({ node: 'node2', who: 'root' });
+  await world.until('resume-io', () => resumed.length > 0);
+  if (!isLost) await world.run(10_000);
+  drbd.handlerRuns = true;
+  world.power.setMode(1, 'fails');
+  world.host(1).powerOff();
+  await world.run(30_000);
+  world.confirmOff(1);
+  await confirmDown(world, 3, 'node1');
+  await world.run(120_000);
+  expect(world.where('service:web')).toEqual(owners);
+});
+
 test('the survivor is not promoted, and its status names the handler as the cause', async () => {
   const drbd = await withoutHandler(2);
   const { world, copy } = drbd;

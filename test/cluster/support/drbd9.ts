@@ -31,6 +31,8 @@ export interface Drbd9 {
   heal(): void;
   /** If false, the handler exits with 1 without contacting the daemon, as it does under SELinux. */
   handlerRuns: boolean;
+  /** Called just before `resume-io` takes effect. */
+  beforeResume?: () => void;
   /** The nodes on which `drbdadm resume-io` has run. */
   readonly resumed: readonly number[];
 }
@@ -113,6 +115,7 @@ export async function clusterWithDrbd9(nodes: number, primary = 1): Promise<Drbd
     if (command === 'adjust') copy(node).isUp = true;
     if (command === 'secondary') copy(node).role = 'Secondary';
     if (command === 'resume-io') {
+      drbd.beforeResume?.();
       resumed.push(node);
       copy(node).frozenFor.clear();
     }
