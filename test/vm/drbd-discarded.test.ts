@@ -38,7 +38,7 @@ const runsOn = (node: string) =>
   statusWhen(lab, node, `the service on ${node}`, (status) => ownerOf(status, 'data') === node);
 
 beforeAll(async () => {
-  const files = await drbdFiles({ fenceTimeout: 80 });
+  const files = await drbdFiles({ fenceTimeout: 85 });
   lab = await createVmCluster({
     rm: RM,
     deadtime: '30s',

@@ -18,7 +18,7 @@ defineScenarios(
     guest = made;
   },
   undefined,
-  { fastFailover: true, files: await drbdFiles({ rate: '4M', fenceTimeout: 80, pingInterval: 50 }) },
+  { fastFailover: true, files: await drbdFiles({ rate: '4M', fenceTimeout: 85, pingInterval: 50 }) },
 );
 
 /** Cuts the power of n1, and resolves with the events of n2 until `done` resolves. */

@@ -83,7 +83,7 @@ export async function createDrbdGuest(
     ...kind.hardware,
     disks: [design.size],
     // As docs/drbd.md requires, this is longer than deadtime plus a fence, and shorter than the start timeout.
-    files: await drbdFiles({ rate: '4M', fenceTimeout: 80, shared: design.isShared }),
+    files: await drbdFiles({ rate: '4M', fenceTimeout: 85, shared: design.isShared }),
     ...settings,
   });
   done('created two hosts with their disks, networks and BMCs');

@@ -48,7 +48,7 @@ beforeAll(async () => {
     agent: 'fence_ipmi',
     later: true,
     disks: [DESIGNS.gfs2.size],
-    files: await drbdFiles({ fenceTimeout: 80, shared: true }),
+    files: await drbdFiles({ fenceTimeout: 85, shared: true }),
   });
   const drbd = drbdOf(lab);
   boots = await boot(lab);
