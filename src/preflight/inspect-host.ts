@@ -1,5 +1,6 @@
 /** Inspects picketd's unit, the clock and the disks for `picket doctor`. Has no side effects and never hangs. */
 import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
+import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -99,10 +100,10 @@ async function clockHere(ports: InspectPorts, ask: Ask): Promise<ClockFacts | un
 async function installation(
   { files }: InspectPorts,
   debian: string,
-  redHat = debian,
+  rpm = debian,
 ): Promise<readonly string[]> {
-  const isDebian = (await files.stat('/usr/bin/apt-get').catch(() => undefined)) !== undefined;
-  return isDebian ? ['apt-get', 'install', debian] : ['dnf', 'install', redHat];
+  const { manager } = await readDistribution(files);
+  return [manager, 'install', manager === 'apt-get' ? debian : rpm];
 }
 
 async function findMissingProbes(

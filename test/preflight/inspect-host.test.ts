@@ -23,7 +23,8 @@ function check(answers: Readonly<Record<string, CommandOutcome>>, services: read
     return Promise.resolve(found ?? ({ kind: 'not-started', reason: 'no such program' } as const));
   };
   const files = {
-    read: () => Promise.resolve(new TextEncoder().encode('100.00 50.00\n')),
+    read: async (path: string) =>
+      new TextEncoder().encode(path === '/etc/os-release' ? 'ID=rhel\n' : '100.00 50.00\n'),
     list: () => Promise.resolve([]),
     stat: () => Promise.resolve(undefined),
   };
