@@ -164,10 +164,10 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
     expect(await ordersOf(lab)).toEqual(before);
   });
 
-  /** Runs the command with --yes as soon as the host's status contains the text. */
-  async function typeWhen(node: string, text: string, command = text): Promise<void> {
-    await statusWhen(lab, node, `status to contain: ${text}`, (status) =>
-      JSON.stringify(status).includes(text),
+  /** Runs the command with --yes as soon as the host's status suggests it. */
+  async function typeWhen(node: string, command: string): Promise<void> {
+    await statusWhen(lab, node, `status to contain: ${command}`, (status) =>
+      JSON.stringify(status).includes(command),
     );
     await shell(node, `${command} --yes`);
   }
@@ -181,8 +181,7 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
     await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
     await lab.powerOn(host);
     guest.boots[host] = await lab.reach(host, guest.boots[host]);
-    // Picket allows the peer ten minutes to boot, but an operator who knows that it will not can skip the wait.
-    await typeWhen(host, `${peer} was off and has been powered on`, `picket confirm-down ${peer}`);
+    await typeWhen(host, `picket confirm-down ${peer}`);
     expect(await guest.starts()).toBe(starts);
     await typeWhen(host, `picket drbd use-data r0 ${host}`);
     await guest.runsOn(host);

@@ -73,7 +73,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   const { clock, config } = deps;
   const results = new Map<NodeId, Outcome>();
   const powered = new Map<NodeId, string>();
-  /** Nodes that are being powered on, and since when (wall-clock ms). */
+  /** Nodes that are being powered on for the first time, and since when (wall-clock ms). */
   const inProgress = new Map<NodeId, Millis>();
   const stopped = new AbortController();
   let timer: Cancel = () => {};
@@ -129,9 +129,12 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     const { id, name, fence } = node;
     const report = (event: EventFields['name'], message: string): void =>
       deps.emit({ node: name, name: event, message });
-    if (!results.has(id))
+    // During a retry, status must keep showing the failure and its remedies.
+    const isFirst = !results.has(id);
+    if (isFirst) {
       report('fence.restoring', `powering on ${name}: it is off, and this node cannot continue without it`);
-    inProgress.set(id, clock.wall());
+      inProgress.set(id, clock.wall());
+    }
     const isOver = (): boolean => deps.isHeard(id) || !missing().some((one) => one.id === id);
     let result: PowerOnResult = { kind: 'failed', reason: `${name} has no fence method` };
     for (const method of fence) {
@@ -142,8 +145,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     if (result.kind === 'stopped') return void results.delete(id);
     const failure = result.kind === 'failed' ? result.reason : undefined;
     if (result.kind === 'on') report('fence.powered-on', poweredOn(name, result.verified));
-    else if (results.get(id)?.failure !== failure)
-      report('fence.power-on-failed', `${name} could not be powered on: ${failure}`);
+    else if (isFirst) report('fence.power-on-failed', `${name} could not be powered on: ${failure}`);
     results.set(id, { at: clock.wall(), failure });
   }
 
