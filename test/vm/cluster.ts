@@ -15,6 +15,8 @@ import type { Hardware } from './machine.ts';
 export const PASSWORD = 's3cret';
 /** The emulated CPUs share two real ones, so an operation that normally takes a second can take a minute. */
 export const WAIT_MS = 900_000;
+/** Each query costs an emulated host up to half a second of CPU time. */
+export const POLL_MS = 2_000;
 const NODES = ['n1', 'n2'];
 /** Timeouts for the fence agents, which are just as slow. */
 const OWN_SETTINGS = {
@@ -125,7 +127,7 @@ export async function statusWhen(
     },
     deadline,
     async () => `\n${JSON.stringify(last, null, 1)}\n${await lastConsoles(lab)}`,
-    500,
+    POLL_MS,
   );
 }
 

@@ -14,6 +14,7 @@ import {
   DLM_RETRIES,
   lastConsoles,
   ownerOf,
+  POLL_MS,
   startPicket,
   statusOf,
   statusWhen,
@@ -154,7 +155,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
         },
         WAIT_MS,
         () => guest.findings(),
-        500,
+        POLL_MS,
       );
     },
     async runsOn(node) {

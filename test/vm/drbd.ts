@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeAddress } from '#test/lab/network.ts';
 import { until } from '#test/lab/until.ts';
-import { lastConsoles, WAIT_MS } from './cluster.ts';
+import { lastConsoles, POLL_MS, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 const PACKAGED = join(import.meta.dirname, '../../packaging/drbd/picket-drbd-8.4.conf');
@@ -73,7 +73,7 @@ export function drbdOf(lab: VmLab): VmDrbd {
         },
         WAIT_MS,
         async () => `${await drbd.state(node).catch(String)}\n${await lastConsoles(lab)}`,
-        500,
+        POLL_MS,
       ),
     async create() {
       await Promise.all(

@@ -109,7 +109,7 @@ function plainBoot({ kernel, initrd }: Image, line: string, memory: number): rea
 function xenBoot({ xen, kernel, initrd }: Image, line: string, memory: number): readonly string[] {
   const own = `dom0_mem=${memory}M,max:${memory}M`;
   return [
-    ...['-cpu', 'max,-smap,-rdtscp,-avx,-xsave', '-m', String(memory + XEN_GUESTS_MIB)],
+    ...['-cpu', 'max,-erms,-smap,-rdtscp,-avx,-xsave', '-m', String(memory + XEN_GUESTS_MIB)],
     ...['-kernel', xen, '-append', `console=com1 com1=115200,8n1 ${own} noreboot=0`],
     ...['-initrd', `${kernel} ${line},${initrd}`],
   ];
