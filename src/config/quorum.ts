@@ -29,6 +29,11 @@ export function readQuorum(
     nodes: nodes.reduce((sum, node) => sum + node.votes, 0),
     witness: witness?.votes ?? 0,
   };
+  if (nodes.length > 0 && votes.nodes === 0) {
+    const { at, path } = cluster.children.find(({ name }) => name === 'clusternodes') ?? cluster;
+    const message = 'no node has a vote, so the cluster can never have quorum';
+    problems.warning({ at, path }, message, 'remove votes="0" from the nodes');
+  }
   const disk = cluster.children.some(({ name }) => name === 'quorumd');
   const twoNode = readTwoNode(attributes, nodes, { witness, disk }, problems);
   const expectedVotes = readExpectedVotes(attributes, { ...votes, disk }, twoNode, problems);

@@ -204,4 +204,8 @@ describe('messages about cluster, heartbeat and quorum', () => {
   it.each(CASES)('$title', ({ from, to, expected }) => {
     expect(broken(from, to)).toEqual(expected.map((line) => `cluster.xml:${line}`));
   });
+
+  it('warns if no node has a vote', () => {
+    expect(broken(/(?<=nodeid="\d")( votes="1")?/g, ' votes="0"').join()).toContain('no node has a vote');
+  });
 });
