@@ -11,6 +11,7 @@ import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import type { FenceDevice } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
@@ -313,7 +314,9 @@ function wouldWake({ config, host }: World, node: number, other: number): boolea
   if (target === undefined) return false;
   // A device that gave a false answer proves nothing.
   const doubted = doubtedDevices(config.nodes, ledger, target);
-  const hasDevice = target.fence.some(({ devices }) => devices.length > 0 && !devices.some(doubted));
+  // The outlet of a host that has shut down still reads on.
+  const canWake = (device: FenceDevice): boolean => !doubted(device) && !('outlet' in device.attributes);
+  const hasDevice = target.fence.some(({ devices }) => devices.length > 0 && devices.every(canWake));
   return hasDevice && (standing === 'member' || standing === 'lost');
 }
 

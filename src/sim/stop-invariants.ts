@@ -227,6 +227,12 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
         Math.min(now() - (config.watchdog?.timeout ?? 0), last(`quorum ${node}`)) -
         DEADTIMES_TO_RECOVER * deadtime;
       if (host.daemon === undefined || host.lastStill >= since || wasCutOff(node, since)) return;
+      // A new daemon may feed the watchdog only once a majority responds, and the timeout can be shorter than deadtime.
+      const lacksPeer = hosts().some(
+        ({ id, daemon }) => id !== node && (daemon === undefined || contact.lastLate(node, id) >= now()),
+      );
+      const isJoining = !config.quorum.twoNode && host.daemon.activeView === undefined;
+      if (isJoining && lacksPeer) return;
       report(
         'L3',
         `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,

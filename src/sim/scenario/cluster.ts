@@ -74,9 +74,12 @@ export function randomCluster(dice: Dice, nodes = dice.pick(SIZES)): RandomClust
     .flatMap((line) => relate(line, relations))
     .map((line) => line.replace('<fence_daemon', `<fence_daemon${limit}`))
     .map((line) => line.replace(/keepalive="\w+"/, `keepalive="${pace}ms"`));
+  const xml = `${related.join('\n')}\n`;
+  // A cluster without any vote can never have quorum.
+  const hasVote = xml.match(/ votes="0"/g)?.length !== nodes;
   const names = services.map((name) => `service:${name}`);
   return {
-    xml: `${related.join('\n')}\n`,
+    xml: hasVote ? xml : xml.replace(' votes="0"', ''),
     nodes: ids,
     links,
     services: names,
