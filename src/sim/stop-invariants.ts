@@ -229,7 +229,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       if (host.daemon === undefined || host.lastStill >= since || wasCutOff(node, since)) return;
       // A new daemon may feed the watchdog only once a majority responds, and the timeout can be shorter than deadtime.
       const lacksPeer = hosts().some(
-        ({ id, daemon }) => id !== node && (daemon === undefined || contact.lastLate(node, id) >= now()),
+        ({ id, still }) => id !== node && (still || contact.lastLate(node, id) >= now()),
       );
       const isJoining = !config.quorum.twoNode && host.daemon.activeView === undefined;
       if (isJoining && lacksPeer) return;
