@@ -22,6 +22,21 @@ export const LOGIN_PARAMETERS: readonly Parameter[] = [
   },
 ];
 
+export const POWER_WAIT: Parameter = {
+  name: 'power_wait',
+  type: 'string',
+  fallback: '0',
+  text: 'Seconds to wait after the power-off command before a reading is accepted',
+};
+
+export const ALWAYS_IGNORED: readonly Parameter[] = [
+  ...ignored('retry_on', 'a failed power-on is always retried'),
+  ...ignored('delay', 'fence_delay in fence_daemon controls the fence race'),
+];
+
+/** Picket fences with off, status and on, but treats an agent without `reboot` as one that leaves the host running. */
+const ACTIONS = ['on', 'off', 'reboot', 'status', 'monitor', 'metadata', 'validate-all'] as const;
+
 export function ignored(name: string, why: string): readonly Parameter[] {
   return [{ name, type: 'string', text: `Ignored: ${why}` }];
 }
@@ -47,7 +62,6 @@ export function renderMetadata(about: {
   readonly summary: string;
   readonly description: string;
   readonly parameters: readonly Parameter[];
-  readonly actions: readonly string[];
 }): string {
   return `<?xml version="1.0" ?>
 <resource-agent name="${about.agent}" shortdesc="${about.summary}">
@@ -56,7 +70,7 @@ export function renderMetadata(about: {
 ${about.parameters.flatMap(parameter).join('\n')}
 </parameters>
 <actions>
-${about.actions.map((action) => `  <action name="${action}"/>`).join('\n')}
+${ACTIONS.map((action) => `  <action name="${action}"/>`).join('\n')}
 </actions>
 </resource-agent>
 `;

@@ -1,6 +1,13 @@
 /** The static metadata of the built-in fence_ipmi, in the format of the fence agent API. */
 
-import { ignored, LOGIN_PARAMETERS, type Parameter, renderMetadata } from '#src/fencing/drivers/metadata.ts';
+import {
+  ALWAYS_IGNORED,
+  ignored,
+  LOGIN_PARAMETERS,
+  type Parameter,
+  POWER_WAIT,
+  renderMetadata,
+} from '#src/fencing/drivers/metadata.ts';
 
 const PARAMETERS: readonly Parameter[] = [
   { name: 'ip', old: 'ipaddr', required: true, type: 'string', text: 'Address of the BMC' },
@@ -44,12 +51,7 @@ const PARAMETERS: readonly Parameter[] = [
     fallback: '/usr/bin/ipmitool',
     text: 'Absolute path of ipmitool; if set, every call uses that program',
   },
-  {
-    name: 'power_wait',
-    type: 'string',
-    fallback: '0',
-    text: 'Seconds to wait after the power-off command before a reading is accepted',
-  },
+  POWER_WAIT,
   {
     name: 'power_timeout',
     type: 'string',
@@ -59,12 +61,8 @@ const PARAMETERS: readonly Parameter[] = [
   ...ignored('method', 'the node is always powered off, confirmed off, and then powered on'),
   ...ignored('login_timeout', 'the timeout attribute limits each call'),
   ...ignored('shell_timeout', 'the timeout attribute limits each call'),
-  ...ignored('retry_on', 'a failed power-on is always retried'),
-  ...ignored('delay', 'fence_delay in fence_daemon controls the fence race'),
+  ...ALWAYS_IGNORED,
 ];
-
-/** `reboot` is a power cycle. Picket itself uses off, status and on. */
-const ACTIONS = ['on', 'off', 'reboot', 'status', 'monitor', 'metadata', 'validate-all'] as const;
 
 export const IPMI_METADATA = renderMetadata({
   agent: 'fence_ipmi',
@@ -72,5 +70,4 @@ export const IPMI_METADATA = renderMetadata({
   description:
     'Powers a host off and on through its management controller (iDRAC, iLO, IMM or BMC), using IPMI over LAN.',
   parameters: PARAMETERS,
-  actions: ACTIONS,
 });

@@ -1,6 +1,12 @@
 /** The static metadata of the built-in Redfish driver. */
 
-import { ignored, LOGIN_PARAMETERS, renderMetadata } from '#src/fencing/drivers/metadata.ts';
+import {
+  ALWAYS_IGNORED,
+  ignored,
+  LOGIN_PARAMETERS,
+  POWER_WAIT,
+  renderMetadata,
+} from '#src/fencing/drivers/metadata.ts';
 import { REDFISH_AGENT } from './settings.ts';
 
 export const REDFISH_METADATA = renderMetadata({
@@ -30,12 +36,7 @@ export const REDFISH_METADATA = renderMetadata({
     },
     { name: 'login_timeout', type: 'integer', fallback: '5', text: 'Seconds to wait for the TLS handshake' },
     { name: 'shell_timeout', type: 'integer', fallback: '15', text: 'Seconds to wait for each response' },
-    {
-      name: 'power_wait',
-      type: 'string',
-      fallback: '0',
-      text: 'Seconds to wait after the power-off command before a reading is accepted',
-    },
+    POWER_WAIT,
     {
       name: 'power_timeout',
       type: 'string',
@@ -44,9 +45,6 @@ export const REDFISH_METADATA = renderMetadata({
     },
     ...ignored('ssl', 'TLS is always used'),
     ...ignored('ssl_secure', 'the certificate is verified by default'),
-    ...ignored('retry_on', 'a failed power-on is always retried'),
-    ...ignored('delay', 'fence_delay in fence_daemon controls the fence race'),
+    ...ALWAYS_IGNORED,
   ],
-  // An agent without `reboot` is treated as one that leaves the host running.
-  actions: ['on', 'off', 'reboot', 'status', 'monitor', 'metadata', 'validate-all'],
 });
