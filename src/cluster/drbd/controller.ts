@@ -335,7 +335,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (why !== undefined)
       return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
     if (copies.prepareResume(drbd)) return proven;
-    return { kind: 'wait', why: proven.why, ends: 'all members have recorded that this copy continues' };
+    const ends =
+      'all members have recorded that this copy continues (upgrade the coordinator if it runs an earlier release)';
+    return { kind: 'wait', why: proven.why, ends };
   }
 
   async function act(call: DrbdCall, decision: DrbdDecision): Promise<void> {
