@@ -43,6 +43,15 @@ test('an agent without a status action is trusted', async () => {
   expect(await agents.journal()).toEqual(['on 1']);
 });
 
+test('a device is verified even if its metadata is not available yet', async () => {
+  const agent = await agents.outlets('san');
+  await agents.setPower('1', false);
+  const ports = { ...realPorts(), catalog: { metadata: async () => undefined } };
+  expect(await unfenceOnce([outlet(agent, '1', 'lie')], 'node1', ports, new AbortController().signal)).toBe(
+    'lun1: it accepted "on" but still reports off',
+  );
+});
+
 test('a canceled round sends no commands', async () => {
   const cancel = new AbortController();
   cancel.abort();

@@ -221,7 +221,7 @@ async function turnOn(
   if (cancel.aborted) return 'canceled';
   const order = await callAgent(ports, device, 'on', nodeName, cancel);
   if (order.kind === 'failed') return order.reason;
-  if (metadata?.actions.has('status') !== true) return undefined;
+  if (metadata?.actions.has('status') === false) return undefined;
   const status = await callAgent(ports, device, 'status', nodeName, cancel);
   // Only "off" shows that the command had no effect. A device that cannot be read has still accepted it.
   return status.kind === 'power' && !status.on ? `it accepted "on" but still reports off` : undefined;

@@ -1,4 +1,5 @@
 /** A node unfences itself only with quorum, retries with backoff, and succeeds at most once per boot. */
+
 import { expect, test } from 'vitest';
 import {
   createUnfenceController,
@@ -6,6 +7,7 @@ import {
 } from '#src/cluster/fence-devices/unfence-controller.ts';
 import type { UnfenceNote } from '#src/cluster/fence-devices/unfence-note.ts';
 import type { FenceDevice } from '#src/config/model.ts';
+import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
@@ -25,6 +27,9 @@ interface Stage {
 }
 
 const SAN = device('san');
+const WITHOUT_STATUS = parseMetadata(
+  '<resource-agent name="san"><actions><action name="on"/></actions></resource-agent>',
+);
 
 function device(name: string): FenceDevice {
   return { name, agent: '/san', action: 'on', attributes: {}, timeout: 5_000 };
@@ -63,7 +68,7 @@ function stage(note?: UnfenceNote): Stage {
       ...UNUSED_BY_PROGRAMS,
       clock,
       log: SILENT,
-      catalog: { metadata: () => Promise.resolve(undefined) },
+      catalog: { metadata: () => Promise.resolve(WITHOUT_STATUS) },
       commands: { run } as unknown as Parameters<typeof createUnfenceController>[0]['ports']['commands'],
     },
     notes: {
