@@ -75,3 +75,16 @@ test('a removed node leaves its failover domains, and a shared device remains', 
 test('removing an unknown node fails', () => {
   expect(removeNode(FILE, 'x')).toEqual({ problem: 'cluster.xml has no node x' });
 });
+
+test.each([
+  ['a', 'a=10.0.0.1 b=10.0.0.2', 'b=10.0.0.2'],
+  ['b', 'a=10.0.0.1, B=10.0.0.2', 'a=10.0.0.1'],
+  ['a', '\r\n  a=10.0.0.1,\r\n  b=10.0.0.2\r\n', '\r\n  b=10.0.0.2\r\n'],
+])('removing %s also removes it from addresses=%j', (name, before, after) => {
+  const bare = FILE.replaceAll(/<address [^>]*>/g, '');
+  for (const start of [`><link name="lan" addresses="${before}"/>`, ` addresses = '${before}'>`]) {
+    const less = text(removeNode(bare.replace('><link name="lan"/>', start), name));
+    expect(less).toContain(start.replace(before, after));
+    expect(nodesOf(less)).toHaveLength(1);
+  }
+});

@@ -1,6 +1,7 @@
-/** Adds a node to cluster.xml or removes one, together with its fence devices and failover domain entries. */
+/** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
 
 import { elementLines } from '#src/config/import/xml-text.ts';
+import { isSameNode } from '#src/config/node-names.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
@@ -41,8 +42,25 @@ export function removeNode(text: string, name: string): EditedText | Problem {
         (place.name === 'fencedevice' && isOwn(place)) ||
         (place.name === 'failoverdomainnode' && named(place, name)),
     );
-    return [node, ...others].map((place): Edit => removal(body, place));
+    const lists = places.filter((place) => place.name === 'heartbeat' || place.name === 'link');
+    return [
+      ...[node, ...others].map((place) => removal(body, place)),
+      ...lists.flatMap((place) => addressRemoval(body, place, name) ?? []),
+    ];
   });
+}
+
+/** Removes the node from the element's `addresses="NODE=IP ..."`, and preserves the layout of the other entries. */
+function addressRemoval(text: string, { start, inside }: ElementPlace, node: string): Edit | undefined {
+  const match = /(\saddresses\s*=\s*["']\s*)([^"']*)/.exec(text.slice(start, inside));
+  if (match === null) return undefined;
+  const [, opening = '', value = ''] = match;
+  const list = value.trimEnd();
+  const entries = list.match(/[\s,]*[^\s,]+/g) ?? [];
+  const trimmed = (entry: string): string => entry.replace(/^[\s,]+/, '');
+  const kept = entries.filter((entry) => !isSameNode(trimmed(entry).split('=')[0] ?? '', node));
+  if (kept.length === entries.length) return undefined;
+  return { at: start + match.index + opening.length, remove: list.length, insert: trimmed(kept.join('')) };
 }
 
 export function nameOf(text: string, { start, inside }: ElementPlace): string | undefined {
