@@ -78,12 +78,17 @@ describe('names', () => {
     expect(sent).toEqual([{ ...request, who: expect.any(String) }]);
   });
 
-  test.each([
-    [['n1'], 'no other node is online'],
-    [['n1', 'n2', 'n3'], 'picket move vm:db NODE'],
-  ])('move does not guess the target of a guest with members %j', async (members, message) => {
-    const { client, sent } = setUp(members);
-    await expect(moveCommand(client, 'db', undefined, { quiet: true })).rejects.toThrow(message);
+  test('move lets the coordinator choose among several targets', async () => {
+    const { client, sent } = setUp(['n1', 'n2', 'n3']);
+    await moveCommand(client, 'db', undefined, { quiet: true });
+    expect(sent).toEqual([{ verb: 'migrate', service: 'vm:db', who: expect.any(String) }]);
+  });
+
+  test('move refuses a guest if no other node is online', async () => {
+    const { client, sent } = setUp(['n1']);
+    await expect(moveCommand(client, 'db', undefined, { quiet: true })).rejects.toThrow(
+      'no other node is online',
+    );
     expect(sent).toEqual([]);
   });
 
@@ -123,7 +128,7 @@ describe('help', () => {
 
   test('shows that migrate requires a guest and a node', () => {
     expect(named.find(({ name }) => name === 'migrate')).toMatchObject({
-      usage: 'picket migrate [options] <service> <node>',
+      usage: 'picket migrate [options] <service> [node]',
       examples: ['picket migrate vm:web0 node2'],
     });
   });

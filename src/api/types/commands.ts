@@ -45,7 +45,7 @@ export type ServiceCommand = Fields<typeof serviceFields>;
 export const serviceFields = {
   verb: v.picklist(SERVICE_VERBS, `unknown service command; use one of ${SERVICE_VERBS.join(', ')}`),
   service: text('`service:web` or `vm:web1`; `web` is short for `service:web`'),
-  node: optional(shortText('Target node of enable, relocate and migrate; required for migrate')),
+  node: optional(shortText('Target node of enable, relocate and migrate; by default the best node')),
   prefer: optional(shortText('For enable: the node to use if it can run the service')),
   who: optional(operatorName),
   althoughUnclear: optional(flag('Disable the service even if a member cannot verify its state')),

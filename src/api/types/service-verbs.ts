@@ -11,7 +11,7 @@ export const SERVICE_COMMANDS: readonly (readonly [
   ['stop', 'stop a service until a node joins or fails', false],
   ['restart', 'restart a service on the same node', false],
   ['relocate', 'stop a service and start it on another node, or on NODE', true],
-  ['migrate', 'live-migrate a guest to NODE', true],
+  ['migrate', 'live-migrate a guest to NODE or the best other node', true],
   ['convalesce', 'start the stopped resources of a running service (see __independent_subtree)', false],
   ['freeze', 'suspend monitoring, recovery and relocation of a service', false],
   ['thaw', 'resume managing a frozen service', false],

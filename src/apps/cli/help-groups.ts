@@ -34,7 +34,7 @@ const DETAILS: Readonly<Record<string, string>> = {
     'This command validates a file and does not need picketd. To check a running cluster, use `picket doctor`.',
   disable: 'The service stays down even if all nodes restart. Use `picket enable` to start it again.',
   stop: 'The service starts again automatically when a node joins or fails, or the configuration changes. To keep it down, use `picket disable`.',
-  move: 'A guest is moved as with `picket migrate`, and any other service as with `picket relocate`. For a guest, the node may be omitted only if there is exactly one other member.',
+  move: 'A guest is moved as with `picket migrate`, and any other service as with `picket relocate`.',
   migrate: 'Only guests can be migrated. `picket move` accepts both guests and other services.',
   relocate:
     'The service is stopped and started, even if it is a guest. To keep a guest running, use `picket move`.',

@@ -248,7 +248,7 @@ function declareServiceCommands(program: Command): void {
   for (const [verb, summary, takesNode] of SERVICE_COMMANDS) {
     // `convalesce` is rgmanager's name, which the API uses too.
     const name = verb === 'convalesce' ? 'repair' : verb;
-    const target = verb === 'migrate' ? ' <node>' : takesNode ? ' [node]' : '';
+    const target = takesNode ? ' [node]' : '';
     const example = `${name} ${verb === 'migrate' ? 'vm:web0' : 'service:web'}${takesNode ? ' node2' : ''}`;
     const declared = subcommand(program, `${name} <service>${target}`, summary, example);
     if (verb === 'convalesce') declared.alias(verb);

@@ -36,8 +36,8 @@ export async function moveCommand(
   if (verb === 'relocate' || found === undefined) return serviceCommand(client, { verb, service }, options);
   const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);
   if (target === undefined) throw new CliError(`cannot move ${service}: no other node is online`);
-  if (others.length > 0) throw new CliError(`specify the target node: picket move ${service} NODE`, 2);
-  return serviceCommand(client, { verb, service, node: target }, options);
+  // The only possible target is named, because an older coordinator cannot choose one.
+  return serviceCommand(client, { verb, service, ...(others.length === 0 && { node: target }) }, options);
 }
 
 /** Returns exit code 0 if the service is in the requested state, even if it already was, and 1 otherwise. */

@@ -9,6 +9,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { explain, type NodeRank } from '#src/resources/rules/placement.ts';
 import type { Obstacle } from '#src/resources/rules/relations.ts';
 import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
+import { followers } from './migration-plan.ts';
 
 export interface Refused {
   readonly code: ResultCode;
@@ -36,13 +37,15 @@ export function findObjection(
       return (
         frozenDependent(services, id) ??
         targetObjection(services, id, event) ??
-        relocateObjection(services, id, event, owner)
+        noTargetObjection(services, id, event, owner)
       );
     case 'migrate':
       return (
         frozenDependent(services, id) ??
         migrationObjection(services, id, event) ??
-        targetObjection(services, id, event)
+        targetObjection(services, id, event) ??
+        noTargetObjection(services, id, event, owner) ??
+        followerObjection(services, id, event.target)
       );
     case 'stop':
     case 'disable':
@@ -61,7 +64,7 @@ function targetObjection(
   { type, target }: Extract<OperatorEvent, { type: 'enable' | 'relocate' | 'migrate' }>,
 ): Refused | undefined {
   if (target === 0) return undefined;
-  const rank = services.ranks(id, { withGroup: type === 'relocate' }).find((one) => one.node === target);
+  const rank = services.ranks(id, { withGroup: type !== 'enable' }).find((one) => one.node === target);
   if (rank === undefined) return { code: 'NODE', message: `node ${target} cannot run ${id}` };
   // A move begins immediately, so it cannot wait for memory that is about to be released.
   const isFull = services.entry(id)?.owner !== 0 && rank.objections.some(({ kind }) => kind === 'memory');
@@ -89,6 +92,26 @@ function migrationObjection(
   if (targetRank?.eligible !== true) return { code: 'INVAL', message: why };
   const move = picket('relocate', id, targetRank.name);
   return { code: 'INVAL', ...messageOf(advise`${why}; to stop it and start it on that node, run: ${move}`) };
+}
+
+/** Refuses a migration that would split the keep_together group or stop one of its services. */
+function followerObjection(services: Services, id: string, target: NodeId): Refused | undefined {
+  for (const other of followers(services, id, target)) {
+    const about = `${id} is kept together with ${other}`;
+    const state = services.entry(other)?.state ?? '';
+    if (isStuck(state))
+      return {
+        code: 'DEPEND',
+        ...messageOf(advise`${about}, which is in state ${state}; see ${picket('why', other)}`),
+      };
+    const service = services.index.find(other);
+    const found = service && services.migratable(service);
+    if (found === undefined || found.can) continue;
+    const move = picket('relocate', id, services.ranks(id).find(({ node }) => node === target)?.name ?? '');
+    const advice = advise`${about}, which cannot migrate: ${found.why}. To stop the group and start it on that node, run: ${move}`;
+    return { code: 'DEPEND', ...messageOf(advice) };
+  }
+  return undefined;
 }
 
 /**
@@ -133,11 +156,11 @@ function frozenDependent({ index, entry }: Services, id: string): Refused | unde
   return { code: 'DEPEND', ...messageOf(advice) };
 }
 
-/** Refuses to relocate a service that no other node can run, because stopping it would cause needless downtime. */
-function relocateObjection(
+/** Refuses to move a service that no other node can run. A relocation would cause needless downtime. */
+function noTargetObjection(
   services: Services,
   id: string,
-  { target }: Extract<OperatorEvent, { type: 'relocate' }>,
+  { target }: Extract<OperatorEvent, { type: 'relocate' | 'migrate' }>,
   owner: NodeId,
 ): Refused | undefined {
   if (target !== 0 || owner === 0) return undefined;

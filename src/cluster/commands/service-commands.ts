@@ -23,6 +23,7 @@ import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/se
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { directiveObjection } from './directive-check.ts';
+import { followers, migrationTarget, migrationWaits } from './migration-plan.ts';
 import { findObjection } from './objections.ts';
 import { type Overruled, VIEW_CHANGED } from './queue.ts';
 
@@ -55,6 +56,16 @@ interface Waiter {
   /** Result of the command, once there is one. */
   readonly poll: () => CommandResult | undefined;
   readonly resolve: (result: CommandResult) => void;
+}
+
+/** A command that the service has accepted. */
+interface Accepted {
+  /** For a migration, this includes the chosen target. */
+  readonly event: OperatorEvent;
+  /** The owner at that time. */
+  readonly from: NodeId;
+  /** The services that migrate with it. */
+  readonly group: readonly string[];
 }
 
 export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommands {
@@ -109,8 +120,6 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (target === undefined)
       return result('NODE', `there is no node ${command.node} in cluster.xml`, undefined);
     const event = toEvent(command, target);
-    if (event.type === 'migrate' && target === 0)
-      return result('INVAL', `a target node is required: picket migrate ${id} NODE`, services.entry(id));
     const copies = await copiesObjection(id, command);
     if (copies !== undefined) return copies;
     // The operator may have fixed the cause of an earlier failure, and only another attempt can show that.
@@ -123,7 +132,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     }
     services.evaluate();
     const done = await wait(
-      () => outcome(id, event, taken.from),
+      () => groupOutcome(id, taken),
       () =>
         result(
           'AGAIN',
@@ -132,46 +141,58 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         ),
     );
     // A command is done only when every member has stored its result (S8).
-    if (done.code !== 'SUCCESS' || (await services.committed(id))) return done;
-    return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+    if (done.code !== 'SUCCESS') return done;
+    for (const each of [id, ...taken.group])
+      if (!(await services.committed(each))) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+    return done;
   }
 
   /**
-   * Passes the event to the service, waiting while the service is in transition. Resolves with the owner at that time,
-   * or with a refusal. Each attempt rechecks all objections, because the situation may have changed.
+   * Passes the event to the service, waiting while the service is in transition. Resolves when it is accepted
+   * or refused. Each attempt rechecks all objections, because the situation may have changed.
    */
   async function submit(
     id: string,
     command: ServiceCommand,
-    event: OperatorEvent,
+    requested: OperatorEvent,
     overruled: Overruled,
-  ): Promise<CommandResult | { readonly from: NodeId }> {
+  ): Promise<CommandResult | Accepted> {
     let from = services.entry(id)?.owner ?? 0;
-    let accepted = false;
+    let accepted: Accepted | undefined;
     const attempt = (): CommandResult | undefined => {
       const entry = services.entry(id);
       if (entry !== undefined && entry.owner !== 0) from = entry.owner;
       const against = overruled() ?? directiveObjection(deps.coordinator, command);
       if (against !== undefined) return against;
-      const joined = event.type === 'migrate' ? joinMigration(id, entry, event.target) : undefined;
+      const joined = requested.type === 'migrate' ? joinMigration(id, entry, requested.target) : undefined;
       if (joined !== undefined) {
-        accepted = joined.code === 'SUCCESS';
+        if (joined.code === 'SUCCESS') accepted = { event: requested, from, group: [] };
         return joined;
       }
-      // The migration waits for a pending configuration change, which would otherwise be applied on the wrong node.
-      if (event.type === 'migrate' && services.isChanging(id)) return undefined;
+      const event = withTarget(id, requested);
+      if (event.type === 'migrate' && migrationWaits(services, id, event.target)) return undefined;
       const objection = findObjection(services, id, event, from);
       if (objection !== undefined) return { ...objection, owner: nameOf(entry?.owner ?? 0) };
+      const group = event.type === 'migrate' ? followers(services, id, event.target) : [];
       const { refusal } = applyEvent(id, event, from);
-      accepted = refusal === undefined;
-      if (refusal === undefined) return result('SUCCESS', '', entry);
+      if (refusal === undefined) {
+        for (const other of group) services.apply(other, event);
+        accepted = { event, from, group };
+        return result('SUCCESS', '', entry);
+      }
       const isStuck = entry !== undefined && needsCleanup(entry);
       return refusal.code === 'AGAIN' && !isStuck ? undefined : refused(id, refusal, entry);
     };
     const late = (): CommandResult =>
       result('AGAIN', `${id} is still in transition; try again`, services.entry(id));
     const first = await wait(attempt, late);
-    return accepted ? { from } : first;
+    return accepted ?? first;
+  }
+
+  function withTarget(id: string, event: OperatorEvent): OperatorEvent {
+    return event.type === 'migrate' && event.target === 0
+      ? { ...event, target: migrationTarget(services, id) }
+      : event;
   }
 
   /**
@@ -225,6 +246,20 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (taken.refusal === undefined)
       for (const other of companions) services.apply(other, { ...event, target, why });
     return taken;
+  }
+
+  /** Combines the outcomes of a group once all are known. Relocation reunites a group that a failure has split. */
+  function groupOutcome(id: string, { event, from, group }: Accepted): CommandResult | undefined {
+    const own = outcome(id, event, from);
+    if (own === undefined || group.length === 0) return own;
+    const others = group.flatMap((other) => outcome(other, event, from) ?? []);
+    if (others.length < group.length) return undefined;
+    const all = [own, ...others];
+    const failed = all.find(({ code }) => code !== 'SUCCESS');
+    if (failed === undefined) return { ...own, message: `${own.message}, together with ${group.join(', ')}` };
+    const isSplit = failed.code === 'RELO' && all.some(({ code }) => code === 'SUCCESS');
+    const next = isSplit ? `. The rest of the group will migrate back to ${nameOf(from)} if possible` : '';
+    return { ...failed, message: all.map(({ message }) => message).join('; ') + next, owner: own.owner };
   }
 
   /** Returns the outcome of the command, or undefined while it is in progress. */
@@ -316,7 +351,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     refusal({ verb, service, node }) {
       const id = serviceId(service);
       const entry = services.entry(id);
-      const target = deps.nodes().find(({ name }) => name === node)?.id;
+      const target = node === undefined ? 0 : deps.nodes().find(({ name }) => name === node)?.id;
       if (verb !== 'migrate' || target === undefined || entry?.state !== 'migrating') return undefined;
       const joined = joinMigration(id, entry, target);
       return joined?.code === 'SUCCESS' ? undefined : joined;

@@ -19,7 +19,7 @@ import {
   nextFailbackAt,
   wouldReturn,
 } from '#src/resources/rules/failback.ts';
-import { nextRetryAt } from '#src/resources/rules/failed-starts.ts';
+import { failureStanding, nextRetryAt } from '#src/resources/rules/failed-starts.ts';
 import { best, type NodeRank } from '#src/resources/rules/placement.ts';
 import { isOnItsWay, type Obstacle } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -215,6 +215,29 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return grouped || isExclusive(service) || index().exclusive(node).length > 0;
   }
 
+  /** When the service may be migrated to the node again, if its last migration there failed. Wall-clock ms. */
+  function retryAt(entry: ServiceEntry, node: NodeId): Millis | undefined {
+    return failureStanding({ ...entry, failedOn: [] }, node, deps.clock.wall(), undefined, 'live')?.retryAt;
+  }
+
+  /** Migrates a keep_together group back to a service that failed to follow it. */
+  function reunite(): boolean {
+    return index().services.some((service) => {
+      const entry = index().entry(service.id);
+      if (!runs(entry) || entry.notTo === undefined) return false;
+      const why = `kept together with ${service.id}, which failed to migrate`;
+      return index()
+        .together(service)
+        .some((other) => {
+          const node = index().entry(other.id)?.owner ?? 0;
+          const isAhead = node !== entry.owner && retryAt(entry, node) !== undefined;
+          return (
+            isAhead && canMove(other) && canMigrate(other) && move(other.id, { target: entry.owner, why })
+          );
+        });
+    });
+  }
+
   /**
    * Resolves a conflict caused by a configuration change or a manual start, by moving the service that starts later.
    */
@@ -263,7 +286,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
 
   /**
    * Whether another service in the keep_together group would cause this one to move back, in an endless loop. That can
-   * be a failed service, which cannot move, or a service that starts earlier and prefers `from`.
+   * be a failed service, one that has just failed to migrate, or one that starts earlier and prefers `from`.
    */
   function isHeldBack(service: ServiceConfig, from: NodeId, to: NodeId): boolean {
     const { domains } = deps.config();
@@ -273,6 +296,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
         const entry = index().entry(other.id);
         const isThere = entry?.owner === from;
         if (!runs(entry)) return isThere;
+        if ((retryAt(entry, to) ?? 0) > deps.clock.wall()) return true;
         return index().compare(other, service) < 0 && wouldReturn(other, domains, from, to);
       });
   }
@@ -313,7 +337,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     },
     whenIdle() {
       if (movesBlocked() !== undefined || !isIdle()) return;
-      if (!resolveConflict() && !gatherElsewhere()) failBack();
+      if (!reunite() && !resolveConflict() && !gatherElsewhere()) failBack();
       withdrawDependents();
     },
     next(placedAt) {

@@ -103,7 +103,6 @@ describe('migrate', () => {
     ['a service that does not exist', 'service:no', 'node2', 'NOSERVICE', 'cluster.xml'],
     ['a guest to an unknown node', ID, 'node9', 'NODE', 'node9'],
     ['a guest to its current node', ID, 'node1', 'RUN', 'already running'],
-    ['a guest without a target', ID, undefined, 'INVAL', 'picket migrate service:guest NODE'],
   ])('of %s is refused', async (_, service, node, code, message) => {
     const world = await runningCluster(TWO);
     const result = await asked(world, order(world, 'migrate', node, service));
