@@ -74,6 +74,6 @@ export async function drain(hosts: GuestHosts, node: string, names: readonly str
   if (code !== 'SUCCESS') throw new Error(`picket standby: ${message}`);
   const took = now() - begin;
   for (const name of names) await hosts.started(name, to);
-  await control.restrict({ verb: 'online', node });
+  await control.restrict({ verb: 'online', node, stay: true });
   return took;
 }

@@ -171,6 +171,7 @@ const TABLE = {
       'reboot',
       {
         ...drainFields,
+        stay: commands.stay,
         timeout: optional(count('Time to move the services, in ms; default 15 min', 86_400_000)),
       },
       {
@@ -179,7 +180,11 @@ const TABLE = {
           'The node is in standby until it is back. It is not rebooted while a service remains on it.',
       },
     ),
-    restriction('online', { node, who }, { summary: 'End standby, or admit a node after a fence loop' }),
+    restriction(
+      'online',
+      { node, who, stay: commands.stay },
+      { summary: 'End standby, or admit a node after a fence loop' },
+    ),
     restriction(
       'lock',
       { who },

@@ -85,3 +85,7 @@ export function largeFiles({ mount, large }: { readonly mount: string; readonly 
 export function endingText(ends: readonly Ending[], lead = 'this ends when'): string {
   return `${ends[0]?.manual ? '' : `${lead} `}${alternatives(ends).text}`;
 }
+
+export function cancelReturns(node: string): Advice {
+  return advise`to leave the guests where they are, run: ${picket('online', node, '--stay')}`;
+}

@@ -2,7 +2,14 @@
 import { type Advice, advise, joined } from './advise.ts';
 import { by, firstOf, times } from './format.ts';
 import { picket } from './picket.ts';
-import { APPLY_CHANGE, correctFile, freeSpaceAdvice, restorePower, toRun } from './remedies.ts';
+import {
+  APPLY_CHANGE,
+  cancelReturns,
+  correctFile,
+  freeSpaceAdvice,
+  restorePower,
+  toRun,
+} from './remedies.ts';
 import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
@@ -325,6 +332,27 @@ export const WAITS = {
     render: ({ node, id, cause, end }: Named<'node' | 'id' | 'cause'> & { end: Ending }) => ({
       summary: `${id} cannot move off ${node}, which is in standby: ${cause}`,
       ends: [end],
+    }),
+  },
+  'return.pending': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'A guest is waiting to migrate back to a node whose standby has ended.',
+    render: ({ service, node, cause }: Named<'service' | 'node'> & { cause: string | undefined }) => ({
+      summary: `${service} is waiting to migrate back to ${node}${cause === undefined ? '' : `: ${cause}`}`,
+      ends: [
+        advise`${node} can take it. For details, run: ${picket('why', service)}`,
+        manual(cancelReturns(node)),
+      ],
+    }),
+  },
+  'return.failed': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'A guest repeatedly failed to migrate back after a standby, and keeps running where it is.',
+    render: ({ service, node, cause }: Named<'service' | 'node' | 'cause'>) => ({
+      summary: `${service} could not migrate back to ${node}: ${cause}`,
+      ends: [manual(advise`to retry, run: ${picket('migrate', service, node)}`), manual(cancelReturns(node))],
     }),
   },
   'reboot.pending': {

@@ -47,6 +47,8 @@ export interface ServiceEntry {
   readonly notTo?: readonly Failure[] | undefined;
   /** Set from the moment that a standby moves the service until it runs on another node and the drain is complete. */
   readonly evacuation?: Evacuation | undefined;
+  /** Set from the moment that a standby moves a guest until it has returned. Read it with `awayFrom`. */
+  readonly home?: Home | undefined;
   /** Failures of the running service since an operator last enabled it, if any. */
   readonly unsteady?: Flapping | undefined;
   /** Independent resources that the owner reports as down while the service runs, if any. */
@@ -103,6 +105,13 @@ export interface Evacuation {
   readonly from: number;
   /** Why the move failed. The service may then run on `from` despite the standby. */
   readonly failed?: string;
+}
+
+/** The node that a service left because of a standby. */
+export interface Home {
+  readonly node: number;
+  /** An operator had placed the service there, which prevents failback after the return too. */
+  readonly pinned?: true;
 }
 
 /** `at`: wall-clock ms. */

@@ -154,7 +154,7 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
       const replayed = await replays(peerOf(node));
       // By then the guest is on n2, where systemd must keep the lock services running until it has migrated.
       if (node === 'n2') await lab.exec(node, ['systemctl', 'reboot']);
-      else await shell('n2', `picket reboot ${node} --timeout 15m`);
+      else await shell('n2', `picket reboot ${node} --stay --timeout 15m`);
       await guest.returned(node);
       expect(await lab.console(node)).not.toMatch(/lvmlock[ds]\.service: .*timed out/);
       expect(await replays(peerOf(node))).toBe(replayed);

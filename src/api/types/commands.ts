@@ -26,6 +26,7 @@ import type { Explanation } from './status.ts';
 import { steps } from './step.ts';
 
 export const operatorName = shortText('Name of the operator, for the record');
+export const stay = optional(flag('Do not migrate the guests back afterward'));
 export const nodeName = text('Name of the node');
 
 const SERVICE_VERBS = [
@@ -67,6 +68,7 @@ export interface RestrictCommand {
   readonly who?: string;
   readonly wait?: boolean;
   readonly stop?: boolean;
+  readonly stay?: boolean;
   readonly timeout?: Millis;
 }
 

@@ -211,6 +211,7 @@ export const ServiceStatus = object({
   lastOwner: nullable(text()),
   frozen: flag(),
   frozenBy: optional(Said),
+  displacedFrom: optional(text('Node whose standby moved the guest, and to which it has yet to return')),
   disabledBy: optional(Said),
   only: optional(text('The node of this instance, for a service with instances="all"')),
   hasGuest: optional(flag('The service contains a libvirt guest')),

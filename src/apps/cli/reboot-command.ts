@@ -4,6 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { parseDuration } from '#src/config/duration.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -17,6 +18,7 @@ import { user } from './user.ts';
 export interface RebootOptions extends OutputOptions {
   readonly wait?: boolean;
   readonly stop?: boolean;
+  readonly stay?: boolean;
   /** The duration as entered, such as `20min`. */
   readonly timeout?: string;
 }
@@ -44,7 +46,7 @@ const POLL_MS: Millis = 1_000;
 export async function rebootCommand(
   client: ControlClient,
   wanted: string,
-  { json = false, quiet = false, wait = true, stop = false, timeout }: RebootOptions,
+  { json = false, quiet = false, wait = true, stop = false, stay, timeout }: RebootOptions,
 ): Promise<number> {
   const timeoutMs = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
   if (timeoutMs === undefined || timeoutMs === 0)
@@ -55,7 +57,14 @@ export async function rebootCommand(
   const node = findNode(before.nodes, wanted)?.name ?? wanted;
   const had = before.services.filter(({ owner }) => owner === node).map(({ id }) => id);
   const progress = (line: string): void => (json || quiet ? undefined : printError(line));
-  const request = { verb: 'reboot', node, who: user(), stop, timeout: timeoutMs } as const;
+  const request = {
+    verb: 'reboot',
+    node,
+    who: user(),
+    stop,
+    timeout: timeoutMs,
+    ...(stay && { stay }),
+  } as const;
 
   const work = async (): Promise<RebootReport> => {
     const result = await client.restrict(request);
@@ -104,7 +113,8 @@ async function poll({ client, before, node, had, left }: PollContext): Promise<R
   if (typeof failed === 'string')
     return outcome('FAIL', `${node} could not be rebooted: ${failed}. To retry, run: picket reboot ${node}`);
   if (status !== undefined && now?.standing === 'member' && now.reboot === undefined) {
-    if (now.since !== find(before, node)?.since) return back(status, now, had);
+    if (now.since !== find(before, node)?.since)
+      return isReturning(status, now) && left() > 0 ? undefined : back(status, now, had);
     return outcome('FAIL', `${node} did not reboot because the reboot was canceled`);
   }
   if (left() > 0) return undefined;
@@ -113,6 +123,14 @@ async function poll({ client, before, node, had, left }: PollContext): Promise<R
     'FAIL',
     `${node} did not rejoin before the timeout (${state}). For details, run: picket status`,
   );
+}
+
+function isReturning({ services, conditions = [] }: StatusDocument, { name, standby }: NodeStatus): boolean {
+  const isWaiting = conditions.some((one) => hasCode(one, 'return.pending') && one.node === name);
+  const isMigrating = services.some(
+    ({ state, displacedFrom }) => state === 'migrating' && displacedFrom === name,
+  );
+  return standby === undefined && (isWaiting || isMigrating);
 }
 
 function back(status: StatusDocument, node: NodeStatus, had: readonly string[]): RebootReport {
@@ -142,6 +160,6 @@ function places(services: readonly Place[], node: string): readonly string[] {
   if (services.every(({ owner }) => owner === node)) return lines;
   return [
     ...lines,
-    `  Services with auto_failback move back automatically. To move the others, run: picket move SERVICE ${node}`,
+    `  To move a service that does not return automatically, run: picket move SERVICE ${node}`,
   ];
 }

@@ -14,6 +14,8 @@ interface StandbyOptions extends OutputOptions {
   readonly stop?: boolean;
 }
 
+const STAY = 'do not migrate the guests back';
+
 export function declareRestrict(program: Command, end: End): void {
   subcommand(
     program,
@@ -36,6 +38,7 @@ export function declareRestrict(program: Command, end: End): void {
   )
     .option('--no-wait', 'return immediately while the reboot continues')
     .option('--stop', 'stop services that no other node can run or start (otherwise they prevent the reboot)')
+    .option('--stay', STAY)
     .option('--timeout <time>', 'time limit for the whole operation, such as 45min (default: 30min)')
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string, options: RebootOptions, command: Command) => {
@@ -50,10 +53,16 @@ export function declareRestrict(program: Command, end: End): void {
     'online node2',
   )
     .alias('unstandby')
-    .action(async (node: string, options: OutputOptions, command: Command) => {
+    .option('--stay', STAY)
+    .action(async (node: string, options: OutputOptions & { readonly stay?: true }, command: Command) => {
       await end(command, async (client) => {
         const named = await nodeAsNamed(client, node);
-        return sendDirective(client, { verb: 'online', node: named }, named, options);
+        return sendDirective(
+          client,
+          { verb: 'online', node: named, ...(options.stay && { stay: true }) },
+          named,
+          options,
+        );
       });
     });
 

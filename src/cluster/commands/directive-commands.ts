@@ -18,7 +18,7 @@ import {
   rebootKey,
   standbyKey,
 } from '#src/cluster/ledger/directive-records.ts';
-import { begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
+import { afterStandby, begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createRebootCommands, type RebootCommands, type RebootCommandsDeps } from './reboot-commands.ts';
 
@@ -61,7 +61,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
         if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
         return command.verb === 'standby'
           ? standby(coordinator, node, command)
-          : online(coordinator, node, directiveRecord(false));
+          : online(coordinator, node, directiveRecord(false), command.stay === true);
       }
       case 'lock':
       case 'unlock': {
@@ -101,10 +101,17 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   }
 
   async function online(
-    { directives, letIn, rebooting, view }: Coordinator,
+    { directives, letIn, rebooting, returns, view }: Coordinator,
     { id, name }: NodeConfig,
     directiveRecord: DirectiveRecord,
+    stay: boolean,
   ): Promise<CommandResult> {
+    const { returning, staying } = returns.displaced(id);
+    const outlook = afterStandby(
+      name,
+      stay ? { returning: [], staying: [...returning, ...staying] } : { returning, staying },
+    );
+    if (stay && !(await returns.cancel(id))) return viewChanged();
     if (rebooting.isGoing(id)) {
       if (!(await directives.issue(standbyKey(id), directiveRecord).committed)) return viewChanged();
       const back = 'it will accept services again automatically when it rejoins';
@@ -114,14 +121,17 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     if (invitation !== undefined && !(await letIn(id, invitation))) return viewChanged();
     const updates = [standbyKey(id), rebootKey(id)].map((key) => directives.issue(key, directiveRecord));
     const committed = await Promise.all(updates.map((response) => response.committed));
+    // The drain may have moved another service while the directives were being stored.
+    if (stay) committed.push(await returns.cancel(id));
     if (committed.includes(false)) return viewChanged();
     if (invitation !== undefined)
       return result('SUCCESS', `${name} is admitted: its earlier fences no longer count against it`);
-    if (updates.every(({ already }) => already)) return result('SUCCESS', `${name} is not in standby`);
+    if (updates.every(({ already }) => already))
+      return result('SUCCESS', `${name} is not in standby${outlook}`);
     const isMember = view.members.some((member) => member.id === id);
     return result(
       'SUCCESS',
-      `${name} is online and ${isMember ? 'accepts services again' : 'will accept services again when it rejoins'}`,
+      `${name} is online and ${isMember ? 'accepts services again' : 'will accept services again when it rejoins'}${outlook}`,
     );
   }
 

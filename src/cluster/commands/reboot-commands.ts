@@ -36,6 +36,7 @@ export type RebootStep = { readonly node: string; readonly target: Incarnation }
       readonly patience: Millis;
       /** See Reboot. */
       readonly reset?: string;
+      readonly stay?: boolean;
     }
   | { readonly step: 'failed'; readonly why: string }
 );
@@ -86,9 +87,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   }
 
   async function begin(
-    { directives, drain, rebooting, view }: Coordinator,
+    { directives, drain, rebooting, returns, view }: Coordinator,
     node: NodeConfig,
-    { target, who, stop, patience, reset }: Extract<RebootStep, { step: 'begin' }>,
+    { target, who, stop, patience, reset, stay }: Extract<RebootStep, { step: 'begin' }>,
   ): Promise<CommandResult> {
     const { id, name } = node;
     const member = view.members.find((one) => one.id === id);
@@ -102,7 +103,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     if (reset === undefined) drain.retry(id);
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
-    const record = reset === undefined ? plain : { ...plain, reboot: { ...plain.reboot, reset } };
+    const variant = { ...(reset !== undefined && { reset }), ...(stay === true && { stay }) };
+    const record = { ...plain, reboot: { ...plain.reboot, ...variant } };
+    if (stay === true) void returns.cancel(id);
     if (!(await directives.issue(rebootKey(id), { ...record, ...(stop && { stop }) }).committed))
       return viewChanged();
     const failed = directives.reboot(id)?.reboot?.failed;
@@ -199,7 +202,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,
-    async issue({ node: name, who = '', wait, stop = false, timeout = LONGEST_WAIT_MS }) {
+    async issue({ node: name, who = '', wait, stop = false, stay = false, timeout = LONGEST_WAIT_MS }) {
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
@@ -208,7 +211,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
       if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
       const first = await sendWithRetry(
-        { step: 'begin', node: node.name, target, who, stop, patience: timeout },
+        { step: 'begin', node: node.name, target, who, stop, stay, patience: timeout },
         STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;

@@ -38,6 +38,7 @@ import { createServiceController, type ServiceController } from '#src/cluster/se
 import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
+import { createReturns, type Returns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
@@ -102,6 +103,7 @@ export interface Coordinator {
   published(node: NodeId, key: string, text: string): boolean;
   readonly directives: Directives;
   readonly drain: Drain;
+  readonly returns: Returns;
   readonly rebooting: RebootCoordinator;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
@@ -273,7 +275,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
 
   const movesBlocked = (): string | undefined => startsBlocked() ?? missed();
+  const returns = createReturns({ services, directives, config, members, clock, nodeName, movesBlocked });
   const drain = createDrain({
+    returns,
     services,
     directives,
     config,
@@ -303,6 +307,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     // Reboots are checked first, because a node that cannot be rebooted does not need to be drained.
     rebooting.check();
     drain.check();
+    returns.check();
   }
 
   function restricted(): void {
@@ -388,6 +393,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   }
   rebooting.check();
   drain.check();
+  returns.check();
 
   /** Stores a fact, ignoring one that could not be parsed. */
   function store(key: string, fact: unknown): void {
@@ -413,6 +419,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     },
     directives,
     drain,
+    returns,
     rebooting,
     letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
     annotate: (result) =>
@@ -440,6 +447,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       readiness.stop();
       memory.stop();
       drain.stop();
+      returns.stop();
       rebooting.stop();
       selfFences.stop();
       return fences.stop();

@@ -127,10 +127,10 @@ function isEquivalent(before: DirectiveRecord | undefined, record: DirectiveReco
   return before.stop === true || record.stop !== true;
 }
 
-function sameReboot(before: Reboot | undefined, { target, told, failed, reset }: Reboot): boolean {
+function sameReboot(before: Reboot | undefined, { target, told, failed, reset, stay }: Reboot): boolean {
   const same =
     sameIncarnation(before?.target, target) && before?.failed === failed && before?.reset === reset;
-  return same && (told === undefined || sameEpoch(before?.told, told));
+  return same && before?.stay === stay && (told === undefined || sameEpoch(before?.told, told));
 }
 
 export function lockText(record: DirectiveRecord): string {

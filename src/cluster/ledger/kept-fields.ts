@@ -25,6 +25,7 @@ const SERVICE: Fields<ServiceEntry> = {
   clearedFailures: true,
   notTo: true,
   evacuation: true,
+  home: true,
   unsteady: true,
   partial: true,
   paused: true,

@@ -3,6 +3,7 @@ import type { CommandResult } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Left } from './drain.ts';
+import type { Displaced } from './returns.ts';
 
 const SHOWN = 5;
 
@@ -31,6 +32,13 @@ export function remains({ moving, stays }: Left): string {
     ...(lines.length === 0 ? [] : [firstOf(lines, SHOWN)]),
     ...(moving.length === 0 ? [] : [toMove(moving)]),
   ].join('; ');
+}
+
+/** The sentences that follow the result of `picket online`. */
+export function afterStandby(name: string, { returning, staying }: Displaced): string {
+  const back = `. ${firstOf(returning, SHOWN)} will migrate back`;
+  const rest = `. ${firstOf(staying, SHOWN)} will not return unless failback applies. To move a service, run: picket move SERVICE ${name}`;
+  return (returning.length === 0 ? '' : back) + (staying.length === 0 ? '' : rest);
 }
 
 function toMove(moving: readonly string[]): string {

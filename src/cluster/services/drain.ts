@@ -20,9 +20,11 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { disableWhenClean, needsCleanup } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
 import { createEvacuations, type EvacuationDeps, type Evacuations } from './evacuations.ts';
+import type { Returns } from './returns.ts';
 
 export interface DrainDeps extends EvacuationDeps {
   readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks' | 'isTight'>;
+  readonly returns: Pick<Returns, 'remember'>;
 }
 
 /** Services that are left on a node in standby. */
@@ -170,6 +172,7 @@ export function createDrain(deps: DrainDeps): Drain {
       // Services in the same keep_together group move with it.
       const group = [service.id, ...services.companions(service.id)];
       evacuations.begin(service, node);
+      deps.returns.remember(service, node);
       services.move(service.id, { why: `${name} is in standby`, must: standby.stop === true });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);
     }

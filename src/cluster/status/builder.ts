@@ -42,6 +42,7 @@ import {
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
+import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
@@ -132,6 +133,7 @@ function allWaits(input: StatusInput): readonly Condition[] {
     // Leaving comes before the directives, because systemd shows the first wait while the daemon stops.
     ...(input.leavers ?? []),
     ...directiveWaits(input),
+    ...returnWaits(input),
     ...(input.waits ?? []),
     ...holdWaits(input),
     ...(doubtSince === undefined ? [] : [condition('view.unconfirmed', { since: doubtSince })]),
@@ -305,6 +307,7 @@ function showService(id: string, input: StatusInput): ServiceStatus {
     ...([...guestsOf(config).values()].some((guest) => guest.service === id) && { hasGuest: true }),
     ...(entry.partial && { partial: entry.partial }),
     ...migrationField(id, entry, input),
+    ...displacedField(entry, config),
     ...failuresField(entry, config),
     ...restartsField(service, entry, now, (node) => nameOfNode(config.nodes, node)),
     since: entry.since,

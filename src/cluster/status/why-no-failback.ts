@@ -1,14 +1,17 @@
-/** Explains why a running service stays on its node although its failover domain prefers another one. */
+/** Explains why a running service stays on its node although it belongs on another one, after a standby or by its failover domain. */
 
 import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { cancelReturns } from '#src/conditions/remedies.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { abandonedReturn } from '#src/resources/rules/home.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { homeOf } from './returns.ts';
 import type { WhyInput } from './why-node.ts';
 import { backFromStandby } from './why-restricted.ts';
 
@@ -18,6 +21,33 @@ interface NotHome {
 }
 
 const AT_HOME: NotHome = { because: [], next: [] };
+
+/** Undefined unless a standby has moved the guest and it has yet to return. */
+export function whyNotReturned(
+  service: ServiceConfig,
+  entry: ServiceEntry,
+  { config, ledger, live }: WhyInput,
+  explained: Explanation | undefined,
+): NotHome | undefined {
+  const home = homeOf(entry, config.nodes);
+  if (home === undefined || !live(service)) return undefined;
+  const { id, name } = home;
+  const standby = standbyDirective(ledger, id);
+  if (standby !== undefined)
+    return {
+      because: [`it migrates back when the standby of ${name} ends, unless that would stop another service`],
+      next: [backFromStandby(name, standby)],
+    };
+  const cancel = cancelReturns(name);
+  if (abandonedReturn(entry) !== undefined)
+    return {
+      because: [`Picket has stopped trying to migrate it back to ${name}`],
+      next: [advise`to retry, run: ${picket('migrate', service.id, name)}`, cancel],
+    };
+  const rank = explained?.nodes.find((one) => one.node === name);
+  const cause = rank?.eligible === false ? `: ${summariesOf(rank).join('; ')}` : '';
+  return { because: [`it is waiting to migrate back to ${name}${cause}`], next: [cancel] };
+}
 
 export function whyNotOnPreferredNode(
   service: ServiceConfig,

@@ -17,7 +17,7 @@ import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/serv
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
-import { summariesOf, whyNotOnPreferredNode } from './why-no-failback.ts';
+import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
 import { type Finding, type WhyInput, whyStateUnknown } from './why-node.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 
@@ -203,7 +203,9 @@ function running({ service, entry, input, explained }: Case, where: string): Fin
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
       ? [`it was restarted on the same node after a failure: ${failure.why}`]
       : [];
-  const home = whyNotOnPreferredNode(service, entry, input, explained);
+  const home =
+    whyNotReturned(service, entry, input, explained) ??
+    whyNotOnPreferredNode(service, entry, input, explained);
   const restricted = restrictions(id, entry, input.ledger, home.next.length > 0);
   return {
     is: entry.frozen ? `is assumed to be running${where}` : `is running${where}`,

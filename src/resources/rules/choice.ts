@@ -39,6 +39,7 @@ const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
   place: 'preferred node in the failover domain',
   company: 'node without other services',
   owner: 'current owner',
+  last: 'last node that ran the service',
   load: 'least loaded node',
   id: 'lowest node ID among equal nodes',
 };

@@ -88,7 +88,7 @@ export interface NodeRank {
 /** The meaning of each value in a score. See {@link rank}. */
 export const CRITERIA = [
   ...(['able', 'asked', 'failed', 'left', 'group', 'place'] as const),
-  ...(['company', 'owner', 'load', 'id'] as const),
+  ...(['company', 'owner', 'last', 'load', 'id'] as const),
 ] as const;
 
 /** Preference of nodes outside the failover domain: worse than every priority (1 .. 100). */
@@ -97,8 +97,8 @@ export const OUTSIDE_DOMAIN = 1000;
 /**
  * Ranks all nodes, best first and ineligible last. Eligible nodes are compared by these criteria, in order: the
  * service's target, no recent failure, not the node to leave, room for the whole `keep_together` group, priority in the
- * failover domain, no other services (exclusive="2"), the current owner, the lowest load and the lowest id. The members
- * of an unrestricted domain precede all other nodes.
+ * failover domain, no other services (exclusive="2"), the current owner, the last owner after `enable`, the lowest load
+ * and the lowest id. The members of an unrestricted domain precede all other nodes.
  */
 export function rank(input: PlacementInput): readonly NodeRank[] {
   const domain = input.domains.find((candidate) => candidate.name === input.service.domain);
@@ -193,6 +193,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
       preference,
       Math.min(around.company, 1),
       entry.owner === node.id ? 0 : 1,
+      entry.cause?.command === 'enable' && entry.lastOwner === node.id ? 0 : 1,
       node.load,
       node.id,
     ],

@@ -5,6 +5,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type {
   Choice,
   Evacuation,
+  Home,
   LocalState,
   ServiceEntry,
   ServicePart,
@@ -81,6 +82,8 @@ export type PlacementEvent =
   | { readonly type: 'retry'; readonly target: number }
   /** The move off a node in standby begins, fails or ends. */
   | { readonly type: 'evacuation'; readonly evacuation: Evacuation | undefined }
+  /** Sets or clears the node that the service returns to after a standby. */
+  | { readonly type: 'home'; readonly home: Home | undefined }
   /** A dependency is stopping or down. The service stops first, and later starts on the dependency's node. */
   | { readonly type: 'withdraw'; readonly why: string };
 

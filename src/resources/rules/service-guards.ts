@@ -95,7 +95,11 @@ export const serviceSetup = setup({
     moved: outcome('moved'),
     stayed: outcome('stayed', 'refused', 'interrupted'),
     stayedUnwanted: (moment) =>
-      outcome('stayed')(moment) && fallsBack(moment.event.by.service) && !moment.context.frozen,
+      outcome('stayed')(moment) &&
+      fallsBack(moment.event.by.service) &&
+      !moment.context.frozen &&
+      // The return after a standby is not worth a restart.
+      moment.context.home?.node !== moment.context.migration?.to,
     gone: outcome('gone'),
     goneFrozen: (moment) => outcome('gone')(moment) && moment.context.frozen,
     unclear: outcome('unclear'),

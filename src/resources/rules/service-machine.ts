@@ -89,6 +89,7 @@ export const serviceMachine = serviceSetup.createMachine({
   on: {
     conflict: { target: '.error', actions: [set(update.conflicting)] },
     evacuation: { actions: [set(update.evacuating)] },
+    home: { actions: [set(update.homed)] },
     retry: { actions: [set(update.retried)] },
     freeze: { actions: [set(update.frozen)] },
     thaw: { actions: [set(update.thawed)] },
@@ -369,6 +370,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     frozenBy,
     told,
     evacuation,
+    home,
     clearedFailures = [],
   } = context;
   const origin = {
@@ -380,6 +382,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
     ...(evacuation !== undefined && { evacuation }),
+    ...(home !== undefined && state !== 'disabled' && !held && { home }),
     ...(clearedFailures.length > 0 && { clearedFailures }),
   };
   const where = { state, owner, ...way, lastOwner, after, ...placement };

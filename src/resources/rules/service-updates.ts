@@ -21,7 +21,7 @@ export type EventOf<T extends ServiceEvent['type']> = Extract<MachineEvent, { re
 /** This many failures per node are enough to reach the longest retry delay. */
 const FAILURES_KEPT = 5;
 
-/** Records which operator gave a command, and when. */
+/** Records which operator gave a command, and when. A command that places or stops the service cancels its return. */
 export function withOperator(entry: Context, event: ServiceEvent, now: Millis): Context {
   if (!('who' in event) || event.who === undefined) return entry;
   const request = { who: event.who, at: now };
@@ -29,7 +29,8 @@ export function withOperator(entry: Context, event: ServiceEvent, now: Millis): 
   if (event.type === 'thaw' || event.type === 'convalesce') return entry;
   // The operator did not request a move that Picket makes to follow another service.
   if ('why' in event && event.why !== undefined) return entry;
-  return { ...entry, told: { ...request, verb: event.type } };
+  const home = event.type === 'restart' ? entry.home : undefined;
+  return { ...entry, home, told: { ...request, verb: event.type } };
 }
 
 /** Keeps `cause` only if it describes the new reason. An unchanged reason from an older version gets no `cause`. */
@@ -121,6 +122,10 @@ export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
     migration: undefined,
     notTo: undefined,
     targetBy: entry.migration?.by,
+    ...(entry.home?.node === event.to && {
+      home: undefined,
+      ...(entry.home.pinned && { targetBy: 'operator' }),
+    }),
     why: `migrated from ${name(event, entry.owner)} (${entry.migration?.why})`,
   };
 }
@@ -239,6 +244,10 @@ export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry
 
 export function evacuating(_: Context, { evacuation }: EventOf<'evacuation'>): Patch {
   return { evacuation };
+}
+
+export function homed(_: Context, { home }: EventOf<'home'>): Patch {
+  return { home };
 }
 
 export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {

@@ -132,7 +132,7 @@ describe('canceling a reboot', () => {
     await world.until('it is down', () => !world.host(2).hasDaemon);
     expect(await asked(world, restrict(world, 3, { verb: 'online', node: 'node2' }))).toMatchObject({
       code: 'SUCCESS',
-      message: 'node2 is online and will accept services again when it rejoins',
+      message: expect.stringContaining('node2 is online and will accept services again when it rejoins'),
     });
     expect(waits(world, 1)).toBe('');
   });

@@ -36,6 +36,7 @@ function isReset(web: ServiceEntry): boolean {
   const services = { entry: () => web } as unknown as DrainDeps['services'];
   const members = new Set([1, 2, 3]);
   const drain = createDrain({
+    returns: { remember: () => {} },
     services,
     directives,
     members,
