@@ -108,6 +108,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum'],
   commands: ['ledger', 'services', 'fencing', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
+  maintenance: ['ledger', 'services', 'fence-devices', 'coordinator', 'commands'],
 };
 
 /** Exceptions: imports that the table above would allow. */

@@ -20,11 +20,14 @@ import {
 import * as commands from './types/commands.ts';
 import { DoctorResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
+import * as maintenance from './types/maintenance.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
 import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
 
 const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
+
+const PLANNED = 'The response does not wait for any node. A refusal also returns status 200; see `code`.';
 
 const wholeNumber = (message: v.ErrorMessage<v.NumberIssue>) => v.pipe(v.number(message), v.integer());
 
@@ -197,6 +200,42 @@ const TABLE = {
       { summary: 'Suspend or resume the management of all services' },
     ),
   ],
+  reboots: {
+    plan: operation({
+      route: 'POST /v1/nodes/{node}/reboot-plan',
+      access: 'operators',
+      forward: 'reboot-plan',
+      summary: 'Show what a reboot of a node would do',
+      description: PLANNED,
+      request: maintenance.rebootPlanFields,
+      reply: json(maintenance.PlanResult),
+    }),
+    all: operation({
+      route: 'POST /v1/rolling-reboot',
+      access: 'operators',
+      forward: 'rolling-reboot',
+      summary: 'Reboot all nodes, one at a time',
+      description: `${PLANNED} The status shows the progress in \`rollingReboot\`.`,
+      request: maintenance.rollingRebootFields,
+      reply: json(maintenance.PlanResult),
+    }),
+    cancel: operation({
+      route: 'POST /v1/rolling-reboot/cancel',
+      access: 'operators',
+      forward: 'rolling-reboot-cancel',
+      summary: 'Reboot no further node, or dismiss a failed rolling reboot',
+      reply: commandReply,
+    }),
+    drill: operation({
+      route: 'POST /v1/nodes/{node}/drill',
+      access: 'operators',
+      forward: 'drill',
+      summary: 'Drain a node, and power it off and on with its fence devices',
+      description: `${PLANNED} The status shows the result in the node's \`drill\`.`,
+      request: maintenance.drillFields,
+      reply: json(maintenance.PlanResult),
+    }),
+  },
   config: {
     show: operation({
       route: 'GET /v1/config',

@@ -181,6 +181,10 @@ export class Node implements ClusterControl {
   readonly restart: ClusterControl['restart'] = () => this.#parts.maintenance.restart();
   readonly startObjection = (): Promise<string | undefined> => this.#parts.maintenance.startObjection();
 
+  get reboots(): ClusterControl['reboots'] {
+    return this.#parts.reboots;
+  }
+
   get config(): ClusterControl['config'] {
     return this.#parts.configManager;
   }
@@ -222,6 +226,7 @@ export class Node implements ClusterControl {
     this.#serviceCommands = serviceCommands;
     this.#ledgerBeforeDoubt = undefined;
     this.#parts.lockspaces.lead(coordinator);
+    this.#parts.reboots.follow();
     this.#parts.departure.recordLeavers();
   }
 
@@ -257,6 +262,7 @@ export class Node implements ClusterControl {
     // 4. As coordinator, complete the commands and departures that were waiting for this change.
     this.#serviceCommands?.check();
     parts.departure.recordLeavers();
+    parts.reboots.follow();
     // 5. Publish this node's own facts, and act on its lockspaces, reboot and watchdog.
     parts.watches.follow();
     parts.readiness.follow();

@@ -13,6 +13,7 @@ import type { DrbdController } from './drbd/controller.ts';
 import type { FenceAgentRuns } from './fencing/agent-runs.ts';
 import type { FenceTimes } from './fencing/fence-times.ts';
 import type { GuestManager } from './guests/manager.ts';
+import type { PlannedReboots } from './maintenance/commands.ts';
 import type { Watches } from './monitors.ts';
 import type { NodeDoctor } from './node-doctor.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
@@ -38,6 +39,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly maintenance: Maintenance;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;
+  readonly reboots: PlannedReboots;
   readonly drbd: DrbdController;
   readonly lockspaces: NodeLockspaces;
   readonly guests: GuestManager;

@@ -47,6 +47,7 @@ import { createChanges } from './changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from './cluster-rpc.ts';
 import { createDeparture } from './departure.ts';
 import type { PortRequest } from './health/port-tests.ts';
+import { createPlannedReboots } from './maintenance/commands.ts';
 import { createWatches } from './monitors.ts';
 import { createNodeDoctor } from './node-doctor.ts';
 import { createNodeDrbd } from './node-drbd.ts';
@@ -269,6 +270,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     reachesWitness: () => quorum.witness()?.reachable !== false,
     leaving: () => [...departure.leavers(), ...departure.wouldLeave()],
   });
+  const reboots = createPlannedReboots({
+    ...shared,
+    self: id,
+    readiness: readiness.current,
+    reboot: directives.reboots.handleAsCoordinator,
+    testFencing: watches.tests.run,
+  });
 
   function isUnanswered(peer: Member): boolean {
     return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
@@ -309,6 +317,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     quorum,
     maintenance,
     operators,
+    reboots,
     directives,
     drbd,
     lockspaces,

@@ -18,6 +18,7 @@ type Deviceless = { readonly deviceless?: readonly string[] };
 type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };
 /** `subject` is the name of the node, or `this node`. */
 type Leaver = Named<'node' | 'subject'>;
+type Rolling = Named<'who' | 'cause'> & { readonly remaining: readonly string[] };
 type Retry = Named<'service'> & {
   readonly next: string | undefined;
   readonly configFile: string | undefined;
@@ -398,6 +399,53 @@ export const WAITS = {
       };
     },
   },
+  'reboot.rolling': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'All nodes are being rebooted, one at a time.',
+    render: ({ who, cause, remaining }: Rolling) => ({
+      summary: `a rolling reboot is in progress${requestedBy(who)}: ${cause}${notRebooted(remaining)}`,
+      ends: [
+        advise`all nodes have rebooted. To follow the progress, run: ${picket('status', '--watch')}`,
+        manual(advise`to reboot no further node, run: ${picket('reboot', '--cancel')}`),
+      ],
+    }),
+  },
+  'reboot.rolling-failed': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'A rolling reboot stopped at a problem.',
+    render: ({ who, cause, remaining }: Rolling) => ({
+      summary: `the rolling reboot${requestedBy(who)} has stopped: ${cause}${notRebooted(remaining)}`,
+      ends: [
+        manual(
+          advise`to dismiss it and reboot the remaining nodes individually, run: ${picket('reboot', '--cancel')}`,
+        ),
+        manual(advise`to start over after fixing the cause, run: ${picket('reboot', '--all')}`),
+      ],
+    }),
+  },
+  'drill.running': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'A fencing drill is in progress.',
+    render: ({ node, who, isDrained }: Named<'node' | 'who'> & { isDrained: boolean }) => ({
+      summary: `${node} is being ${isDrained ? 'power-cycled' : 'drained'} for a fencing drill${requestedBy(who)}`,
+      ends: [advise`${node} has booted and rejoined. To cancel the drill, run: ${picket('online', node)}`],
+    }),
+  },
+  'drill.failed': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'A fencing drill was aborted.',
+    render: ({ node, who, cause }: Named<'node' | 'who' | 'cause'>) => ({
+      summary: `drill of ${node}${requestedBy(who)} was aborted: ${cause}`,
+      ends: [
+        manual(advise`to retry after fixing the cause, run: ${picket('drill', node)}`),
+        manual(advise`to dismiss this message, run: ${picket('online', node)}`),
+      ],
+    }),
+  },
   'command.running': {
     severity: 'info',
     area: 'services',
@@ -639,4 +687,8 @@ function retryStart(facts: Retry): readonly Advice[] {
     correctFile(facts, 'the service'),
     manual(advise`to stop retrying, run: ${picket('disable', service)}`),
   ];
+}
+
+function notRebooted(nodes: readonly string[]): string {
+  return nodes.length === 0 ? '' : `. Remaining: ${nodes.join(', ')}`;
 }

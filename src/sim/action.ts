@@ -172,6 +172,9 @@ export type Action =
       readonly verb: Exclude<RestrictVerb, 'standby' | 'online' | 'reboot'>;
     }
   | { readonly kind: 'reboot'; readonly node: At; readonly target: At }
+  | { readonly kind: 'reboot-all'; readonly node: At }
+  /** The operator accepts restarts of the services that cannot migrate. */
+  | { readonly kind: 'drill'; readonly node: At; readonly target: At }
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }
   /** An operator chooses this node's copy of a DRBD resource as the current data. */
   | { readonly kind: 'use-data'; readonly node: At; readonly resource: string }

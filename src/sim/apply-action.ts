@@ -128,6 +128,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return operator(parts, what);
     case 'standby':
     case 'reboot':
+    case 'reboot-all':
+    case 'drill':
     case 'restrict':
     case 'fence':
       return type(parts, what);

@@ -209,6 +209,7 @@ function clusterProblem(world: World, phase: 'L1' | 'freed'): string | undefined
   }
   const disks = world.drbd.wrong() ?? world.locks.wrong();
   if (disks !== undefined) return disks;
+  if (first.rollingReboot?.state === 'running') return 'a rolling reboot is still in progress';
   const rebooting = first.nodes.find(({ reboot }) => reboot?.failed === null);
   return rebooting && `${rebooting.name} still has a pending reboot`;
 }
@@ -334,6 +335,8 @@ function liftDirectives(world: World): void {
   const commands = status === undefined || status.view === null ? [] : standing(status);
   if (commands.length > 0) world.lifting();
   for (const command of commands) void daemon?.restrict(command);
+  // A rolling reboot may wait for a frozen service for longer than the run lasts.
+  if (status?.rollingReboot?.state === 'running') void daemon?.reboots.cancel();
   if (status !== undefined) fenceWithdrawn(world, status);
   admitExcluded(world);
 }

@@ -16,7 +16,9 @@ import type { World } from './world-type.ts';
 type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;
 
 /** The actions that are operator commands. */
-export type Typed = Of<'operator' | 'standby' | 'restrict' | 'reboot' | 'fence' | 'confirm-down'>;
+export type Typed = Of<
+  'operator' | 'standby' | 'restrict' | 'reboot' | 'reboot-all' | 'drill' | 'fence' | 'confirm-down'
+>;
 
 export interface OperatorParts {
   readonly world: World;
@@ -64,6 +66,10 @@ function command(
     case 'reboot':
       // The result only confirms that the reboot has started, so there is nothing for an invariant to check.
       return daemon.restrict({ verb: 'reboot', node: nameOf(parts, what.target), who: 'root' });
+    case 'reboot-all':
+      return daemon.reboots.all({ who: 'root' });
+    case 'drill':
+      return daemon.reboots.drill({ node: nameOf(parts, what.target), who: 'root', allowRestart: true });
     case 'fence':
       return daemon.fence({ node: nameOf(parts, what.target), action: what.action });
     case 'confirm-down':

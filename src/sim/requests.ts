@@ -48,6 +48,11 @@ function membersOf({ daemon }: SimHost): readonly number[] {
   return daemon?.activeView?.members.map(({ id }) => id) ?? [];
 }
 
+function hasPlannedReboot({ daemon }: SimHost): boolean {
+  const { rollingReboot, nodes = [] } = daemon?.status() ?? {};
+  return rollingReboot?.state === 'running' || nodes.some(({ reboot }) => reboot?.failed === null);
+}
+
 export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
   const open = new Set<Request>();
   /** The subjects of nodes that may be in standby. */
@@ -126,6 +131,18 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       });
     }
 
+    /** The command returns immediately, but the request lasts until no node has anything left to do for it. */
+    function recordPlanned(subject: string, result: Promise<CommandResult>): void {
+      let code: CommandResult['code'] | undefined;
+      void result.then((answer) => (code = answer.code));
+      open.add({
+        subject,
+        isVoid: () => code === 'FAIL' || code === 'INVAL' || code === 'QUORUM',
+        isOver: () =>
+          (code !== undefined || host.daemon !== daemon) && isWhole() && !hosts().some(hasPlannedReboot),
+      });
+    }
+
     const intercepted: Pick<Node, 'service' | 'restrict' | 'fence' | 'leave' | 'leaveWhenPossible'> = {
       service(command) {
         const result = service(command);
@@ -146,6 +163,19 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       leaveWhenPossible: (stays) => depart(leaveWhenPossible(stays)),
     };
     Object.assign(daemon, intercepted);
+    const { all, drill } = daemon.reboots;
+    daemon.reboots.all = (command) => {
+      const result = all(command);
+      for (const target of command.dryRun ? [] : hosts()) recordPlanned(`node ${target.id}`, result);
+      return result;
+    };
+    daemon.reboots.drill = (command) => {
+      const result = drill(command);
+      const { id } = named(command.node);
+      for (const subject of command.dryRun ? [] : [`node ${id}`, `fence ${id}`])
+        recordPlanned(subject, result);
+      return result;
+    };
     const { fencePeer } = daemon.drbd;
     daemon.drbd.fencePeer = (call) => record('drbd handler', fencePeer(call), () => false);
   }

@@ -9,6 +9,8 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'short-first-turn',
   'controls-guests',
   'fast-failover',
+  undefined,
+  'planned-reboots',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -16,6 +18,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'short-first-turn',
   'controls-guests',
   'fast-failover',
+  'planned-reboots',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

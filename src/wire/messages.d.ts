@@ -941,7 +941,10 @@ export namespace picket {
         CONTROLS_GUESTS = 4,
 
         /** FAST_FAILOVER value */
-        FAST_FAILOVER = 5
+        FAST_FAILOVER = 5,
+
+        /** PLANNED_REBOOTS value */
+        PLANNED_REBOOTS = 7
     }
 
     /**

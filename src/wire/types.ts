@@ -79,7 +79,12 @@ export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restar
  * An optional capability. `refuses-unknown`: unknown requests are refused without closing the session.
  * `short-first-turn`: see fencing/race.ts. `controls-guests`: guests can be paused and resumed on request.
  */
-export type Ability = 'refuses-unknown' | 'short-first-turn' | 'controls-guests' | 'fast-failover';
+export type Ability =
+  | 'refuses-unknown'
+  | 'short-first-turn'
+  | 'controls-guests'
+  | 'fast-failover'
+  | 'planned-reboots';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

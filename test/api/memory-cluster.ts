@@ -20,6 +20,7 @@ import type {
 } from '#src/api/types/commands.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { PlanResult } from '#src/api/types/maintenance.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
 
 export type ReceivedCommand =
@@ -27,6 +28,7 @@ export type ReceivedCommand =
   | ({ readonly kind: 'fence' } & FenceCommand)
   | ({ readonly kind: 'fence-test' } & FenceTestCommand)
   | ({ readonly kind: 'confirm-down' } & ConfirmDownCommand)
+  | { readonly kind: 'reboot-plan' | 'reboot-all' | 'reboot-cancel' | 'drill' }
   | ({ readonly kind: 'restrict' } & RestrictCommand)
   | ({ readonly kind: 'drbd-fence-peer' } & DrbdFencePeerCommand)
   | ({ readonly kind: 'drbd-synced' } & DrbdSyncedCommand)
@@ -147,6 +149,12 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       useData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
       synced: (command) => void cluster.received.push({ kind: 'drbd-synced', ...command }),
     },
+    reboots: {
+      plan: (command) => plan({ kind: 'reboot-plan', ...command }),
+      all: (command) => plan({ kind: 'reboot-all', ...command }),
+      drill: (command) => plan({ kind: 'drill', ...command }),
+      cancel: () => act({ kind: 'reboot-cancel' }),
+    },
     restrict: (command) => act({ kind: 'restrict', ...command }),
     reload: (wait = true) => {
       cluster.received.push({ kind: 'reload', wait });
@@ -167,6 +175,11 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     cluster.received.push(reports);
     return await cluster.outcome(reports);
   };
+  const plan = async (command: ReceivedCommand): Promise<PlanResult> => ({
+    nodes: [],
+    warnings: [],
+    ...(await act(command)),
+  });
   return cluster;
 }
 

@@ -39,6 +39,13 @@ test.each([
   await picket('n2', 'enable', 'b', 'n1');
   for (const node of ['n1', 'n2'])
     expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
+  const upgraded = cluster.socket(old === 'n1' ? 'n2' : 'n1');
+  expect(
+    await run([`${PICKET_HOME}/bin/picket`, '--socket', upgraded, 'reboot', '--all', '--dry-run']),
+  ).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`requires a newer version of Picket on ${old}`),
+  });
 
   const next = `${cluster.directory}/next.xml`;
   const text = await readFile(cluster.config, 'utf8');

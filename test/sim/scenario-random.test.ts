@@ -93,6 +93,8 @@ describe('random scenarios', () => {
       standby: true,
       restrict: true,
       reboot: true,
+      'reboot-all': true,
+      drill: true,
       'follow-advice': true,
       interface: true,
       socket: true,

@@ -99,6 +99,8 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   ),
   standby: one('standby', { node: NODE, on: fc.boolean(), target: NODE }),
   reboot: one('reboot', { node: NODE, target: NODE }),
+  'reboot-all': one('reboot-all', { node: NODE }),
+  drill: one('drill', { node: NODE, target: NODE }),
   restrict: one('restrict', {
     node: NODE,
     verb: fc.constantFrom('lock', 'unlock', 'maintenance-on', 'maintenance-off'),

@@ -72,7 +72,7 @@ export interface RestrictCommand {
   readonly timeout?: Millis;
 }
 
-const result = {
+export const result = {
   code: ResultCode,
   message: text('One line with the outcome, or with the reason and the remedy'),
   owner: nullable(text('Node that owns the service after the command')),
@@ -93,6 +93,8 @@ export interface FenceCommand {
   readonly action: 'off' | 'reboot' | 'configured';
   /** The reason to record if no operator requested the fence. */
   readonly why?: string;
+  /** The fence is part of a drill. The API does not accept it. */
+  readonly drill?: true;
 }
 
 export type FenceTestCommand = Fields<typeof fenceTestFields>;

@@ -122,6 +122,24 @@ export const RebootStatus = object({
   ...directive,
   failed: nullable(text('Why the node was not rebooted; null while the reboot is in progress')),
   reset: optional(text('Why the host requires a reset; absent for a reboot')),
+  drill: optional(onlyTrue('The node is powered off for `picket drill`')),
+});
+
+export type DrillStatus = Infer<typeof DrillStatus>;
+export const DrillStatus = object({
+  at: time(),
+  failed: nullable(text('Why the drill failed; null if it passed')),
+  method: optional(text('The fence method that powered the node off')),
+  offMs: optional(duration('From the power-off command until the power read off')),
+  bootMs: optional(duration('From then until the node rejoined')),
+});
+
+export type RollingRebootStatus = Infer<typeof RollingRebootStatus>;
+export const RollingRebootStatus = object({
+  ...directive,
+  state: oneOf(['running', 'done', 'failed', 'canceled']),
+  remaining: list(text(), 'Nodes that have not rejoined after a reboot yet, in order'),
+  failed: optional(text('Why the sequence stopped')),
 });
 
 /** A `<health>` entry of cluster.xml on one node. */
@@ -161,6 +179,12 @@ export const NodeStatus = object({
   watchdog: optional(WatchdogStatus),
   standby: optional(described(Said, 'The node accepts no services and moves its own away')),
   reboot: optional(RebootStatus),
+  drill: optional(
+    described(
+      nullable(DrillStatus),
+      'The last fencing drill; null if there was none, and absent without power fencing',
+    ),
+  ),
   fencing: optional(described(NodeFencing, 'Whether the node could be fenced now')),
   links: list(
     object({
@@ -306,6 +330,7 @@ export const StatusDocument = object({
   waits: list(Wait),
   lockspaces: optional(list(LockspaceStatus)),
   witness: optional(WitnessStatus),
+  rollingReboot: optional(described(RollingRebootStatus, 'The last `picket reboot --all`')),
   locked: optional(described(Said, 'The cluster is locked: no service is started')),
   maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),
   warnings: list(text()),

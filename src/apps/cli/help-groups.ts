@@ -6,7 +6,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Get started': ['demo', 'init'],
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
   'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
-  'Maintain nodes': ['standby', 'online', 'reboot', 'restart-daemon', 'maintenance'],
+  'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'restart-daemon', 'maintenance'],
   'Configure the cluster': ['config', 'guest', 'service', 'node', 'check', 'simulate'],
   'Fence and recover': ['fence', 'fences', 'confirm-down', 'drbd'],
   'Specialized commands': [

@@ -48,13 +48,18 @@ export async function confirmDownCommand(
 /** Shows the warning and requires the operator to type the node name, unless --yes was given. */
 export async function askForName(node: string, { yes }: AskOptions, warning: string): Promise<void> {
   if (yes === true) return;
-  if (!process.stdin.isTTY) {
-    printError(warning);
+  await confirm(warning, 'Type the node name to continue: ', (answer) => answer === node);
+}
+
+export function askToContinue(plan: string, prompt: string): Promise<void> {
+  return confirm(plan, `${prompt} [y/N] `, (answer) => /^y(?:es)?$/i.test(answer));
+}
+
+async function confirm(text: string, prompt: string, accepts: (answer: string) => boolean): Promise<void> {
+  printError(text);
+  if (!process.stdin.isTTY)
     throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
-  }
-  printError(warning);
-  const answer = await question('Type the node name to continue: ');
-  if (answer.trim() !== node) throw new CliError('canceled; nothing was changed');
+  if (!accepts((await question(prompt)).trim())) throw new CliError('canceled; nothing was changed');
 }
 
 export function question(text: string): Promise<string> {

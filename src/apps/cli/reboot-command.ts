@@ -37,7 +37,7 @@ interface RebootReport extends CommandResult {
 
 /** The default overall timeout. Servers with a lot of memory can take ten minutes to boot. */
 const WAIT_MS: Millis = 30 * 60_000;
-const POLL_MS: Millis = 1_000;
+export const POLL_MS: Millis = 1_000;
 
 /**
  * Returns exit code 0 once the node has rejoined. With --no-wait, or if the local node is rebooted, it returns 0 as
@@ -48,9 +48,7 @@ export async function rebootCommand(
   wanted: string,
   { json = false, quiet = false, wait = true, stop = false, stay, timeout }: RebootOptions,
 ): Promise<number> {
-  const timeoutMs = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
-  if (timeoutMs === undefined || timeoutMs === 0)
-    throw new CliError(`invalid --timeout ${timeout}: specify a duration such as 90s, 20min or 1h`, 2);
+  const timeoutMs = timeoutOf({ timeout });
   const clock = createClock();
   const deadline = clock.now() + timeoutMs;
   const before = await client.status();
@@ -86,6 +84,20 @@ export async function rebootCommand(
   return code;
 }
 
+export function timeoutOf({ timeout }: { readonly timeout?: string | undefined }): Millis {
+  const timeoutMs = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
+  if (timeoutMs === undefined || timeoutMs === 0)
+    throw new CliError(`invalid --timeout ${timeout}: specify a duration such as 90s, 20min or 1h`, 2);
+  return timeoutMs;
+}
+
+export function statusIfUp(client: ControlClient): Promise<StatusDocument | undefined> {
+  return client.status().catch((error: unknown) => {
+    if (error instanceof ControlError && error.kind !== 'denied') return undefined;
+    throw error;
+  });
+}
+
 interface PollContext {
   readonly client: ControlClient;
   readonly before: StatusDocument;
@@ -98,10 +110,7 @@ interface PollContext {
 
 /** Returns the outcome of the reboot, or undefined while it is in progress. */
 async function poll({ client, before, node, had, left }: PollContext): Promise<RebootReport | undefined> {
-  const status = await client.status().catch((error: unknown) => {
-    if (error instanceof ControlError && error.kind !== 'denied') return undefined;
-    throw error;
-  });
+  const status = await statusIfUp(client);
   const local = before.node === node;
   if (status === undefined && local)
     return outcome(
@@ -125,7 +134,10 @@ async function poll({ client, before, node, had, left }: PollContext): Promise<R
   );
 }
 
-function isReturning({ services, conditions = [] }: StatusDocument, { name, standby }: NodeStatus): boolean {
+export function isReturning(
+  { services, conditions = [] }: StatusDocument,
+  { name, standby }: NodeStatus,
+): boolean {
   const isWaiting = conditions.some((one) => hasCode(one, 'return.pending') && one.node === name);
   const isMigrating = services.some(
     ({ state, displacedFrom }) => state === 'migrating' && displacedFrom === name,

@@ -1,10 +1,10 @@
-/** `picket standby|reboot|online|lock|unlock|maintenance`: directives for a whole node or the whole cluster. */
+/** `picket standby|reboot|drill|online|lock|unlock|maintenance`: directives for a whole node or the whole cluster. */
 import { Argument, type Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
 import { nodeAsNamed } from './given-node.ts';
+import type { PlannedOptions } from './planned-reboots.ts';
 import { withProgress } from './progress.ts';
-import type { RebootOptions } from './reboot-command.ts';
 import { type OutputOptions, report } from './service-command.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { user } from './user.ts';
@@ -32,18 +32,40 @@ export function declareRestrict(program: Command, end: End): void {
 
   subcommand(
     program,
-    'reboot <node>',
+    'reboot [node]',
     'move all services off a node, reboot it, and wait for it to rejoin',
     'reboot node2',
   )
+    .option('--all', 'reboot all nodes, one at a time, and stop at the first problem')
+    .option('--cancel', 'cancel --all after the current node, or dismiss its failure')
+    .option('--dry-run', 'show what would happen, and change nothing')
+    .option('-y, --yes', 'do not ask for confirmation with --all')
     .option('--no-wait', 'return immediately while the reboot continues')
     .option('--stop', 'stop services that no other node can run or start (otherwise they prevent the reboot)')
     .option('--stay', STAY)
-    .option('--timeout <time>', 'time limit for the whole operation, such as 45min (default: 30min)')
+    .option('--timeout <time>', 'time limit, such as 45min; for each step with --all (default: 30min)')
     .option('-q, --quiet', 'do not show progress')
-    .action(async (node: string, options: RebootOptions, command: Command) => {
-      const { rebootCommand } = await import('./reboot-command.ts');
-      await end(command, (client) => rebootCommand(client, node, options));
+    .action(async (node: string | undefined, options: PlannedOptions, command: Command) => {
+      const { anyReboot } = await import('./planned-reboots.ts');
+      await end(command, (client) => anyReboot(client, node, options));
+    });
+
+  subcommand(
+    program,
+    'drill <node>',
+    'test fencing: drain a node, then power it off and on',
+    'drill node2 --dry-run',
+  )
+    .option('--dry-run', 'check the fence devices and show what would happen')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--allow-restart', 'restart services that cannot migrate live on another node')
+    .option('--stay', STAY)
+    .option('--no-wait', 'return immediately while the drill continues')
+    .option('--timeout <time>', 'time limit for each step, such as 45min (default: 30min)')
+    .option('-q, --quiet', 'do not show progress')
+    .action(async (node: string, options: PlannedOptions, command: Command) => {
+      const { drillCommand } = await import('./planned-reboots.ts');
+      await end(command, (client) => drillCommand(client, node, options));
     });
 
   subcommand(

@@ -64,6 +64,8 @@ export interface NodeCommands {
   whyWished(node: NodeId): WhyFenced | undefined;
   /** Whether an operator has requested fencing of this incarnation, which excludes it from membership. */
   bars(peer: Member): boolean;
+  /** Drops the fence request of a drill. Any other request remains. */
+  withdrawDrill(node: NodeId): void;
   /** Drops fence requests that the new active view must not execute. */
   viewFormed(): void;
   /**
@@ -80,6 +82,7 @@ interface FenceRequest {
   readonly wish: RequestedFenceAction;
   /** The reason if Picket itself requested the fence; undefined if an operator did. */
   readonly why: string | undefined;
+  readonly drill: true | undefined;
   /** ID of the node's last fence at the time of this request. */
   readonly before: string | undefined;
 }
@@ -89,7 +92,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   const confirmed = new Map<NodeId, DownConfirmation>();
   const outdatedProofs = new Map<NodeId, Millis>();
 
-  async function fenceHere(node: NodeConfig, { action: wish, why }: FenceCommand): Promise<CommandResult> {
+  async function fenceHere(
+    node: NodeConfig,
+    { action: wish, why, drill }: FenceCommand,
+  ): Promise<CommandResult> {
     const membership = deps.membership();
     const { activeView, ledger } = membership.agreement;
     if (activeView === undefined) return notYet(node);
@@ -107,7 +113,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const alone = quorumWithout(node.id);
     if (!alone.quorate) return noQuorum(node, alone);
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
-    const request = { incarnation, wish, why, before: lastFenceOf(ledger, node.id)?.id };
+    // A drill's request can be withdrawn, so it must not replace another one.
+    if (drill && requests.has(node.id)) return result('AGAIN', `${node.name} is already being fenced`);
+    const request = { incarnation, wish, why, drill, before: lastFenceOf(ledger, node.id)?.id };
     // The request excludes the node from the next view, where it becomes lost and is fenced like any lost node.
     requests.set(node.id, request);
     membership.consider();
@@ -159,6 +167,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
         return deps.forward('fence', {
           node: node.name,
           action: request.wish,
+          ...(request.drill && { drill: true }),
           ...(request.why === undefined ? {} : { why: request.why }),
         });
       }
@@ -339,7 +348,8 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     whyWished(node) {
       const fence = requests.get(node);
       if (fence === undefined) return undefined;
-      const { why, wish } = fence;
+      const { why, wish, drill } = fence;
+      if (drill) return { text: 'an operator requested a fencing drill', wish, drill };
       return why === undefined
         ? { text: 'an operator requested fencing', wish }
         : { text: why, wish: undefined };
@@ -347,6 +357,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     bars(peer) {
       const fence = requests.get(peer.id);
       return fence !== undefined && sameIncarnation(fence.incarnation, peer.incarnation);
+    },
+    withdrawDrill(node) {
+      if (requests.get(node)?.drill) requests.delete(node);
     },
     viewFormed() {
       outdatedProofs.clear();

@@ -37,6 +37,7 @@ export type RebootStep = { readonly node: string; readonly target: Incarnation }
       /** See Reboot. */
       readonly reset?: string;
       readonly stay?: boolean;
+      readonly drill?: true;
     }
   | { readonly step: 'failed'; readonly why: string }
 );
@@ -44,7 +45,7 @@ export type RebootStep = { readonly node: string; readonly target: Incarnation }
 export interface RebootCommandsDeps
   extends Omit<RebootExecutorDeps, 'refuse'>,
     Pick<NodeContext, 'clock' | 'log' | 'nextChange'> {
-  readonly operators: () => Pick<NodeCommands, 'fence'>;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'withdrawDrill'>;
   readonly coordinator: () => Coordinator | undefined;
   readonly forward: ClusterRpc['forward'];
 }
@@ -73,7 +74,8 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const { self, clock } = deps;
   const rebootExecutor = createRebootExecutor({ ...deps, refuse: refuseHere });
   const fence: NodeCommands['fence'] = (command) => deps.operators().fence(command);
-  const resetExecutor = createResetExecutor({ ...deps, refuse, fence });
+  const withdrawDrill = (node: number): void => deps.operators().withdrawDrill(node);
+  const resetExecutor = createResetExecutor({ ...deps, refuse, fence, withdrawDrill });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
 
   /** Returns a refusal if the node cannot be reset, or was already reset recently. */
@@ -89,7 +91,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   async function begin(
     { directives, drain, rebooting, returns, view }: Coordinator,
     node: NodeConfig,
-    { target, who, stop, patience, reset, stay }: Extract<RebootStep, { step: 'begin' }>,
+    { target, who, stop, patience, reset, stay, drill }: Extract<RebootStep, { step: 'begin' }>,
   ): Promise<CommandResult> {
     const { id, name } = node;
     const member = view.members.find((one) => one.id === id);
@@ -97,13 +99,19 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       return result('FAIL', absent(name, id, member !== undefined));
     const before = directives.reboot(id);
     const joins = isRebootPending(before) && sameIncarnation(before.reboot.target, target);
+    if (joins && before.reboot.drill && reset === undefined)
+      return result('FAIL', `a drill of ${name} is in progress. To cancel it, run: picket online ${name}`);
     const noReset = reset === undefined ? undefined : resetObjection(node);
     if (noReset !== undefined) return noReset;
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     if (reset === undefined) drain.retry(id);
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
-    const variant = { ...(reset !== undefined && { reset }), ...(stay === true && { stay }) };
+    const variant = {
+      ...(reset !== undefined && { reset }),
+      ...(stay === true && { stay }),
+      ...(drill && { drill }),
+    };
     const record = { ...plain, reboot: { ...plain.reboot, ...variant } };
     if (stay === true) void returns.cancel(id);
     if (!(await directives.issue(rebootKey(id), { ...record, ...(stop && { stop }) }).committed))

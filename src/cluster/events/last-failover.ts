@@ -14,6 +14,7 @@ import {
   isMute,
   isServiceKey,
   isSilent,
+  lastFenceOf,
   serviceEntry,
 } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -39,9 +40,11 @@ export function lastFailover(
   nodeName: (id: NodeId) => string,
   inView = true,
 ): FailoverStatus | undefined {
-  const last = fenceRecords(ledger).findLast(({ record }) =>
-    record.state === 'called-off' ? record.booted : inView || record.state === 'fenced',
-  );
+  const last = fenceRecords(ledger)
+    .filter(({ record }) => record.drill !== true)
+    .findLast(({ record }) =>
+      record.state === 'called-off' ? record.booted : inView || record.state === 'fenced',
+    );
   const all = timed(events);
   const confirmed = lastConfirmed(ledger);
   if (confirmed !== undefined && (last === undefined || fenceEpoch(confirmed.id) >= fenceEpoch(last.id))) {
@@ -65,7 +68,8 @@ export function lastFailover(
     id,
     node,
     asked: record.asked,
-    ...(standing === 'member' && before === undefined && { rejoinedAgain: true }),
+    ...(standing === 'member' &&
+      (before === undefined || lastFenceOf(ledger, record.node)?.record.drill) && { rejoinedAgain: true }),
     ...(record.answered !== undefined && { hostAnswered: true }),
     ...(record.hostSilent === true && { hostSilent: true }),
     ...(isMute(record) && { mute: true }),

@@ -24,6 +24,7 @@ import { reasonOf } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
+import { maintenanceEvents } from './maintenance-events.ts';
 
 export interface EventDiff {
   /**
@@ -92,7 +93,7 @@ export function ledgerEvents(
       if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
-      return [];
+      return maintenanceEvents(key, before, after, nodeName);
     });
 }
 
@@ -139,7 +140,7 @@ function fenceEvents(
     return [{ name: 'fence.called-off', node, failover: id, message }];
   }
   if (old !== undefined || !isOpen(record)) return [];
-  const asked = record.asked ? ' (requested by an operator)' : '';
+  const asked = record.asked ? ` (${record.drill ? 'drill ' : ''}requested by an operator)` : '';
   return [
     {
       name: 'fence.started',
@@ -277,25 +278,26 @@ function rebootEvents(
     const message =
       directive.reboot !== undefined
         ? `${node} has rebooted and is no longer in standby`
-        : `reboot of ${node} was canceled${who}`;
+        : `${before.drill ? 'drill' : 'reboot'} of ${node} was canceled${who}`;
     return [{ name: 'node.online', node, message }];
   }
-  const { failed, told, reset } = directive.reboot ?? {};
+  const { failed, told, reset, drill } = directive.reboot ?? {};
+  const operation = drill ? 'drill' : 'reboot';
   if (failed !== undefined) {
     if (before?.failed === failed) return [];
-    const message = `${reset === undefined ? 'reboot' : 'reset'} of ${node} was aborted: ${failed}`;
+    const message = `${reset === undefined ? operation : 'reset'} of ${node} was aborted: ${failed}`;
     return [{ name: 'node.reboot-failed', node, message }];
   }
   if (told !== undefined) {
     if (before?.told !== undefined && before.failed === undefined) return [];
-    const what = reset === undefined ? 'leaving the cluster to reboot' : 'being fenced';
+    const what = reset === undefined && !drill ? 'leaving the cluster to reboot' : 'being fenced';
     return [{ name: 'node.reboots', node, message: `${node} has no services left and is ${what}` }];
   }
   if (before !== undefined && before.failed === undefined && before.reset === reset) return [];
   const asked = directive.who === '' ? '' : ` (requested by ${directive.who})`;
   const what =
     reset === undefined
-      ? `will reboot after its services have moved${asked}`
+      ? `will ${drill ? 'be powered off for a drill' : 'reboot'} after its services have moved${asked}`
       : `will be reset after its services have moved: ${reset}`;
   return [{ name: 'node.standby', node, message: `${node} ${what}` }];
 }

@@ -26,6 +26,8 @@ export interface Reboot {
   readonly patience: Millis;
   /** Why the host needs a reset. It is fenced once it is drained, even if a service on it has failed. */
   readonly reset?: string;
+  /** The drained node is fenced instead of shutting down. `patience` then limits its boot too. */
+  readonly drill?: true;
   /** The guests do not return after the reboot. */
   readonly stay?: true;
   /** The view in which the drained node was instructed to reboot. The instruction is valid only in that view. */

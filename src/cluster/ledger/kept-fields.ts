@@ -53,6 +53,7 @@ const FENCE: Fields<FenceRecord> = {
   node: true,
   by: true,
   asked: true,
+  drill: true,
   wish: true,
   lookFirst: true,
   state: true,

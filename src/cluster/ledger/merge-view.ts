@@ -51,6 +51,7 @@ export interface WhyFenced {
   readonly text: string;
   /** The power action that an operator requested. Undefined if the cluster initiated the fence. */
   readonly wish: RequestedFenceAction | undefined;
+  readonly drill?: true;
 }
 
 export interface MergeContext {
@@ -369,12 +370,23 @@ function silenceOf(id: NodeId, { silence }: MergeContext, base: Ledger): Pick<Fe
  * Whether and how an operator requested the fence. A continued fence takes this from its previous record, because the
  * node that received the request may be gone.
  */
-function askedFor(id: NodeId, context: MergeContext, base: Ledger): Pick<FenceRecord, 'asked' | 'wish'> {
+function askedFor(
+  id: NodeId,
+  context: MergeContext,
+  base: Ledger,
+): Pick<FenceRecord, 'asked' | 'drill' | 'wish'> {
   const now = context.whyFenced(id);
-  if (now !== undefined) return now.wish === undefined ? { asked: false } : { asked: true, wish: now.wish };
+  if (now !== undefined)
+    return now.wish === undefined
+      ? { asked: false }
+      : { asked: true, wish: now.wish, ...(now.drill && { drill: true }) };
   if (nodeRecord(base, id).standing !== 'lost') return { asked: false };
   const last = lastFenceOf(base, id)?.record;
-  return { asked: last?.asked === true, ...(last?.wish && { wish: last.wish }) };
+  return {
+    asked: last?.asked === true,
+    ...(last?.wish && { wish: last.wish }),
+    ...(last?.drill && { drill: true }),
+  };
 }
 
 /** Whether an earlier fence may have powered the node off without that being recorded. */

@@ -59,11 +59,16 @@ export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined
   return isRebootPending(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
 }
 
+/** The node's last reboot directive, even if it has ended. */
+export function lastReboot(ledger: Ledger, node: NodeId): DirectiveRecord | undefined {
+  return (ledger.get(rebootKey(node))?.value ?? undefined) as DirectiveRecord | undefined;
+}
+
 /**
  * When the node rejoined after it was last reset to recover its kernel, in wall-clock ms. Undefined if it never was.
  */
 export function lastReset(ledger: Ledger, node: NodeId): Millis | undefined {
-  const record = ledger.get(rebootKey(node))?.value as DirectiveRecord | null | undefined;
+  const record = lastReboot(ledger, node);
   const isOver = record?.on === false && record.reboot?.told !== undefined;
   return isOver && record.reboot?.reset !== undefined ? record.since : undefined;
 }

@@ -12,6 +12,8 @@ export interface FenceRecord {
   readonly by: NodeId;
   /** An operator requested the fence with `picket fence`. */
   readonly asked: boolean;
+  /** The fence is part of `picket drill`. `asked` is then set too. */
+  readonly drill?: true;
   /** The requested power action, kept for any coordinator that continues the fence. The default is as configured. */
   readonly wish?: RequestedFenceAction;
   /** The node was missing at another node's startup and is probably off, so its power state is read first. */
@@ -92,7 +94,7 @@ export function fenceEpoch(id: string): number {
 export function newFence(
   node: NodeId,
   by: NodeId,
-  how: Pick<FenceRecord, 'asked' | 'wish' | 'lookFirst' | 'resumed' | 'why' | 'silent' | 'silence'>,
+  how: Pick<FenceRecord, 'asked' | 'drill' | 'wish' | 'lookFirst' | 'resumed' | 'why' | 'silent' | 'silence'>,
   now: number,
 ): FenceRecord {
   return {

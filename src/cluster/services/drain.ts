@@ -50,6 +50,8 @@ export interface Drain extends Pick<Evacuations, 'retry'> {
   /** Moves the services that can move now. Must be called after any change. */
   check(): void;
   left(node: NodeId): Left;
+  /** The services that would stay if an operator put the node in standby now. */
+  preview(node: NodeId, stop: boolean): readonly Stays[];
   /**
    * Resolves when no more services are moving off the node, or after `within` (at most, and by default,
    * LONGEST_WAIT_MS). Resolves with undefined if the view ends first.
@@ -62,6 +64,8 @@ export interface Drain extends Pick<Evacuations, 'retry'> {
 const RECHECK_MS: Millis = 5_000;
 /** The longest time that any command waits. */
 export const LONGEST_WAIT_MS: Millis = 15 * 60_000;
+
+type Standby = Pick<DirectiveRecord, 'stop' | 'reboot'> & { readonly isPreview?: true };
 
 type Plan =
   | { readonly kind: 'away' | 'busy' | 'move' }
@@ -91,9 +95,9 @@ export function createDrain(deps: DrainDeps): Drain {
     return deps.config().services.toSorted((a, b) => a.priority - b.priority);
   }
 
-  function planFor(service: ServiceConfig, node: NodeId, standby: DirectiveRecord): Plan {
+  function planFor(service: ServiceConfig, node: NodeId, standby: Standby): Plan {
     const entry = services.entry(service.id);
-    const progress = evacuations.progress(service, node);
+    const progress = standby.isPreview ? undefined : evacuations.progress(service, node);
     if (progress?.kind === 'moving') return { kind: 'busy' };
     if (progress?.kind === 'down')
       return {
@@ -120,6 +124,8 @@ export function createDrain(deps: DrainDeps): Drain {
     if (pinned !== undefined) return stays(pinned, advise`its dependents can be moved too`);
     const others = services.moveRanks(service.id).filter((rank) => rank.node !== node);
     if (others.some(({ eligible }) => eligible)) return { kind: 'move' };
+    // The command itself would end the retry delays.
+    if (standby.isPreview && others.some(({ retryAt }) => retryAt !== undefined)) return { kind: 'move' };
     if (others.some(({ passing }) => passing)) return { kind: 'busy' };
     if (standby.stop === true) return { kind: 'move' };
     if (followsDependency(service, node, standby, others)) return { kind: 'busy' };
@@ -131,7 +137,7 @@ export function createDrain(deps: DrainDeps): Drain {
   function followsDependency(
     { depend }: ServiceConfig,
     node: NodeId,
-    standby: DirectiveRecord,
+    standby: Standby,
     others: readonly NodeRank[],
   ): boolean {
     if (directives.startsBlocked() !== undefined) return false;
@@ -205,7 +211,10 @@ export function createDrain(deps: DrainDeps): Drain {
 
   function left(node: NodeId): Left {
     const standby = directives.standby(node);
-    if (standby === undefined || stopped) return { moving: [], stays: [] };
+    return standby === undefined || stopped ? { moving: [], stays: [] } : leftWith(node, standby);
+  }
+
+  function leftWith(node: NodeId, standby: Standby): Left {
     const moving = [...moves].flatMap(([id, from]) => (from === node && isMoving(id) ? [id] : []));
     const staying: Stays[] = [];
     const blocked = directives.startsBlocked();
@@ -233,6 +242,7 @@ export function createDrain(deps: DrainDeps): Drain {
   return {
     check,
     left,
+    preview: (node, stop) => leftWith(node, { stop, isPreview: true }).stays,
     retry: evacuations.retry,
     done(node, within = LONGEST_WAIT_MS) {
       check();

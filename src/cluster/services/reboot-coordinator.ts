@@ -11,8 +11,10 @@ import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
+import type { ServiceController } from './controller.ts';
 import { remains } from './directive-messages.ts';
 import type { Drain, Left } from './drain.ts';
+import type { NodeFacts } from './placer.ts';
 
 export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly view: View;
@@ -21,6 +23,9 @@ export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly witnessed: () => boolean;
   readonly directives: Pick<Directives, 'reboot' | 'update' | 'maintenance'>;
   readonly drain: Pick<Drain, 'left'>;
+  readonly services: Pick<ServiceController, 'index' | 'inDoubt'>;
+  readonly unready: NodeFacts['unready'];
+  readonly movesBlocked: () => string | undefined;
   /** Members that are leaving. */
   readonly leaving: () => ReadonlySet<NodeId>;
 }
@@ -33,6 +38,8 @@ export interface RebootCoordinator {
    * that cannot move.
    */
   objection(node: NodeId, stop: boolean): string | undefined;
+  /** Describes a service on another node that has its only current data on this one, if there is any. */
+  soleCopy(node: NodeId): string | undefined;
   /** Whether the node has been instructed to reboot, after which it is too late to cancel. */
   isGoing(node: NodeId): boolean;
   stop(): void;
@@ -41,6 +48,8 @@ export interface RebootCoordinator {
 /** How long an instructed node may take to start leaving. It only has to check its in-memory state first. */
 const LEAVE_TIMEOUT_MS: Millis = 30_000;
 const RECHECK_MS: Millis = 1_000;
+const STILL_ON =
+  'the membership changed while it was still running. If another host lost power, correct the fence device';
 
 export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoordinator {
   const { view, directives, drain, nodeName, clock } = deps;
@@ -74,6 +83,24 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     return `without ${nodeName(node)} the cluster would lose quorum (${reason})${too}, and all services would stop`;
   }
 
+  function soleCopy(node: NodeId): string | undefined {
+    const { index } = deps.services;
+    for (const service of index.services) {
+      const owner = index.entry(service.id)?.owner ?? 0;
+      const here = index.dependency(service.instanceOf ?? service.id, node);
+      if (owner === 0 || owner === node || here === undefined) continue;
+      if (deps.unready(node, here).leave !== undefined && deps.unready(owner, service).start !== undefined)
+        return `${service.id} runs on ${nodeName(owner)}, but its only current data is on ${nodeName(node)}`;
+    }
+    return undefined;
+  }
+
+  /** A drill skips the clean departure, which would wait for these conditions. */
+  function drillDelay(): string | undefined {
+    const doubted = deps.services.index.services.find(({ id }) => deps.services.inDoubt(id));
+    return deps.movesBlocked() ?? (doubted && `${doubted.id} has not released its storage yet`);
+  }
+
   function deadlineOf(reboot: Reboot, timeout: Millis): Millis {
     const end = deadlines.get(reboot) ?? clock.now() + timeout;
     deadlines.set(reboot, end);
@@ -97,6 +124,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (!isRebootPending(record)) return undefined;
     const { reboot } = record;
     const isInstructed = sameEpoch(reboot.told, view.epoch);
+    if (reboot.drill && reboot.told !== undefined && !isInstructed) return void fail(node, STILL_ON);
     // A node that is leaving will either be gone soon or report that it could not leave.
     if (deps.leaving().has(node)) return isInstructed ? undefined : clock.now() + RECHECK_MS;
     const end = deadlineOf(reboot, isInstructed ? LEAVE_TIMEOUT_MS : reboot.patience);
@@ -111,7 +139,12 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (left.moving.length > 0 && left.stays.length === 0 && !isLate) return end;
     const isEmpty = reboot.reset !== undefined || left.moving.length + left.stays.length === 0;
     const moving = left.stays.length === 0 ? left.moving : [];
-    const why = isEmpty ? lapse(node, record.stop === true, isGoing) : remains({ ...left, moving });
+    const delay = isEmpty && reboot.drill ? drillDelay() : undefined;
+    if (delay !== undefined && !isLate) return clock.now() + RECHECK_MS;
+    const needed = record.stop === true || reboot.reset !== undefined ? undefined : soleCopy(node);
+    const why = isEmpty
+      ? (delay ?? lapse(node, record.stop === true, isGoing) ?? needed)
+      : remains({ ...left, moving });
     if (why !== undefined) fail(node, why);
     else directives.update(rebootKey(node), { ...record, reboot: { ...reboot, told: view.epoch } });
     return why === undefined ? advance(node) : undefined;
@@ -133,6 +166,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
       if (!quorate) return `there is no quorum (${reason}), so no service can be moved`;
       return lapse(node, stop, (other) => find(other) !== undefined);
     },
+    soleCopy,
     isGoing,
     stop() {
       stopped = true;

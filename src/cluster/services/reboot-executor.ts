@@ -42,8 +42,8 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
   function isInstructed(): boolean {
     const { agreement } = deps.membership();
     const reboot = rebootNow(committedLedger(agreement), self, agreement.activeView?.epoch);
-    // A host that needs a reset cannot shut down, so another member fences it.
-    return reboot !== undefined && reboot.reset === undefined;
+    // A host that needs a reset cannot shut down, so another member fences it, as in a drill.
+    return reboot !== undefined && reboot.reset === undefined && reboot.drill !== true;
   }
 
   function objection(): string | undefined {

@@ -42,6 +42,7 @@ import {
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
+import { drillField, finishingDrillField, rollingRebootField, rollingRebootWaits } from './maintenance.ts';
 import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
@@ -121,6 +122,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
     fences: fenceHistory(input),
     ...(input.witness && { witness: input.witness }),
     ...directiveFields(input),
+    ...rollingRebootField(input),
     conditions,
     ...textFields(conditions),
   };
@@ -134,6 +136,7 @@ function allWaits(input: StatusInput): readonly Condition[] {
     ...(input.leavers ?? []),
     ...directiveWaits(input),
     ...returnWaits(input),
+    ...rollingRebootWaits(input),
     ...(input.waits ?? []),
     ...holdWaits(input),
     ...(doubtSince === undefined ? [] : [condition('view.unconfirmed', { since: doubtSince })]),
@@ -250,6 +253,8 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     since: record.since === 0 ? now : record.since,
     ...offlineReason(node, input),
     ...standbyField(ledger, node.id),
+    ...finishingDrillField(ledger, node),
+    ...drillField(ledger, node),
     ...healthField(input, node.id),
     ...memoryField(input, node.id),
     fencing: nodeFencing(node, input),

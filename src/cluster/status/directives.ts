@@ -49,6 +49,7 @@ export function standbyField(ledger: Ledger, node: NodeId): Pick<NodeStatus, 'st
         ...issuedBy(reboot),
         failed: reboot.reboot?.failed ?? null,
         ...(reboot.reboot?.reset !== undefined && { reset: reboot.reboot.reset }),
+        ...(reboot.reboot?.drill && { drill: true }),
       },
     }),
   };
@@ -145,6 +146,10 @@ function rebootWait(name: string, record: DirectiveRecord, standing: NodeStandin
   const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
   const facts = { node: name, who, since, isReset, fence };
+  if (reboot?.drill)
+    return reboot.failed === undefined
+      ? condition('drill.running', { ...facts, isDrained: reboot.told !== undefined })
+      : condition('drill.failed', { ...facts, cause: reboot.failed });
   if (reboot?.failed !== undefined) return condition('reboot.failed', { ...facts, cause: reboot.failed });
   if (standing !== 'member' || reboot?.told !== undefined) return condition('reboot.running', facts);
   const until = reboot === undefined || isReset ? null : since + reboot.patience;

@@ -34,6 +34,8 @@ const CATALOG = {
     locked: clusterEvent('info', '`picket lock`: no services are started'),
     maintenance: clusterEvent('info', '`picket maintenance on`: all services are unmanaged'),
     'maintenance-over': clusterEvent('info', '`picket maintenance off`: services are managed again'),
+    reboot: clusterEvent('info', '`picket reboot --all` has started, is complete, or was canceled'),
+    'reboot-failed': clusterEvent('warning', '`picket reboot --all` stopped at a problem'),
     unlocked: clusterEvent('info', '`picket unlock`: services can start again'),
   },
   config: {
@@ -107,6 +109,12 @@ const CATALOG = {
     ),
     'device-failed': nodeEvent('warning', 'a fence device does not work from this node', 'node'),
     'device-ok': nodeEvent('info', 'a fence device works again', 'node'),
+    'drill-failed': clusterEvent(
+      'warning',
+      '`picket drill`: the power-off, the power-on or the boot failed',
+      'node',
+    ),
+    'drill-passed': clusterEvent('info', '`picket drill`: the node was powered off and has rejoined', 'node'),
     failed: nodeEvent(
       'warning',
       'a fence attempt failed and will be retried',

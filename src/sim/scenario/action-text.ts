@@ -205,6 +205,8 @@ const FORMS: FormTable<Action['kind']> = {
   'confirm-blindly': [keyword('operator'), AT, keyword('blindly confirm-down'), field('target', node)],
   standby: [keyword('operator'), AT, field('on', either('standby', 'online')), field('target', node)],
   reboot: [keyword('operator'), AT, keyword('reboot'), field('target', node)],
+  'reboot-all': [keyword('operator'), AT, keyword('reboot-all')],
+  drill: [keyword('operator'), AT, keyword('drill'), field('target', node)],
   restrict: [keyword('operator'), AT, field('verb', RESTRICTS)],
   operator: [
     keyword('operator'),

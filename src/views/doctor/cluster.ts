@@ -13,6 +13,7 @@ import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { offlineReason } from '../status/nodes.ts';
 import { detailedReadinessNote, readinessProblems } from '../status/readiness.ts';
+import { drillFindings } from './drills.ts';
 import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
@@ -36,6 +37,7 @@ export function clusterFindings(
     ...status.nodes.flatMap((node) => missing(node, status)),
     ...quorumFindings(status),
     ...status.nodes.flatMap(fencing),
+    ...drillFindings(status),
     ...status.nodes.flatMap((node) => standby(node, status)),
     ...serviceFindings(status),
     ...readinessFindings(status),

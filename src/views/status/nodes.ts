@@ -182,5 +182,6 @@ function linkReasons(
 function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {
   if (reboot === undefined || reboot.failed !== null)
     return `put in standby${by(who)} (to end it: picket online ${name})`;
+  if (reboot.drill) return `fencing drill requested${by(who)}`;
   return standing === 'member' ? `reboot requested${by(who)}` : `being rebooted${by(who)}`;
 }

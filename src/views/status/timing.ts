@@ -65,7 +65,7 @@ function failoverLines(
     ...(assumed.length === 0
       ? []
       : [
-          `${tenths(assumed[0]?.assumedFence ?? 0)} is assumed for powering off ${names}; picket fence NODE --reboot measures it`,
+          `${tenths(assumed[0]?.assumedFence ?? 0)} is assumed for powering off ${names}; picket drill NODE measures it`,
         ]),
     ...(speedups.length === 0 ? [] : ['picket doctor shows how to shorten these times']),
   ];

@@ -4,7 +4,14 @@ import type { CommandResult, RestrictCommand, ServiceVerb } from '#src/api/types
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
-import { expectNoRestart, guest, guestOnDrbd, places, waitsOn } from '#test/cluster/support/guests.ts';
+import {
+  expectNoRestart,
+  guest,
+  guestOnDrbd,
+  guestOnEachNode,
+  places,
+  waitsOn,
+} from '#test/cluster/support/guests.ts';
 
 const A = 'service:a';
 
@@ -49,9 +56,7 @@ test.each([
   [false, '1 2'],
   [true, '2 2'],
 ])('a reboot of the coordinator with stay=%s ends with the guests on %s', async (stay, expected) => {
-  const world = await runningCluster({ nodes: 2, services: [guestOnDrbd('a'), guestOnDrbd('b')] });
-  await asked(world, world.host(1).daemon?.service({ verb: 'migrate', service: 'service:b', node: 'node2' }));
-  expect(places(world)).toBe('1 2');
+  const world = await guestOnEachNode();
   await restrict(world, 'reboot', { stay });
   await settlesAt(world, expected);
   expectNoRestart(world);

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { statusOf } from './cluster.ts';
+import { asked, runningCluster, statusOf } from './cluster.ts';
 
 type Service = ClusterPlan['services'][number];
 
@@ -39,4 +39,16 @@ export function waitsOn(world: World, node: number): string {
 
 export function expectNoRestart(world: World): void {
   expect(world.services.starts).toHaveLength(world.config.services.length);
+}
+
+/** Two nodes with one guest on DRBD each. Node 1 is the coordinator. */
+export async function guestOnEachNode(): Promise<World> {
+  const world = await runningCluster({ nodes: 2, services: [guestOnDrbd('a'), guestOnDrbd('b')] });
+  await asked(world, world.host(1).daemon?.service({ verb: 'migrate', service: 'service:b', node: 'node2' }));
+  expect(places(world)).toBe('1 2');
+  return world;
+}
+
+export function powerLosses(world: World): readonly number[] {
+  return world.hosts.map(({ losses }) => losses);
 }

@@ -9,6 +9,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
+import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
 import { guestFindings, healthyGuests } from '#src/views/doctor/guests.ts';
@@ -76,7 +77,7 @@ export async function examine(
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
-  const notes = [...powerLossNotes(status), ...failoverTimeNotes(status)];
+  const notes = [...powerLossNotes(status), ...failoverTimeNotes(status), ...drillNotes(status)];
   return { report: { findings: sorted(findings), notes, well }, guests, collected };
 }
 

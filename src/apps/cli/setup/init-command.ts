@@ -274,7 +274,7 @@ function nextSteps(
           ] as const,
         ]),
     ['picket service add', 'add an IP address, a file system, a web server or a database'],
-    ['picket fence NODE --reboot', 'verify that fencing works, while the node has no services'],
+    ['picket drill NODE', 'verify that fencing works, with a real power-off'],
   ];
   const wide = Math.max(...steps.map(([command]) => command.length));
   return ['Next:', ...steps.map(([command, why]) => `  ${command.padEnd(wide)}   ${why}`)];

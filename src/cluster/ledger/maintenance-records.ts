@@ -1,0 +1,49 @@
+/** The ledger records of the last rolling reboot, and of each node's last fencing drill. */
+import type { DrillStatus, RollingRebootStatus } from '#src/api/types/status.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import { lastReboot } from './reboot-records.ts';
+
+export const ROLLING_REBOOT = 'rolling-reboot';
+const DRILL = 'drill:';
+
+export interface RollingRebootRecord extends Pick<RollingRebootStatus, 'who' | 'since' | 'state' | 'failed'> {
+  /** The nodes in the order of their reboots, with their boot IDs at the start. */
+  readonly nodes: readonly { readonly id: NodeId; readonly boot: string }[];
+  /** The number of nodes whose reboot has been requested. */
+  readonly begun: number;
+  /** The services that were running at the start, and must run again before each further reboot. */
+  readonly services: readonly string[];
+  readonly stay: boolean;
+  /** The time limit for each step. */
+  readonly timeout: Millis;
+}
+
+export interface DrillRecord extends DrillStatus {
+  /** The view in which the power-off was ordered, which identifies the drill. */
+  readonly view: Epoch;
+}
+
+export function rollingReboot(ledger: Ledger): RollingRebootRecord | undefined {
+  return (ledger.get(ROLLING_REBOOT)?.value ?? undefined) as RollingRebootRecord | undefined;
+}
+
+export function drillKey(node: NodeId): string {
+  return `${DRILL}${node}`;
+}
+
+/** The node that a `drill:` key refers to. Undefined for other keys. */
+export function drilledNode(key: string): NodeId | undefined {
+  return key.startsWith(DRILL) ? Number(key.slice(DRILL.length)) : undefined;
+}
+
+export function lastDrill(ledger: Ledger, node: NodeId): DrillRecord | undefined {
+  return (ledger.get(drillKey(node))?.value ?? undefined) as DrillRecord | undefined;
+}
+
+/** The view in which the node's power-off was ordered, if that drill has no result yet. */
+export function openDrill(ledger: Ledger, node: NodeId): Epoch | undefined {
+  const { drill, told } = lastReboot(ledger, node)?.reboot ?? {};
+  return drill === true && !sameEpoch(lastDrill(ledger, node)?.view, told) ? told : undefined;
+}
