@@ -26,6 +26,8 @@ const PACKAGES = [
     'libxml2-utils',
     'systemd',
   ],
+  // A UPS monitor for the lab's hosts. It stays inactive on this machine, where nut.conf has MODE=none.
+  ...['nut-server', 'nut-client'],
   // Hosts with guests. libvirt-daemon-system is omitted because it would start services on this machine.
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
   // Guests with snapshots, a TPM and UEFI.

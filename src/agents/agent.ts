@@ -224,6 +224,8 @@ export interface Operation {
   readonly timeout: Millis;
   /** Aborted when the result is no longer needed, for example when a stop interrupts a start. */
   readonly cancel: AbortSignal;
+  /** Aborted at the deadline of a cluster shutdown. A stop must then destroy its guest instead of waiting for it. */
+  readonly force?: AbortSignal;
   /** Called for each process group that the operation starts, so that a later daemon can kill it or wait for it. */
   readonly started: (process: ProcessId) => void;
   /** An earlier release, which wrote fewer markers to the run directory, may have started the service. */

@@ -23,6 +23,7 @@ import * as guests from './types/guest-commands.ts';
 import * as maintenance from './types/maintenance.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
+import { ShutdownPlan, shutdownFields } from './types/shutdown.ts';
 import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
 
 const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
@@ -234,6 +235,35 @@ const TABLE = {
       description: `${PLANNED} The status shows the result in the node's \`drill\`.`,
       request: maintenance.drillFields,
       reply: json(maintenance.PlanResult),
+    }),
+  },
+  shutdown: {
+    plan: operation({
+      route: 'GET /v1/shutdown/plan',
+      access: 'operators',
+      summary: 'Show what a cluster shutdown would do',
+      request: { poweroff: optional(flag('Power off the hosts afterward'), false) },
+      args: ['poweroff'],
+      reply: json(ShutdownPlan),
+    }),
+    begin: operation({
+      route: 'POST /v1/shutdown',
+      access: 'operators',
+      forward: 'shutdown',
+      summary: 'Stop all services in place, and stop picketd on all members',
+      description: 'A repeated request joins the shutdown. It can add `poweroff` and shorten `within`.',
+      request: shutdownFields,
+      reply: commandReply,
+      // With both options, the daemon responds 30 s after the deadline at the latest.
+      timeout: ({ poweroff, within }) => (poweroff && within !== undefined ? within + 45_000 : 86_400_000),
+    }),
+    cancel: operation({
+      route: 'POST /v1/shutdown/cancel',
+      access: 'operators',
+      forward: 'shutdown-cancel',
+      summary: 'Cancel a cluster shutdown, and start the services again',
+      request: { who },
+      reply: commandReply,
     }),
   },
   config: {

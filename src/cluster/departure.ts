@@ -6,6 +6,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
@@ -13,6 +14,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
@@ -46,6 +48,8 @@ export interface Departure {
    * As coordinator, records the departure of leaving nodes that own nothing. Must be called when the ledger changes.
    */
   recordLeavers(): void;
+  /** Aborts this node's migrations to leaving nodes, where the guests would have to move or stop again. */
+  abortMigrations(): void;
 }
 
 /** Time for an unmount to be reported to all other nodes. */
@@ -190,6 +194,17 @@ export function createDeparture(deps: DepartureDeps): Departure {
     }
   }
 
+  function abortMigrations(): void {
+    const targets = leavers();
+    const { ledger, activeView } = deps.membership().agreement;
+    if (targets.size === 0 || activeView === undefined) return;
+    // An older coordinator would treat the abort as a failure, and restart a guest with migrate="fallback".
+    const { proposer } = activeView.epoch;
+    if (proposer !== deps.self && !hasAbility(deps.membership().peer(proposer), 'shutdown')) return;
+    for (const { id } of deps.config().services)
+      if (targets.has(serviceEntry(ledger, id)?.migration?.to ?? 0)) deps.local.breakOff(id);
+  }
+
   /** Services that no other member can run, because this node has the only current copy of their data. */
   function onlyHere(): readonly Stuck[] {
     const { activeView, ledger } = deps.membership().agreement;
@@ -261,6 +276,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     leavers,
     wouldLeave,
     recordLeavers,
+    abortMigrations,
   };
 }
 

@@ -26,6 +26,7 @@ export function createNodeServices(
       | 'prerequisitesChanged'
       | 'needsReset'
       | 'isEvacuating'
+      | 'force'
     >
   >,
 ): LocalServices {

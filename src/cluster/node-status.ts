@@ -46,6 +46,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     configFile: parts.configManager.path,
     leavers: parts.departure.waits(),
     waits: [
+      ...parts.shutdownCommands.waits(),
       ...state.commands,
       ...parts.watches.unfence.waits(),
       ...parts.watches.loops.waits(),

@@ -46,6 +46,7 @@ export class Node implements ClusterControl {
   /** Merged reports of the view being formed. */
   #merged: Merged = { ledger: new Map(), doubts: [], before: new Map() };
   readonly #warnings = new Map<string, Condition>();
+  readonly #started = Promise.withResolvers<void>();
   #startedAt: Millis = 0;
   #viewEndedAt: Millis | undefined;
 
@@ -62,6 +63,8 @@ export class Node implements ClusterControl {
       coordinator: () => this.#coordinator,
       configChanged: (...next) => this.#configChanged(...next),
       forwarded: (name, argument) => runForwarded(this, this.#parts.directives, name, argument),
+      // The running services must be adopted before they can be stopped.
+      leave: (stays) => this.#started.promise.then(() => this.leaveWhenPossible(stays)),
       status: () => this.status(),
       warn: (about, warning) => this.warn(about, warning),
       warnings: () => this.#warnings.values(),
@@ -92,6 +95,7 @@ export class Node implements ClusterControl {
     watches.start();
     this.#parts.readiness.start();
     await this.drbd.start();
+    this.#started.resolve();
   }
 
   /** Moves the services away and records the departure, or resolves with the reason it cannot. See departure.ts. */
@@ -113,6 +117,7 @@ export class Node implements ClusterControl {
     this.guests.stop();
     watches.stop();
     this.#parts.readiness.stop();
+    this.#parts.shutdown.deadline.clear();
     configManager.stop();
     quorum.stop();
     membership.stop();
@@ -183,6 +188,10 @@ export class Node implements ClusterControl {
 
   get reboots(): ClusterControl['reboots'] {
     return this.#parts.reboots;
+  }
+
+  get shutdown(): ClusterControl['shutdown'] {
+    return this.#parts.shutdownCommands;
   }
 
   get config(): ClusterControl['config'] {
@@ -263,10 +272,11 @@ export class Node implements ClusterControl {
     this.#serviceCommands?.check();
     parts.departure.recordLeavers();
     parts.reboots.follow();
-    // 5. Publish this node's own facts, and act on its lockspaces, reboot and watchdog.
+    // 5. Publish this node's own facts, and act on its lockspaces, shutdown, reboot and watchdog.
     parts.watches.follow();
     parts.readiness.follow();
     parts.lockspaces.follow();
+    parts.shutdown.follow();
     parts.directives.reboots.follow();
     parts.quorum.watchdog?.follow();
     // 6. Wake the waiters last, so that they see the updated parts.
@@ -283,6 +293,7 @@ export class Node implements ClusterControl {
 
   /** Reevaluates placement, because a node that is leaving or has returned changes where services may run. */
   #leaversChanged(): void {
+    this.#parts.departure.abortMigrations();
     this.#coordinator?.services.evaluate();
     this.#parts.departure.recordLeavers();
   }

@@ -1,4 +1,7 @@
 /** The long-lived parts of a node. wiring.ts constructs them, and node.ts drives them. */
+
+import type { ShutdownCommands } from '#src/cluster/commands/shutdown-commands.ts';
+import type { ShutdownExecutor } from '#src/cluster/services/shutdown-executor.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterRpc } from './base/cluster-rpc.ts';
@@ -46,6 +49,8 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly doctor: NodeDoctor;
   readonly report: ReportExchange;
   readonly departure: Departure;
+  readonly shutdown: ShutdownExecutor;
+  readonly shutdownCommands: ShutdownCommands;
   readonly watches: Watches;
   readonly readiness: ReadinessWatch;
 }

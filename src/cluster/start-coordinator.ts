@@ -102,6 +102,7 @@ export function coordinate(
     knowsPast: () => agreement.knowsPast,
     leaving: () => parts.departure.leavers(),
     toLeave: () => parts.departure.wouldLeave(),
+    shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
     falseFence: () =>
       findFalseFence({

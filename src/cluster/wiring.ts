@@ -15,6 +15,7 @@ import {
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
+import { createShutdownCommands } from '#src/cluster/commands/shutdown-commands.ts';
 import { createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
@@ -33,6 +34,7 @@ import { createReadinessWatch } from '#src/cluster/readiness/watch.ts';
 import { createReportExchange } from '#src/cluster/report/exchange.ts';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import { createShutdownExecutor } from '#src/cluster/services/shutdown-executor.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -67,6 +69,7 @@ export interface NodeHooks {
   readonly coordinator: () => Coordinator | undefined;
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
   readonly forwarded: ClusterRpcDeps['command'];
+  readonly leave: NodeParts['departure']['leaveWhenPossible'];
   readonly status: () => StatusDocument;
   readonly warn: (about: string, warning: Condition | undefined) => void;
   readonly warnings: () => Iterable<Condition>;
@@ -109,7 +112,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const local = createNodeServices({ ...node, agents }, configManager, context, {
     reported,
     mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
-    forbidsPrerequisites: () => quorum.forbidsPrerequisites(),
+    forbidsPrerequisites: () => quorum.forbidsPrerequisites() ?? shutdown.forbidsPrerequisites(),
+    force: () => shutdown.deadline.force(),
     prerequisitesChanged: () => watches.readinessChanged(),
     needsReset: (why) => directives.reboots.needsReset(why),
     isEvacuating: (): boolean =>
@@ -198,6 +202,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     forward,
     reboot: node.reboot,
+    leaving: (): boolean => departure.leaving || shutdown.current() !== undefined,
     loops: () => watches.loops,
   });
   const drbd = createNodeDrbd({
@@ -236,6 +241,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     local,
     quorum,
     recalled: () => directives.reboots.recalled(),
+  });
+  const shutdown: NodeParts['shutdown'] = createShutdownExecutor({
+    ...shared,
+    self,
+    local,
+    leave: hooks.leave,
+    evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
   const watches = createWatches({
     ...shared,
@@ -287,6 +299,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     else context.emit(localEvent(event, node.self.name));
     if (event.type === 'failed') orderExecutor.failed(event.service, event.resource, event.reason);
     if (event.type === 'part') orderExecutor.partsChanged();
+    // The target may have begun to leave before the migration started.
+    if (event.type === 'migrating') departure.abortMigrations();
   }
 
   /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
@@ -325,6 +339,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     doctor,
     report,
     departure,
+    shutdown,
+    shutdownCommands: createShutdownCommands({ ...shared, executor: shutdown }),
     watches,
     readiness,
   };

@@ -110,6 +110,14 @@ export const WAITS = {
       ends: [`${subject} has left`],
     }),
   },
+  'shutdown.blocked': {
+    area: 'services',
+    meaning: 'A service that cannot be stopped blocks `picket shutdown`.',
+    render: ({ id, cause, end }: Named<'id' | 'cause'> & { end: Ending }) => ({
+      summary: `${id} blocks the shutdown: ${cause}`,
+      ends: [end, toRun(picket('shutdown', '--cancel'))],
+    }),
+  },
   'leave.blocked': {
     area: 'services',
     meaning: 'A service prevents a node from leaving.',
@@ -304,6 +312,15 @@ export const WAITS = {
     render: ({ who }: Named<'who'>) => ({
       summary: `the cluster is in maintenance mode${requestedBy(who)}; services are not monitored or recovered`,
       ends: [toRun(picket('maintenance', 'off'))],
+    }),
+  },
+  'shutdown.running': {
+    severity: 'warning',
+    area: 'services',
+    meaning: '`picket shutdown` is stopping all services.',
+    render: ({ who, poweroff }: Named<'who'> & { poweroff: boolean }) => ({
+      summary: `the cluster is being ${poweroff ? 'powered off' : 'shut down'}${by(who)}`,
+      ends: [advise`all services have stopped`],
     }),
   },
   'cluster.locked': {

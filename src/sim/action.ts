@@ -171,6 +171,8 @@ export type Action =
       readonly node: At;
       readonly verb: Exclude<RestrictVerb, 'standby' | 'online' | 'reboot'>;
     }
+  | { readonly kind: 'shutdown'; readonly node: At; readonly poweroff: boolean; readonly within?: Millis }
+  | { readonly kind: 'cancel-shutdown'; readonly node: At }
   | { readonly kind: 'reboot'; readonly node: At; readonly target: At }
   | { readonly kind: 'reboot-all'; readonly node: At }
   /** The operator accepts restarts of the services that cannot migrate. */

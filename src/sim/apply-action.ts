@@ -130,6 +130,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'reboot':
     case 'reboot-all':
     case 'drill':
+    case 'shutdown':
+    case 'cancel-shutdown':
     case 'restrict':
     case 'fence':
       return type(parts, what);

@@ -80,6 +80,7 @@ export interface DaemonParts extends WorldParts {
   readonly watchdogs: Watchdogs;
   readonly restart: () => void;
   readonly reboot: () => void;
+  readonly exit: (poweroff: boolean) => void;
 }
 
 const STATE = '/var/lib/picket';
@@ -150,6 +151,8 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     log,
     restart: parts.restart,
     reboot: parts.reboot,
+    exit: parts.exit,
+    canPowerOff: true,
     ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
     checkRequirements: simulatedRequirements(self.id, parts.isUnitMissing),
     configuration,

@@ -10,6 +10,7 @@ import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
@@ -304,6 +305,7 @@ function wouldWake({ config, host }: World, node: number, other: number): boolea
   const state = readLedger(host(node).disk);
   if (state === undefined) return false;
   const ledger = toLedger(state.records);
+  if (wasPoweringOff(ledger, node)) return false;
   // A node that was shut down before its peer does not wake it.
   if (nodeRecord(ledger, node).standing === 'left' && directive(ledger, rebootKey(node)) === undefined)
     return false;
@@ -337,6 +339,7 @@ function liftDirectives(world: World): void {
   for (const command of commands) void daemon?.restrict(command);
   // A rolling reboot may wait for a frozen service for longer than the run lasts.
   if (status?.rollingReboot?.state === 'running') void daemon?.reboots.cancel();
+  if (status?.conditions?.some((one) => hasCode(one, 'shutdown.blocked'))) void daemon?.shutdown.cancel({});
   if (status !== undefined) fenceWithdrawn(world, status);
   admitExcluded(world);
 }

@@ -155,6 +155,7 @@ export function createHost(deps: HostDeps): SimHost {
       watchdogs: watchdog.port(mine),
       restart: () => host.restartDaemon(),
       reboot: () => void host.reboot(),
+      exit: (poweroff: boolean) => (poweroff ? host.powerOff() : void stopped(daemon)),
     };
     const made = (node: Node): void => {
       daemon = node;

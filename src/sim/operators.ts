@@ -17,7 +17,16 @@ type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;
 
 /** The actions that are operator commands. */
 export type Typed = Of<
-  'operator' | 'standby' | 'restrict' | 'reboot' | 'reboot-all' | 'drill' | 'fence' | 'confirm-down'
+  | 'operator'
+  | 'standby'
+  | 'restrict'
+  | 'reboot'
+  | 'reboot-all'
+  | 'drill'
+  | 'fence'
+  | 'confirm-down'
+  | 'shutdown'
+  | 'cancel-shutdown'
 >;
 
 export interface OperatorParts {
@@ -70,6 +79,12 @@ function command(
       return daemon.reboots.all({ who: 'root' });
     case 'drill':
       return daemon.reboots.drill({ node: nameOf(parts, what.target), who: 'root', allowRestart: true });
+    case 'shutdown': {
+      const { kind: _kind, node: _node, ...terms } = what;
+      return daemon.shutdown.begin({ ...terms, who: 'root' });
+    }
+    case 'cancel-shutdown':
+      return daemon.shutdown.cancel({ who: 'root' });
     case 'fence':
       return daemon.fence({ node: nameOf(parts, what.target), action: what.action });
     case 'confirm-down':

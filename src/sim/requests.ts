@@ -176,6 +176,13 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
         recordPlanned(subject, result);
       return result;
     };
+    const { begin } = daemon.shutdown;
+    const shutDown: typeof begin = (command) => {
+      const result = begin(command);
+      for (const { id } of hosts()) void record(`node ${id}`, result, (answer) => answer?.code === 'INVAL');
+      return result;
+    };
+    Object.assign(daemon.shutdown, { begin: shutDown });
     const { fencePeer } = daemon.drbd;
     daemon.drbd.fencePeer = (call) => record('drbd handler', fencePeer(call), () => false);
   }

@@ -9,7 +9,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'short-first-turn',
   'controls-guests',
   'fast-failover',
-  undefined,
+  'shutdown',
   'planned-reboots',
 ];
 
@@ -18,6 +18,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'short-first-turn',
   'controls-guests',
   'fast-failover',
+  'shutdown',
   'planned-reboots',
 ];
 

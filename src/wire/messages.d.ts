@@ -943,6 +943,9 @@ export namespace picket {
         /** FAST_FAILOVER value */
         FAST_FAILOVER = 5,
 
+        /** SHUTDOWN value */
+        SHUTDOWN = 6,
+
         /** PLANNED_REBOOTS value */
         PLANNED_REBOOTS = 7
     }

@@ -2490,6 +2490,7 @@ export const picket = $root.picket = (() => {
      * @property {number} SHORT_FIRST_TURN=3 SHORT_FIRST_TURN value
      * @property {number} CONTROLS_GUESTS=4 CONTROLS_GUESTS value
      * @property {number} FAST_FAILOVER=5 FAST_FAILOVER value
+     * @property {number} SHUTDOWN=6 SHUTDOWN value
      * @property {number} PLANNED_REBOOTS=7 PLANNED_REBOOTS value
      */
     picket.Ability = (function() {
@@ -2499,6 +2500,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[3] = "SHORT_FIRST_TURN"] = 3;
         values[valuesById[4] = "CONTROLS_GUESTS"] = 4;
         values[valuesById[5] = "FAST_FAILOVER"] = 5;
+        values[valuesById[6] = "SHUTDOWN"] = 6;
         values[valuesById[7] = "PLANNED_REBOOTS"] = 7;
         return values;
     })();

@@ -84,6 +84,7 @@ export type Ability =
   | 'short-first-turn'
   | 'controls-guests'
   | 'fast-failover'
+  | 'shutdown'
   | 'planned-reboots';
 
 /** Whether the interface that holds a link's address has a carrier. */

@@ -21,6 +21,7 @@ import type {
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { PlanResult } from '#src/api/types/maintenance.ts';
+import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
 
 export type ReceivedCommand =
@@ -29,6 +30,7 @@ export type ReceivedCommand =
   | ({ readonly kind: 'fence-test' } & FenceTestCommand)
   | ({ readonly kind: 'confirm-down' } & ConfirmDownCommand)
   | { readonly kind: 'reboot-plan' | 'reboot-all' | 'reboot-cancel' | 'drill' }
+  | ({ readonly kind: 'shutdown' | 'shutdown-cancel' } & ShutdownCommand)
   | ({ readonly kind: 'restrict' } & RestrictCommand)
   | ({ readonly kind: 'drbd-fence-peer' } & DrbdFencePeerCommand)
   | ({ readonly kind: 'drbd-synced' } & DrbdSyncedCommand)
@@ -154,6 +156,16 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       all: (command) => plan({ kind: 'reboot-all', ...command }),
       drill: (command) => plan({ kind: 'drill', ...command }),
       cancel: () => act({ kind: 'reboot-cancel' }),
+    },
+    shutdown: {
+      plan: async () => ({
+        nodes: ['node1', 'node2'],
+        stops: [[{ service: 'service:web', node: 'node1' }]],
+        warnings: ['all services stay stopped until you run: picket unlock'],
+        refusal: null,
+      }),
+      begin: (command) => act({ kind: 'shutdown', ...command }),
+      cancel: (command) => act({ kind: 'shutdown-cancel', ...command }),
     },
     restrict: (command) => act({ kind: 'restrict', ...command }),
     reload: (wait = true) => {

@@ -42,7 +42,16 @@ interface PowerButton {
 export async function stopGuest(operation: Operation, resident = false): Promise<OperationResult> {
   const guest = await openGuest(operation);
   const settings = guestSettings(operation.resource.attributes);
-  const button = createPowerButton(guest, () => Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)));
+  const force = settings.noKill ? undefined : operation.force;
+  // A save or a request to the guest agent can take minutes, so `force` interrupts them.
+  const graceful =
+    force === undefined
+      ? guest
+      : await openGuest({ ...operation, cancel: AbortSignal.any([operation.cancel, force]) });
+  const isForced = (): boolean => force?.aborted === true;
+  const button = createPowerButton(graceful, () =>
+    Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)),
+  );
   const { clock } = operation.ports;
   const began = clock.now();
   let observation = await guest.observe();
@@ -74,9 +83,9 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     if (kind === 'running' && !ready) {
       const end = await endMigration(guest);
       ready = end === 'none';
-      if (ready)
+      if (ready && !isForced())
         await saveGuest(
-          guest,
+          graceful,
           Math.max(timeBeforeDestroy(guest) - settings.shutdownTimeout, guest.left() / 3),
         );
       unanswered = typeof end === 'object' ? unanswered + 1 : 0;
@@ -84,7 +93,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       if (unanswered < 2) continue;
     }
     const orderly = (kind === 'running' && ready) || kind === 'passing';
-    if (orderly && (await button.press(kind === 'running'))) continue;
+    if (orderly && !isForced() && (await button.press(kind === 'running'))) continue;
     if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
     await guest.call(['destroy', guest.name], DESTROY_MS);
   }

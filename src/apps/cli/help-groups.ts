@@ -6,7 +6,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Get started': ['demo', 'init'],
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
   'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
-  'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'restart-daemon', 'maintenance'],
+  'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'shutdown', 'restart-daemon', 'maintenance'],
   'Configure the cluster': ['config', 'guest', 'service', 'node', 'check', 'simulate'],
   'Fence and recover': ['fence', 'fences', 'confirm-down', 'drbd'],
   'Specialized commands': [
@@ -44,6 +44,8 @@ const DETAILS: Readonly<Record<string, string>> = {
     'This command affects one service, until `picket thaw`. For all services, use `picket maintenance on`.',
   maintenance:
     'For one service, use `picket freeze`. To move the services off a node before you work on it, use `picket standby`.',
+  shutdown:
+    'When picketd starts again, each service starts on the node where it ran. With `--poweroff --yes`, this host is powered off even if picketd is down or refuses the command.',
   lock: 'Services are still monitored, stopped and restarted in place. To stop managing them altogether, use `picket maintenance on`.',
   fence:
     'Services on the node are not shut down. For a clean reboot, use `picket reboot`. To list past fences, use `picket fences`.',

@@ -1,5 +1,5 @@
 /** Declares the subcommands of `picket`. Their code is loaded on demand, so that `picket status` starts quickly. */
-import { Command, CommanderError, Help } from 'commander';
+import { Command, CommanderError, Help, Option } from 'commander';
 import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
@@ -174,6 +174,30 @@ function build(): Command {
     .action(async (_options: unknown, command: Command) => {
       const { restartDaemonCommand } = await import('./restart-daemon-command.ts');
       await end(command, (client) => restartDaemonCommand(client, command.opts()));
+    });
+
+  subcommand(
+    program,
+    'shutdown',
+    'stop all services in place, and stop picketd on all nodes',
+    'shutdown --poweroff --within 5min',
+  )
+    .option('--poweroff', 'also power off the hosts')
+    .option('--within <time>', 'destroy the guests that are still running after this time, such as 5min')
+    .option('--dry-run', 'show the plan without stopping anything')
+    .addOption(
+      new Option('--cancel', 'cancel a shutdown, and start the services again').conflicts([
+        'poweroff',
+        'within',
+        'dryRun',
+      ]),
+    )
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('-q, --quiet', 'do not show progress')
+    .action(async (_options: unknown, command: Command) => {
+      const { shutdownCommand } = await import('./shutdown-command.ts');
+      const isOwnHost = socketPath(command.optsWithGlobals<CommonOptions>().socket) === DEFAULT_SOCKET;
+      await end(command, (client) => shutdownCommand(client, command.opts(), isOwnHost));
     });
 
   subcommand(program, 'check [file]', 'validate a cluster.xml file')

@@ -19,6 +19,8 @@ export interface DaemonOptions {
   readonly logLevel: LogLevel;
 }
 
+export const RUN_DIRECTORY = '/run/picket';
+
 export const USAGE = `usage: picketd [options]
 
   --config FILE        path of cluster.xml (default /etc/picket/cluster.xml)
@@ -48,7 +50,7 @@ export function readOptions(
       config: { type: 'string', default: '/etc/picket/cluster.xml' },
       node: { type: 'string' },
       state: { type: 'string', default: '/var/lib/picket' },
-      run: { type: 'string', default: '/run/picket' },
+      run: { type: 'string', default: RUN_DIRECTORY },
       'boot-id-file': { type: 'string' },
       dmi: { type: 'string' },
       watchdog: { type: 'string' },

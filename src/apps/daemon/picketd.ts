@@ -109,6 +109,13 @@ async function reboot(): Promise<void> {
   if (terminated) await terminate();
 }
 
+/** `picket shutdown`. Exit code 0 keeps systemd from restarting the daemon. */
+async function shutDown(starting: Promise<Daemon>, poweroff: boolean): Promise<void> {
+  busy = true;
+  await (await starting).shutDown(poweroff);
+  process.exit(0);
+}
+
 /** Re-executes the program in this process. */
 function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
   // The OOM score is raised during a fork, and the new program would inherit it.
@@ -146,7 +153,12 @@ flushCompileCache();
 try {
   const notRebooted = process.env[NOT_REBOOTED];
   delete process.env[NOT_REBOOTED];
-  daemon = await runDaemon(chosen, host, { restart: () => void restart(), reboot: () => void reboot() });
+  const starting: Promise<Daemon> = runDaemon(chosen, host, {
+    restart: () => void restart(),
+    reboot: () => void reboot(),
+    exit: (poweroff) => void shutDown(starting, poweroff),
+  });
+  daemon = await starting;
   if (notRebooted !== undefined) daemon.notRebooted(notRebooted);
   if (terminated) await terminate();
   else if (reloadLater) await daemon.reload();

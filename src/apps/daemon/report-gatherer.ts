@@ -5,8 +5,8 @@
 import type { GatherReport } from '#src/api/types/report.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Host, HostError, type Millis } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { DaemonOptions } from './options.ts';
-import { USUAL_PATH } from './usual-path.ts';
 
 /** Longer than the report process's own time limit. */
 const GATHER_MS: Millis = 130_000;

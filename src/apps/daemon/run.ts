@@ -15,6 +15,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { isReadOnly, type Scarcity, scarcity } from '#src/host/free-space.ts';
+import { shutDownHost } from '#src/host/host-power.ts';
 import { type Host, pause } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
@@ -28,8 +29,7 @@ import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
 import { createHostCheck } from './host-check.ts';
 import { readMetricsAddress } from './metrics-address.ts';
-import type { DaemonOptions } from './options.ts';
-import { rebootHost } from './reboot-program.ts';
+import { type DaemonOptions, RUN_DIRECTORY } from './options.ts';
 import { createReportGatherer } from './report-gatherer.ts';
 import { findSelf, keysAtStart, readKeys, rereadKeys } from './settings.ts';
 import { serveStatus } from './status-thread.ts';
@@ -46,6 +46,8 @@ export interface Daemon {
   reboot(): Promise<RebootOutcome>;
   /** Reports to the other nodes why this host was not rebooted. */
   notRebooted(why: string): void;
+  /** Completes `picket shutdown` on this host. The daemon must exit afterward. */
+  shutDown(poweroff: boolean): Promise<void>;
   reload(): Promise<void>;
 }
 
@@ -61,6 +63,7 @@ type RebootOutcome =
 interface RequestHandlers {
   readonly restart: () => void;
   readonly reboot: () => void;
+  readonly exit: (poweroff: boolean) => void;
 }
 
 /** The time allowed for cleanup during a restart. */
@@ -109,6 +112,8 @@ export async function runDaemon(
   });
   reuseConnections(commands.dial);
   const drbd = createDrbd(commands, process.env['PATH']);
+  // A daemon with another directory belongs to a demo or a test, which must not power off the machine.
+  const canPowerOff = options.run === RUN_DIRECTORY;
   const node = new Node({
     version: VERSION,
     self,
@@ -128,6 +133,7 @@ export async function runDaemon(
     ports: host,
     log,
     ...handlers,
+    canPowerOff,
     configuration,
     checkHost: createHostCheck(host, { node: self.name, runDirectory: options.run, path: options.config }),
     checkRequirements: (config) => checkRequirements(host, requirementsOf(config, self.id)),
@@ -178,9 +184,11 @@ export async function runDaemon(
   notify.ready();
   log.info({ node: self.name }, 'picketd is ready');
 
-  async function end(): Promise<void> {
-    await node.stop();
-    await Promise.all([writable.close(), readable.close(), events.flush()]);
+  let ending: Promise<unknown> | undefined;
+  /** SIGTERM and a cluster shutdown may both call this. */
+  function end(): Promise<unknown> {
+    ending ??= node.stop().then(() => Promise.all([writable.close(), readable.close(), events.flush()]));
+    return ending;
   }
 
   return {
@@ -209,7 +217,7 @@ export async function runDaemon(
         await node.notRebooted(`it could not leave the cluster: ${stays}`);
         return { kind: 'stays' };
       }
-      const why = await rebootHost(commands, process.env);
+      const why = await shutDownHost('reboot', commands, process.env);
       if (why === undefined) {
         notify.stopping();
         log.info({ node: self.name }, 'left the cluster; the host is rebooting and picketd is exiting');
@@ -218,6 +226,14 @@ export async function runDaemon(
       return why === undefined ? { kind: 'reboots' } : { kind: 'failed', why };
     },
     notRebooted: (why) => void node.notRebooted(why),
+    async shutDown(poweroff) {
+      notify.stopping();
+      log.info({ node: self.name, poweroff }, 'the cluster is shutting down; picketd is exiting');
+      const reason =
+        poweroff && canPowerOff ? await shutDownHost('poweroff', commands, process.env) : undefined;
+      if (reason !== undefined) log.error({ reason }, 'cannot power off this host');
+      await Promise.race([end(), pause(clock, END_MS)]);
+    },
     async leave() {
       notify.stopping();
       log.info({ node: self.name }, "leaving the cluster; moving or stopping this node's services");

@@ -47,6 +47,9 @@ export interface NodeDeps
   readonly checkStart?: (active: Configuration) => Promise<ClusterKeys | string>;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
+  /** Exits this daemon at the end of a cluster shutdown, and optionally powers off the host. */
+  readonly exit?: (poweroff: boolean) => void;
+  readonly canPowerOff?: boolean;
   /**
    * Provides the initial cluster.xml and access to other versions. `config` above is the initial version in the form
    * that the daemon uses.

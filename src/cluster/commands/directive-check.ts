@@ -3,19 +3,24 @@
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lockAdvice, maintenanceAdvice } from '#src/cluster/ledger/directives.ts';
-import { messageOf } from '#src/conditions/advise.ts';
+import { advise, messageOf } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { serviceId } from '#src/config/no-service.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
 /**
- * Refuses a command that maintenance or a cluster lock forbids. A lock also forbids moves and restarts, because they
+ * Refuses a command that a shutdown, maintenance or a cluster lock forbids. A lock also forbids moves and restarts, because they
  * would stop a service that could not be started again.
  */
 export function directiveObjection(
-  { directives }: Pick<Coordinator, 'directives'>,
+  { directives, shutdown }: Pick<Coordinator, 'directives' | 'shutdown'>,
   { verb }: ServiceCommand,
 ): CommandResult | undefined {
+  if (shutdown.current() !== undefined && STARTS.has(verb)) {
+    const advice = advise`the cluster is shutting down; to cancel that, run: ${picket('shutdown', '--cancel')}`;
+    return { code: 'AGAIN', ...messageOf(advice), owner: null };
+  }
   const maintenance = directives.maintenance();
   if (maintenance !== undefined && verb !== 'freeze' && verb !== 'thaw')
     return { code: 'FROZEN', ...messageOf(maintenanceAdvice(maintenance)), owner: null };

@@ -39,6 +39,12 @@ import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
 import { createReturns, type Returns } from '#src/cluster/services/returns.ts';
+import {
+  createShutdownCoordinator,
+  SHUTTING_DOWN,
+  type ShutdownCoordinator,
+} from '#src/cluster/services/shutdown-coordinator.ts';
+import type { ShutdownDeadline } from '#src/cluster/services/shutdown-deadline.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
@@ -85,6 +91,7 @@ export interface CoordinatorDeps
   readonly resumedSince: () => Millis | undefined;
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
+  readonly shutdownDeadline: ShutdownDeadline;
   /** Nodes whose daemon is restarting. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
@@ -105,6 +112,7 @@ export interface Coordinator {
   readonly drain: Drain;
   readonly returns: Returns;
   readonly rebooting: RebootCoordinator;
+  readonly shutdown: ShutdownCoordinator;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Prepares the result of a stored directive for the operator; see partition-warning.ts. */
@@ -151,6 +159,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   }
 
   function startsBlocked(inPlace = false): string | undefined {
+    if (shutdown.current() !== undefined) return SHUTTING_DOWN;
     const doubt = decisionsBlocked();
     if (doubt !== undefined) return doubt;
     // A service that was stopped and is restarting on the same node cannot be running on an absent node.
@@ -238,7 +247,15 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed: () => services.evaluate(),
   });
 
+  const shutdown: ShutdownCoordinator = createShutdownCoordinator({
+    ...deps,
+    services: () => services,
+    deadline: deps.shutdownDeadline,
+    quorate: () => verdict().quorate,
+  });
+
   const services = createServiceController({
+    shutdown,
     memory: memory.of,
     awaitsMemory: (service) => canMoveExternally(service, deps.agents) && memory.isAwaited(service.id),
     unhealthy: health.finding,
@@ -263,7 +280,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     // For an absent node, the absence is the only relevant reason.
     behind: (node) =>
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),
-    almostReady: (node) => health.unfencesNow(node) || readiness.isAwaited(node),
+    almostReady: (node) => health.unfencesNow(node) || readiness.isAwaited(node) || shutdown.isResuming(),
     unready: readiness.unready,
     needsPrerequisites: readiness.isNeeded,
     heldBack: deps.configuration.heldBack,
@@ -424,6 +441,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     drain,
     returns,
     rebooting,
+    shutdown,
     letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
     annotate: (result) =>
       partitionWarning(result, { config: config(), view, quorum: verdict(), lost: fences.lost() }),
@@ -452,6 +470,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       drain.stop();
       returns.stop();
       rebooting.stop();
+      shutdown.stop();
       selfFences.stop();
       return fences.stop();
     },

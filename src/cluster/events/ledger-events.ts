@@ -15,6 +15,7 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
+import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { inState } from '#src/conditions/format.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -73,7 +74,7 @@ export function ledgerEvents(
   // Records are immutable, so an unchanged record is the same object.
   const changed = [...after.values()].filter((record) => before.get(record.key) !== record);
   const order = (key: string): number => {
-    if (key.startsWith('node:')) return 0;
+    if (key.startsWith('node:') || key === SHUTDOWN) return 0;
     return key.startsWith('fence:') || isDirectiveKey(key) || letInNode(key) !== undefined ? 1 : 2;
   };
   const takenOver = takeoversIn(after);
@@ -89,12 +90,20 @@ export function ledgerEvents(
         return fenceEvents(key.slice(6), readFence(old), readFence(value) as FenceRecord, after, nodeName);
       if (key === CONFIG_KEY)
         return configEvents(readConfigRecord(old), readConfigRecord(value) as ConfigRecord);
+      if (key === SHUTDOWN) return shutdownEvents(old as ShutdownRecord, value as ShutdownRecord);
       const invited = letInNode(key);
       if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
       return maintenanceEvents(key, before, after, nodeName);
     });
+}
+
+function shutdownEvents(old: ShutdownRecord | undefined, record: ShutdownRecord): readonly EventFields[] {
+  if (old?.since === record.since || record.phase === 'over') return [];
+  return record.phase === 'canceled'
+    ? [{ name: 'cluster.shutdown-canceled', message: `the shutdown was canceled${byWhom(record)}` }]
+    : [{ name: 'cluster.shutdown', message: `the cluster is being shut down${byWhom(record)}` }];
 }
 
 const STANDING_TEXT: Readonly<Record<NodeRecord['standing'], string>> = {

@@ -12,6 +12,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
@@ -187,6 +188,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
 /** Whether, according to the local ledger, the node was in use when it went down and was not left off deliberately. */
 function isWanted(ledger: Ledger, self: NodeId, node: NodeId): boolean {
+  if (wasPoweringOff(ledger, self)) return false;
   // If this node left the cluster, the other nodes kept running and may have been shut down deliberately since. This
   // does not apply if it left only to reboot, which is too short for that.
   const isRebooted = directive(ledger, rebootKey(self)) !== undefined;

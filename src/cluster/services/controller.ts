@@ -44,6 +44,14 @@ const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {
   disable: 'disabled',
 };
 
+/** See shutdown-coordinator.ts. */
+export interface ShutdownRules {
+  /** Records the stops that are due. Returns false if no shutdown is in progress. */
+  advance(): boolean;
+  /** Names a service that must stop before this one, if there is one. */
+  stopsFirst(service: string, node: NodeId): readonly string[];
+}
+
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
@@ -51,6 +59,7 @@ export interface ServiceControllerDeps
   readonly ledger: Ledger;
   readonly submit: Submit;
   readonly perform: Perform;
+  readonly shutdown?: ShutdownRules;
   /** Records for status why a migration has not finished. */
   readonly reportMigrationProgress: (service: string, text: string) => void;
   /**
@@ -161,7 +170,11 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     entry: (id) => index().entry(id),
     canMoveExternally: (id) => is(id, deps.canMoveExternally),
     mustLend: (id) => is(id, deps.mustLend),
-    stopsFirst: (id, node) => stopsFirst(index(), id, node, (other) => runner.mayRunOn(other, node)),
+    stopsFirst(id, node) {
+      const dependents = stopsFirst(index(), id, node, (other) => runner.mayRunOn(other, node));
+      return dependents.length > 0 ? dependents : (deps.shutdown?.stopsFirst(id, node) ?? []);
+    },
+    isLeaving: (node) => deps.leaving().has(node) || deps.toLeave().has(node),
     apply,
     evaluate: () => evaluate(true),
     settled: deps.changed,
@@ -281,7 +294,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   function evaluate(own = false): void {
     if (stopped) return;
     placedAt = clock.wall();
-    moving.atOnce();
+    if (deps.shutdown?.advance() !== true) moving.atOnce();
     placing.place(own);
     runner.release();
     // Reviewing every service after each reply would be too expensive during a hundred starts.

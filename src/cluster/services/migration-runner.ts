@@ -41,6 +41,8 @@ export function withRetries(
 export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   readonly perform: Perform;
   readonly members: ReadonlySet<NodeId>;
+  /** Whether the node has announced that it is leaving. The source then aborts a migration to it. */
+  readonly isLeaving?: (node: NodeId) => boolean;
   /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
   /** Records for status why a migration has not finished. */
@@ -112,6 +114,8 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     answered();
     const begun = isDone(prepared) && current();
     const { kind, reason } = begun ? await perform(node, service, 'migrate', to).then(readAnswer) : prepared;
+    if (begun && deps.isLeaving?.(to) === true)
+      return { reason: `${nodeName(to)} is leaving the cluster`, begun, blameless: true };
     const why = begun ? reason : `${nodeName(to)} cannot take it: ${reason}`;
     return { reason: why, begun, blameless: kind === 'unknown' };
   }

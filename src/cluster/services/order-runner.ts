@@ -23,6 +23,8 @@ export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'no
   /** Records for status why a migration has not finished. */
   readonly reportMigrationProgress: (service: string, text: string) => void;
   readonly members: ReadonlySet<NodeId>;
+  /** See MigrationRunnerDeps. */
+  readonly isLeaving?: (node: NodeId) => boolean;
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;
   readonly entry: (service: string) => ServiceEntry | undefined;

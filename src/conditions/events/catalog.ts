@@ -36,6 +36,8 @@ const CATALOG = {
     'maintenance-over': clusterEvent('info', '`picket maintenance off`: services are managed again'),
     reboot: clusterEvent('info', '`picket reboot --all` has started, is complete, or was canceled'),
     'reboot-failed': clusterEvent('warning', '`picket reboot --all` stopped at a problem'),
+    shutdown: clusterEvent('warning', '`picket shutdown`: all services stop, and all nodes leave'),
+    'shutdown-canceled': clusterEvent('info', '`picket shutdown --cancel`: the services start again'),
     unlocked: clusterEvent('info', '`picket unlock`: services can start again'),
   },
   config: {

@@ -216,6 +216,8 @@ export interface LocalDeps {
   readonly isUnmanaged?: (service: string) => boolean;
   /** Whether this node is leaving or in standby, so that no start waits for a boot. Defaults to false. */
   readonly isEvacuating?: () => boolean;
+  /** See Operation.force. */
+  readonly force?: () => AbortSignal;
   /** Whether the ledger assigns the service to another node. Defaults to false. */
   readonly runsElsewhere?: (service: string) => boolean;
   /** The state of the service in the ledger, if it belongs to this node in this boot. See `establishedState`. */

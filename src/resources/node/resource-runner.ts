@@ -96,6 +96,7 @@ export interface RunnerDeps
     | 'needsReset'
     | 'coordinatorResumes'
     | 'migrationEnded'
+    | 'force'
   > {
   readonly unnoted?: (service: string) => boolean;
 }
@@ -138,6 +139,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       log: deps.log.child({ service, resource: resource.id }),
       timeout,
       cancel,
+      ...(deps.force && { force: deps.force() }),
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,
       migrationEnded: deps.migrationEnded?.(service) === true,

@@ -84,6 +84,8 @@ export type PlacementEvent =
   | { readonly type: 'evacuation'; readonly evacuation: Evacuation | undefined }
   /** Sets or clears the node that the service returns to after a standby. */
   | { readonly type: 'home'; readonly home: Home | undefined }
+  /** The cluster is shutting down. The service stops even if it is frozen, and later starts on the same node. */
+  | { readonly type: 'shut-down'; readonly why: string }
   /** A dependency is stopping or down. The service stops first, and later starts on the dependency's node. */
   | { readonly type: 'withdraw'; readonly why: string };
 

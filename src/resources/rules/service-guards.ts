@@ -71,6 +71,8 @@ export const serviceSetup = setup({
     ownedByOne: ({ context }) => context.owner !== 0 && context.migration === undefined,
     notFrozen: ({ context }) => context.owner !== 0 && !context.frozen,
     restartsInPlace: ({ context }) => context.owner !== 0 && context.after === 'restart' && !context.frozen,
+    startsWithoutTarget: ({ context: { owner, after, target } }) =>
+      owner !== 0 && (after === 'restart' || (after === 'relocate' && target === 0)),
     failsUnfrozen: (moment) => ofOwner(moment) && !moment.context.frozen,
     ownerRuns: (moment) => ofOwner(moment) && found(moment) === 'running',
     ownerRunsUnwanted: (moment) =>

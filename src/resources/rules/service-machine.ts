@@ -76,6 +76,9 @@ const makeWay = {
 /** The stop is already in progress, so only the restart in place is canceled. */
 const makeWayAfterwards = { guard: 'restartsInPlace', actions: [set(update.withdrawn)] } as const;
 
+const shutDown = { target: 'stopping', actions: [set(update.shuttingDown), order('stop')] } as const;
+const shutDownAfterwards = { guard: 'startsWithoutTarget', actions: [set(update.shuttingDown)] } as const;
+
 /** Events of a service without an owner, which waits for a node or for an operator. */
 const waiting = {
   start: { guard: 'mayStart', target: 'starting', actions: [set(update.placed), order('start')] },
@@ -170,6 +173,7 @@ export const serviceMachine = serviceSetup.createMachine({
           recheck('starting'),
         ],
         withdraw: makeWay,
+        'shut-down': shutDown,
         stop: stopNow,
         disable: stopNow,
       },
@@ -185,6 +189,7 @@ export const serviceMachine = serviceSetup.createMachine({
         'owner-fenced': [...released],
         reported: [...released, recheck('started')],
         withdraw: makeWay,
+        'shut-down': shutDown,
         stop: stopNow,
         disable: stopNow,
         restart: stopNow,
@@ -231,6 +236,7 @@ export const serviceMachine = serviceSetup.createMachine({
           actions: [set(update.oneLeft), order('probe')],
         },
         withdraw: makeWay,
+        'shut-down': shutDown,
         stop: stopNow,
         disable: stopNow,
         relocate: stopNow,
@@ -252,6 +258,7 @@ export const serviceMachine = serviceSetup.createMachine({
           { guard: 'ownerUnclear', actions: [set(() => ({})), order('probe')] },
         ],
         'owner-fenced': [...released],
+        'shut-down': shutDown,
         stop: stopNow,
         disable: stopNow,
       },
@@ -264,6 +271,7 @@ export const serviceMachine = serviceSetup.createMachine({
         'owner-fenced': [oneIsLeft, ...released],
         reported: [...reportedWhileStopping],
         withdraw: makeWayAfterwards,
+        'shut-down': shutDownAfterwards,
         // The stop is in progress, so only the action after it changes.
         stop: { actions: [set(update.stopFor)] },
         disable: { actions: [set(update.stopFor)] },
@@ -279,6 +287,7 @@ export const serviceMachine = serviceSetup.createMachine({
         'owner-fenced': [...released],
         reported: [...reportedWhileStopping, ...foundOutside],
         withdraw: makeWayAfterwards,
+        'shut-down': shutDownAfterwards,
         enable: { target: 'stopped', actions: [set(update.enabled)] },
         restart: { target: 'stopped', actions: [set(update.enabled)] },
         relocate: { target: 'stopped', actions: [set(update.enabled)] },

@@ -64,6 +64,11 @@ export function withdrawn(_: Context, event: EventOf<'withdraw'>): Patch {
   return { after: 'relocate', why: event.why };
 }
 
+/** A pending `disable` is kept. */
+export function shuttingDown({ after, owner }: Context, { why }: EventOf<'shut-down'>): Patch {
+  return after === 'disable' ? { why } : { after: 'relocate', target: owner, why };
+}
+
 export function running(entry: Context, event: EventOf<'started'>): Patch {
   return { ...worksOn(entry, event.node), why: `started on ${name(event, event.node)}` };
 }

@@ -207,6 +207,14 @@ const FORMS: FormTable<Action['kind']> = {
   reboot: [keyword('operator'), AT, keyword('reboot'), field('target', node)],
   'reboot-all': [keyword('operator'), AT, keyword('reboot-all')],
   drill: [keyword('operator'), AT, keyword('drill'), field('target', node)],
+  shutdown: [
+    keyword('operator'),
+    AT,
+    keyword('shutdown'),
+    mark('poweroff', 'poweroff', true),
+    optional(keyword('within'), field('within', duration)),
+  ],
+  'cancel-shutdown': [keyword('operator'), AT, keyword('cancel-shutdown')],
   restrict: [keyword('operator'), AT, field('verb', RESTRICTS)],
   operator: [
     keyword('operator'),

@@ -19,6 +19,7 @@ import { pairFaults } from './pairs.ts';
 import { partFailures, withParts } from './parts.ts';
 import { reboots } from './reboots.ts';
 import { restricts } from './restricts.ts';
+import { shutdowns } from './shutdowns.ts';
 import { withdrawals, withStorage } from './storage.ts';
 import { withWatchdogs } from './watchdogs.ts';
 
@@ -49,7 +50,7 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
     plan.push(...placed(invent(dice, cluster), at, length));
   }
   plan.push(...restricts(seed, cluster, length), ...partFailures(seed, cluster, length));
-  plan.push(...reboots(seed, cluster, length));
+  plan.push(...reboots(seed, cluster, length), ...shutdowns(seed, cluster, length));
   plan.push(...migrations(seed, cluster, length).filter(({ at }) => at < length));
   plan.push(...hostFaults(seed, cluster, length), ...pairFaults(seed, cluster, length));
   plan.push(...withdrawals(seed, cluster, length));

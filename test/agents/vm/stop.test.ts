@@ -30,6 +30,21 @@ function heeding(takes: number, from = 0): Script {
   };
 }
 
+describe('the deadline of a cluster shutdown', () => {
+  it.each([
+    ['destroys a guest that is still running', {}, true],
+    ['spares a guest with no_kill', { no_kill: 'yes' }, false],
+  ])('%s', async (_, attributes, isDestroyed) => {
+    const domstate = [(now: number): string => (now >= 100_000 || calls.includes('destroy g') ? OFF : RUNS)];
+    const { agent, operation, calls, during } = scriptLibvirt({ ...heeding(0), domstate }, attributes);
+    const force = new AbortController();
+    operation.ports.clock.after(10_000, () => force.abort());
+    expect(await during(agent.stop({ ...operation, force: force.signal }))).toEqual({ ok: true });
+    expect(calls).toContain('shutdown g --mode acpi');
+    expect(calls.includes('destroy g')).toBe(isDestroyed);
+  });
+});
+
 describe('a libvirt that does not respond at first', () => {
   it('does not shorten the shutdown timeout', async () => {
     const { agent, operation, calls, during, now } = scriptLibvirt(heeding(100_000, 15_000));

@@ -1,22 +1,23 @@
-/** Reboots the host on an operator's request, with systemctl under systemd and with `reboot` otherwise. */
-import type { Commands, Millis } from '#src/host/ports.ts';
+/** Reboots or powers off the host, with systemctl under systemd and with `reboot` or `poweroff` otherwise. */
+import type { Commands, Millis } from './ports.ts';
 import { USUAL_PATH } from './usual-path.ts';
 
-/** Both programs only initiate the reboot and then return. */
-const REBOOT_MS: Millis = 60_000;
+/** These programs only initiate the shutdown and then return. */
+const TIMEOUT_MS: Millis = 60_000;
 
-/** Resolves with undefined if the reboot has begun, and otherwise with a one-line reason. */
-export async function rebootHost(
+/** Resolves with undefined if the shutdown has begun, and otherwise with a one-line reason. */
+export async function shutDownHost(
+  verb: 'reboot' | 'poweroff',
   commands: Pick<Commands, 'run'>,
   env: Readonly<Record<string, string | undefined>>,
+  bySystemd = (env['PICKET_UNIT'] ?? '') !== '',
 ): Promise<string | undefined> {
-  const bySystemd = (env['PICKET_UNIT'] ?? '') !== '';
-  const [file, args] = bySystemd ? (['systemctl', ['reboot']] as const) : (['reboot', []] as const);
+  const [file, args] = bySystemd ? (['systemctl', [verb]] as const) : ([verb, []] as const);
   const outcome = await commands.run({
     file,
     args,
     env: { PATH: env['PATH'] ?? USUAL_PATH, LC_ALL: 'C' },
-    timeout: REBOOT_MS,
+    timeout: TIMEOUT_MS,
   });
   const command = [file, ...args].join(' ');
   switch (outcome.kind) {
@@ -29,7 +30,7 @@ export async function rebootHost(
     case 'not-started':
       return `"${command}" could not be started: ${outcome.reason}`;
     case 'timed-out':
-      return `"${command}" timed out after ${REBOOT_MS / 1000} s`;
+      return `"${command}" timed out after ${TIMEOUT_MS / 1000} s`;
     case 'signalled':
       return `"${command}" was killed by ${outcome.signal}`;
     case 'cancelled':

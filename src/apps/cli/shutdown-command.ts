@@ -1,0 +1,110 @@
+/** `picket shutdown`: shows the plan, asks for confirmation, and waits until the local daemon exits. */
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import { parseDuration } from '#src/config/duration.ts';
+import { createCommands } from '#src/host/commands.ts';
+import { createFiles } from '#src/host/files.ts';
+import { shutDownHost } from '#src/host/host-power.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type AskOptions, question } from './node-commands.ts';
+import { withProgress } from './progress.ts';
+import { CliError } from './run.ts';
+import { report } from './service-command.ts';
+import { print, printError } from './terminal.ts';
+import { user } from './user.ts';
+
+export interface ShutdownOptions extends AskOptions {
+  readonly poweroff?: boolean;
+  /** The duration as entered, such as `5min`. */
+  readonly within?: string;
+  readonly dryRun?: boolean;
+  readonly cancel?: boolean;
+}
+
+const LONGEST_MS: Millis = 86_400_000;
+
+/** `isOwnHost` is false for another socket than the default one, whose daemon may not belong to this host. */
+export async function shutdownCommand(
+  client: ControlClient,
+  options: ShutdownOptions,
+  isOwnHost: boolean,
+): Promise<number> {
+  const { poweroff = false, json = false } = options;
+  const finish = (result: CommandResult): number => report(result, '', 'shutdown', json);
+  if (options.cancel === true) return finish(await client.shutdown.cancel({ who: user() }));
+  const within = readLimit(options.within);
+  if (options.dryRun === true) {
+    const plan = await client.shutdown.plan(poweroff);
+    print(json ? JSON.stringify(plan) : planText(plan, options));
+    if (plan.refusal !== null && !json) throw new CliError(plan.refusal);
+    return plan.refusal === null ? 0 : 1;
+  }
+  // A UPS monitor calls its command only once, so the host must be powered off even if picketd cannot do that.
+  const mustPowerOff = poweroff && options.yes === true && isOwnHost;
+  const result = await shutDown(client, options, within).catch((error: unknown): CommandResult => {
+    if (!mustPowerOff || !(error instanceof ControlError) || error.kind === 'denied') throw error;
+    return { code: 'AGAIN', message: error.summary, owner: null };
+  });
+  const wasAccepted = ['SUCCESS', 'FAIL', 'ABORT'].includes(result.code);
+  if (wasAccepted || !mustPowerOff) return finish(result);
+  return finish({
+    ...result,
+    message: `${result.message}; ${(await powerOffHere()) ?? 'powering off only this host'}`,
+  });
+}
+
+function readLimit(text: string | undefined): Millis | undefined {
+  if (text === undefined) return undefined;
+  const within = parseDuration(text, 'rgmanager');
+  if (within === undefined || within === 0 || within > LONGEST_MS)
+    throw new CliError(`invalid --within ${text}: specify a duration of up to 24h, such as 90s or 5min`, 2);
+  return within;
+}
+
+async function shutDown(
+  client: ControlClient,
+  options: ShutdownOptions,
+  within: Millis | undefined,
+): Promise<CommandResult> {
+  const { poweroff = false, yes = false } = options;
+  const isSilent = options.json === true || options.quiet === true;
+  const plan = await client.shutdown.plan(poweroff);
+  if (plan.refusal !== null) return { code: 'INVAL', message: plan.refusal, owner: null };
+  if (!isSilent || !yes) printError(planText(plan, options));
+  if (!yes) await confirm();
+  const begin = (): Promise<CommandResult> =>
+    client.shutdown.begin({ who: user(), poweroff, wait: true, ...(within !== undefined && { within }) });
+  if (isSilent) return begin();
+  return withProgress(
+    client,
+    ({ name }) => /^(cluster|node)\.|^service\.(stopped|failed)$/.test(name),
+    begin,
+  );
+}
+
+async function confirm(): Promise<void> {
+  if (!process.stdin.isTTY)
+    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
+  if (!/^y(es)?$/i.test((await question('Shut down the cluster? [y/N] ')).trim()))
+    throw new CliError('canceled; nothing was changed');
+}
+
+function planText({ nodes, stops, warnings }: ShutdownPlan, { poweroff, within }: ShutdownOptions): string {
+  const steps = [
+    ...stops.map((group) => `Stop ${group.map(({ service, node }) => `${service} on ${node}`).join(', ')}`),
+    `${poweroff === true ? 'Power off' : 'Stop picketd on'} ${nodes.join(', ')}`,
+  ];
+  return [
+    ...steps.map((step, index) => `${index + 1}. ${step}`),
+    ...(within === undefined ? [] : [`Guests that are still running after ${within} are destroyed.`]),
+    ...warnings.map((warning) => `Warning: ${warning}`),
+  ].join('\n');
+}
+
+/** Resolves with the reason if the power-off did not begin. */
+async function powerOffHere(): Promise<string | undefined> {
+  const hasSystemd = (await createFiles().stat('/run/systemd/system')) !== undefined;
+  return shutDownHost('poweroff', createCommands(), process.env, hasSystemd);
+}

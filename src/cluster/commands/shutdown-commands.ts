@@ -1,0 +1,140 @@
+/**
+ * Handles `picket shutdown` until it is recorded. From then on, any coordinator stops the services
+ * (shutdown-coordinator.ts), and each node leaves (shutdown-executor.ts). Neither step requires quorum.
+ */
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import type { ShutdownTerms } from '#src/cluster/ledger/shutdown-record.ts';
+import { viewChanged } from '#src/cluster/services/directive-messages.ts';
+import { SHUTTING_DOWN } from '#src/cluster/services/shutdown-coordinator.ts';
+import type { ShutdownExecutor } from '#src/cluster/services/shutdown-executor.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import { blockedText, blockingServices, planShutdown, type ShutdownInput } from './shutdown-plan.ts';
+
+export interface ShutdownCommandsDeps extends NodeContext {
+  readonly node: Pick<NodeDeps, 'self' | 'canPowerOff'>;
+  readonly coordinator: () => Coordinator | undefined;
+  readonly executor: ShutdownExecutor;
+}
+
+export interface ShutdownCommands extends HandlersOf<'shutdown'> {
+  waits(): readonly Condition[];
+}
+
+/** The number of deadtimes for which a request is retried. A lost coordinator is replaced well within this time. */
+const RETRY_DEADTIMES = 3;
+const BEGUN = result('SUCCESS', SHUTTING_DOWN);
+
+export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownCommands {
+  const { clock, executor, node } = deps;
+
+  function input(): ShutdownInput {
+    const { ledger, view } = deps.membership().agreement;
+    return { config: deps.config(), ledger, members: view?.members.map(({ id }) => id) ?? [node.self.id] };
+  }
+
+  function refusal(poweroff: boolean): string | undefined {
+    if (poweroff && node.canPowerOff !== true)
+      return 'a picketd with its own --run directory does not power off its host. Omit --poweroff';
+    const { config, members } = input();
+    const old = nodesWithout(
+      'shutdown',
+      config.nodes.filter(({ id }) => members.includes(id)),
+      deps.membership(),
+    );
+    if (old.length === 0) return undefined;
+    return `the Picket version on ${old.join(' and ')} does not support a cluster shutdown. Upgrade it, or run systemctl stop picket on each node`;
+  }
+
+  async function attempt(terms: ShutdownTerms): Promise<CommandResult> {
+    const coordinator = deps.coordinator();
+    const isLeaving = executor.current()?.phase === 'leaving';
+    if (isLeaving || deps.membership().agreement.view === undefined) executor.leaveAlone(terms);
+    const response =
+      coordinator === undefined
+        ? await deps.rpc().forward('shutdown', terms)
+        : (await coordinator.shutdown.request(terms))
+          ? BEGUN
+          : viewChanged();
+    if (executor.current()?.phase !== 'leaving') return response;
+    // The coordinator may have exited before it recorded these terms.
+    executor.leaveAlone(terms);
+    return BEGUN;
+  }
+
+  /** Retries with the next coordinator if the current one is lost. The request is idempotent. */
+  async function submit(terms: ShutdownTerms): Promise<CommandResult> {
+    const began = clock.now();
+    for (;;) {
+      const elapsed = Math.round(clock.now() - began);
+      const rest = terms.within === undefined ? {} : { within: Math.max(0, terms.within - elapsed) };
+      const response = await attempt({ ...terms, ...rest });
+      const isTemporary = response.code === 'AGAIN' || response.code === 'QUORUM';
+      if (!isTemporary || elapsed >= RETRY_DEADTIMES * deps.config().heartbeat.deadtime) return response;
+      await deps.nextChange();
+    }
+  }
+
+  async function outcome(names: string): Promise<CommandResult> {
+    for (;;) {
+      const isClean = await Promise.race([executor.finished, deps.nextChange()]);
+      const record = executor.current();
+      if (record === undefined) return result('ABORT', 'the shutdown was canceled');
+      if (isClean === false)
+        return result('FAIL', 'the shutdown did not finish in time; powering off anyway');
+      if (isClean === true) {
+        const next = record.poweroff
+          ? 'powering off'
+          : 'to start them again, run systemctl start picket on each node';
+        return result('SUCCESS', `all services on ${names} have stopped; ${next}`);
+      }
+      const [blocking] = record.phase === 'stopping' ? blockingServices(input()) : [];
+      if (blocking !== undefined && !(record.poweroff && record.within !== undefined))
+        return result(
+          'FAIL',
+          `${blockedText(blocking)}. The shutdown then continues. To cancel it, run: picket shutdown --cancel`,
+        );
+    }
+  }
+
+  return {
+    plan: async (poweroff) => ({ ...planShutdown(input()), refusal: refusal(poweroff) ?? null }),
+    async begin({ who = '', poweroff = false, wait = false, ...limit }) {
+      const refused = refusal(poweroff);
+      if (refused !== undefined) return result('INVAL', refused);
+      const response = await submit({ who, poweroff, ...limit });
+      if (response.code !== 'SUCCESS' || !wait) return response;
+      return outcome(input().members.map(deps.nodeName).join(', '));
+    },
+    async cancel(command) {
+      const shutdown = deps.coordinator()?.shutdown;
+      if ((shutdown ?? executor).current()?.phase === 'leaving')
+        return result(
+          'FAIL',
+          'the nodes are already leaving. To resume, run systemctl restart picket on each node',
+        );
+      if (shutdown === undefined) return deps.rpc().forward('shutdown-cancel', command);
+      if (shutdown.current() === undefined) return result('SUCCESS', 'no shutdown is in progress');
+      if (!(await shutdown.cancel(command.who ?? ''))) return viewChanged();
+      return result('SUCCESS', 'the shutdown is canceled; the services finish stopping and then start again');
+    },
+    waits() {
+      const record = executor.current();
+      if (record?.phase !== 'stopping') return [];
+      const { who, since, poweroff } = record;
+      const until = clock.wall() + executor.deadline.remaining();
+      return [
+        ...blockingServices(input()).map(({ id, why: cause, ends: end }) =>
+          condition('shutdown.blocked', { id, cause, end, since }),
+        ),
+        condition('shutdown.running', { who, since, poweroff, ...(until < Infinity && { until }) }),
+      ];
+    },
+  };
+}

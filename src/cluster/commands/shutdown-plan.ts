@@ -1,0 +1,55 @@
+/** Describes what `picket shutdown` would do, and which services block it. */
+import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import { directive, inMaintenance, LOCK, standbyKey } from '#src/cluster/ledger/directive-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
+import type { Stuck } from '#src/cluster/services/leavers.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { shutdownOrder } from '#src/resources/rules/shutdown-order.ts';
+
+export interface ShutdownInput {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly members: readonly NodeId[];
+}
+
+export function planShutdown(input: ShutdownInput): Omit<ShutdownPlan, 'refusal'> {
+  const { config, ledger, members } = input;
+  const name = (id: NodeId): string => nameOfNode(config.nodes, id);
+  const groups = shutdownOrder(config.services).map((group) =>
+    group.flatMap((service) => {
+      const owner = serviceEntry(ledger, service)?.owner ?? 0;
+      return members.includes(owner) ? [{ service, node: name(owner) }] : [];
+    }),
+  );
+  const stops = groups.filter(({ length }) => length > 0);
+  const warnings = blockingServices(input).map(blockedText);
+  for (const { id, name } of config.nodes) {
+    if (!members.includes(id))
+      warnings.push(`${name} is not a member and is not shut down. The next start may wait for it`);
+    else if (directive(ledger, standbyKey(id)) !== undefined)
+      warnings.push(`${name} is in standby and starts no services until you run: picket online ${name}`);
+  }
+  for (const { service } of stops.flat())
+    if (serviceEntry(ledger, service)?.frozen === true)
+      warnings.push(`${service} is frozen and stays stopped until you run: picket thaw ${service}`);
+  if (inMaintenance(ledger)) warnings.push('all services stay stopped until you run: picket maintenance off');
+  if (directive(ledger, LOCK) !== undefined)
+    warnings.push('all services stay stopped until you run: picket unlock');
+  return { nodes: members.map(name), stops, warnings };
+}
+
+export function blockingServices({ config, ledger, members }: ShutdownInput): readonly Stuck[] {
+  return config.services.flatMap(({ id }) => {
+    const entry = serviceEntry(ledger, id);
+    if (entry === undefined || !needsCleanup(entry)) return [];
+    if (entry.state === 'failed' && !members.includes(entry.owner)) return [];
+    return [{ id, why: entry.why, ends: { ...cleanUp(id, entry, config.nodes), manual: true } }];
+  });
+}
+
+export function blockedText({ id, why, ends }: Stuck): string {
+  return `${id} blocks the shutdown (${why}); ${ends.text}`;
+}

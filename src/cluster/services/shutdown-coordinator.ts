@@ -1,0 +1,137 @@
+/**
+ * Executes `picket shutdown` on the coordinator. All stops are recorded at once, each with its node as the target of the
+ * next start, so that a power failure loses no placement. The order runner then holds each stop until its turn.
+ */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
+import {
+  lastShutdown,
+  SHUTDOWN,
+  type ShutdownRecord,
+  type ShutdownTerms,
+  shutdownOf,
+} from '#src/cluster/ledger/shutdown-record.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { sameMembers } from '#src/membership/epoch.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { mayRunOn } from '#src/resources/rules/service-record.ts';
+import { shutdownOrder } from '#src/resources/rules/shutdown-order.ts';
+import { needsCleanup } from './clean-up.ts';
+import type { ServiceController, ShutdownRules } from './controller.ts';
+import type { ShutdownDeadline } from './shutdown-deadline.ts';
+
+export interface ShutdownCoordinatorDeps extends Pick<NodeContext, 'clock'> {
+  readonly view: View;
+  readonly ledger: Ledger;
+  readonly submit: Submit;
+  readonly services: () => ServiceController;
+  readonly deadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
+  /** Nodes whose daemon is restarting. Their services are still running. */
+  readonly held: () => readonly NodeId[];
+  readonly quorate: () => boolean;
+}
+
+export interface ShutdownCoordinator extends ShutdownRules {
+  current(): ShutdownRecord | undefined;
+  /** Begins a shutdown, or tightens the terms of the current one. Resolves with whether that was committed. */
+  request(terms: ShutdownTerms): Promise<boolean>;
+  cancel(who: string): Promise<boolean>;
+  /** Whether the cluster has just started after a shutdown, so that services wait for their previous nodes. */
+  isResuming(): boolean;
+  stop(): void;
+}
+
+export const SHUTTING_DOWN = 'the cluster is shutting down';
+/** The time for a member's disks to become ready after the boot. Its services then start on other nodes. */
+const RESUME_MS: Millis = 30_000;
+
+export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): ShutdownCoordinator {
+  const { view, clock, services, deadline } = deps;
+  const { members } = view;
+  let record = shutdownOf(deps.ledger, members);
+  let expired = record === undefined ? lastShutdown(deps.ledger) : undefined;
+  let order:
+    | { readonly of: readonly ServiceConfig[]; readonly groups: readonly (readonly string[])[] }
+    | undefined;
+  const cancelTimer = expired && clock.after(RESUME_MS, finishResuming);
+
+  function finishResuming(): void {
+    // A minority may have missed that the shutdown is still in progress.
+    if (expired !== undefined && deps.quorate()) void store({ ...expired, phase: 'over' });
+    expired = undefined;
+    services().evaluate();
+  }
+
+  function store(next: ShutdownRecord): Promise<boolean> {
+    return deps.submit(new Map([[SHUTDOWN, next]]));
+  }
+
+  function update(next: ShutdownRecord): Promise<boolean> {
+    const within = Math.min(next.within ?? Infinity, record?.within ?? Infinity, deadline.remaining());
+    record = { ...next, ...(within < Infinity && { within }) };
+    return store(record);
+  }
+
+  function isMember(node: NodeId): boolean {
+    return members.some(({ id }) => id === node);
+  }
+
+  /** Whether the service's stop needs an operator or a fence, in which case unrelated services do not wait for it. */
+  function isStuck(id: string): boolean {
+    const { index } = services();
+    const entry = index.entry(id);
+    if (entry === undefined) return false;
+    if (needsCleanup(entry) || !mayRunOn(entry).every(isMember)) return true;
+    return index.dependents(id).some((dependent) => isStuck(dependent.id));
+  }
+
+  return {
+    current: () => record,
+    isResuming: () => expired !== undefined,
+    request(terms) {
+      expired = undefined;
+      const base = record ?? { who: terms.who, phase: 'stopping', since: clock.wall() };
+      const poweroff = terms.poweroff || record?.poweroff === true;
+      const stored = update({ ...base, ...terms, who: base.who, poweroff, members });
+      services().evaluate();
+      return stored;
+    },
+    async cancel(who) {
+      const stored = store({ phase: 'canceled', who, poweroff: false, members: [], since: clock.wall() });
+      record = undefined;
+      services().evaluate();
+      return stored;
+    },
+    advance() {
+      if (record?.phase !== 'stopping') return record !== undefined;
+      // A daemon that has joined in the meantime takes part too.
+      if (!sameMembers(record.members, members)) void update({ ...record, members });
+      const { index, apply } = services();
+      for (const { id } of index.services) {
+        const entry = index.entry(id);
+        if (entry === undefined || !isMember(entry.owner)) continue;
+        // Most services are already stopping, and stepping all their machines after each reply would be expensive.
+        if (entry.state !== 'stopping' || entry.target === 0)
+          apply(id, { type: 'shut-down', why: SHUTTING_DOWN });
+      }
+      if (deps.held().length === 0 && !members.some(({ id }) => services().mayRunOn(id)))
+        void update({ ...record, phase: 'leaving' });
+      return true;
+    },
+    stopsFirst(id, node) {
+      // One slow guest must not use up the time of the more important services that follow it.
+      if (record === undefined || deadline.isHalfOver()) return [];
+      const { index } = services();
+      if (index.entry(id)?.owner !== node) return [];
+      if (order?.of !== index.services) order = { of: index.services, groups: shutdownOrder(index.services) };
+      for (const group of order.groups) {
+        if (group.includes(id)) break;
+        const first = group.find((other) => index.entry(other)?.owner !== 0 && !isStuck(other));
+        if (first !== undefined) return [first];
+      }
+      return [];
+    },
+    stop: () => cancelTimer?.(),
+  };
+}
