@@ -98,6 +98,8 @@ test.each(CLUSTERS)('%s stays up without --poweroff, and resumes when the daemon
   await shutDown(world, 2, {});
   await world.run(120_000);
   for (const host of world.hosts) expect([host.hasDaemon, host.losses]).toEqual([false, 0]);
+  for (const device of world.drbd.devices)
+    for (const node of [1, 2]) expect(world.drbd.side(device, node)).toMatchObject({ up: false });
   for (const host of world.hosts) host.startDaemon();
   await world.until('everything runs', () => isWhole(world));
   expect(places(world)).toEqual(before);
@@ -160,7 +162,8 @@ test.each([
   await world.until('nodes 2 and 3 are off', () => !world.host(2).powered && !world.host(3).powered, 50_000);
   await world.run(120_000);
   expect([2, 3].map((id) => world.host(id).powered)).toEqual([false, false]);
-  world.host(1).startDaemon();
+  // Node 1 has waited longer than initdead, so it would continue with the first host that boots.
+  world.host(1).powerOff();
   await boot(world);
   expect(places(world)).toEqual(DISPLACED);
 });

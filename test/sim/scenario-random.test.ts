@@ -95,6 +95,8 @@ describe('random scenarios', () => {
       reboot: true,
       'reboot-all': true,
       drill: true,
+      shutdown: true,
+      'cancel-shutdown': true,
       'follow-advice': true,
       interface: true,
       socket: true,

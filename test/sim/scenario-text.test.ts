@@ -101,6 +101,8 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   reboot: one('reboot', { node: NODE, target: NODE }),
   'reboot-all': one('reboot-all', { node: NODE }),
   drill: one('drill', { node: NODE, target: NODE }),
+  shutdown: one('shutdown', { node: NODE, poweroff: fc.boolean() }, { within: fc.nat(600_000) }),
+  'cancel-shutdown': one('cancel-shutdown', { node: NODE }),
   restrict: one('restrict', {
     node: NODE,
     verb: fc.constantFrom('lock', 'unlock', 'maintenance-on', 'maintenance-off'),

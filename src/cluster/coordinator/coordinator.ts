@@ -91,7 +91,7 @@ export interface CoordinatorDeps
   readonly resumedSince: () => Millis | undefined;
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
-  readonly shutdownDeadline: ShutdownDeadline;
+  readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
   /** Nodes whose daemon is restarting. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */

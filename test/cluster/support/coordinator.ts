@@ -42,6 +42,7 @@ export function coordinatorOn(
     ledgerBeforeReports: ledger,
     ledgerBeforeDoubt: undefined,
     doubts: [],
+    shutdownDeadline: { remaining: () => Infinity, isHalfOver: () => false },
     quorum: {
       verdict: () => ({ quorate: true, reason: 'two-node rule' }),
       witness: () => undefined,
