@@ -202,7 +202,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     forward,
     reboot: node.reboot,
-    leaving: (): boolean => departure.leaving || shutdown.current() !== undefined,
     loops: () => watches.loops,
   });
   const drbd = createNodeDrbd({

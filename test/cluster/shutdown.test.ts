@@ -268,6 +268,23 @@ test('with a deadline, the hosts power off despite a failed stop, and the servic
   expect([serviceOn(world, 1, WEB).state, world.power.powerCommands]).toEqual(['failed', []]);
 });
 
+test('aborts a rolling reboot, which does not resume after the next start', async () => {
+  const world = await clusterFrom('two-node-drbd');
+  for (const { id } of world.config.services)
+    for (const node of [1, 2]) world.services.behave(id, node, { migrate: 'slow' });
+  const before = places(world);
+  world.apply({ kind: 'reboot-all', node: 1 });
+  await world.until('a guest migrates', () =>
+    statusOf(world, 1).services.some(({ state }) => state === 'migrating'),
+  );
+  await shutDown(world, 1);
+  await allOff(world);
+  await boot(world);
+  await world.run(120_000);
+  expect(places(world)).toEqual(before);
+  expect(world.hosts.map(({ losses }) => losses)).toEqual([1, 1]);
+});
+
 test('refuses while a member runs an older version', async () => {
   const world = await displaced();
   const { peer } = Membership.prototype;

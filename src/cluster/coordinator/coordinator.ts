@@ -312,6 +312,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     config,
     quorum: verdict,
     witnessed,
+    isShuttingDown: () => shutdown.current() !== undefined,
     services,
     unready: readiness.unready,
     movesBlocked,

@@ -15,6 +15,7 @@ import type { ServiceController } from './controller.ts';
 import { remains } from './directive-messages.ts';
 import type { Drain, Left } from './drain.ts';
 import type { NodeFacts } from './placer.ts';
+import { SHUTTING_DOWN } from './shutdown-coordinator.ts';
 
 export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly view: View;
@@ -26,6 +27,7 @@ export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly services: Pick<ServiceController, 'index' | 'inDoubt'>;
   readonly unready: NodeFacts['unready'];
   readonly movesBlocked: () => string | undefined;
+  readonly isShuttingDown: () => boolean;
   /** Members that are leaving. */
   readonly leaving: () => ReadonlySet<NodeId>;
 }
@@ -133,6 +135,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
       if (isLate) fail(node, 'it did not act on the reboot command in time');
       return isLate ? undefined : end;
     }
+    if (deps.isShuttingDown() && reboot.reset === undefined) return void fail(node, SHUTTING_DOWN);
     const left = drain.left(node);
     if (reboot.reset !== undefined && waitsForReset(left)) return undefined;
     // A service that cannot move prevents the reboot, so there is no point in waiting for the other moves.
