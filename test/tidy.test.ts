@@ -99,6 +99,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   services: ['ledger'],
   'fence-devices': ['ledger'],
   config: ['ledger', 'services'],
+  rolling: ['ledger', 'config'],
   fencing: ['ledger', 'fence-devices'],
   quorum: ['ledger', 'fencing'],
   guests: ['ledger', 'services', 'fence-devices', 'config', 'readiness'],

@@ -6,6 +6,7 @@ Summary: High-availability resource manager for small clusters of virtualization
 License: Apache-2.0
 URL: file:///usr/share/doc/picket/README.md
 Requires: systemd >= 240
+Requires: diffutils
 Recommends: iputils
 Suggests: ipmitool
 Suggests: fence-agents-all

@@ -22,6 +22,7 @@ import { DoctorResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
 import * as maintenance from './types/maintenance.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
+import * as rolling from './types/rolling.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
 import { ShutdownPlan, shutdownFields } from './types/shutdown.ts';
 import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
@@ -435,6 +436,26 @@ const TABLE = {
       summary: 'Collect diagnostics from every member',
       reply: json(DoctorResult),
       timeout: () => 30_000,
+    }),
+  },
+  rolling: {
+    applyConfig: operation({
+      route: 'POST /v1/config/apply',
+      access: 'operators',
+      summary: 'Perform the next step of applying a cluster.xml, including daemon restarts',
+      description:
+        'config_version is increased if necessary. A refusal also returns status 200; see `state`.',
+      ...configUpload,
+      request: rolling.configApplyFields,
+      reply: json(rolling.ConfigApplyResult),
+    }),
+    rotateKey: operation({
+      route: 'POST /v1/key/rotate',
+      access: 'operators',
+      summary: 'Perform the next step of replacing the cluster key',
+      description: 'A refusal also returns status 200; see `state`.',
+      request: rolling.keyRotateFields,
+      reply: json(rolling.KeyRotateResult),
     }),
   },
   reload: operation({

@@ -194,6 +194,10 @@ export class Node implements ClusterControl {
     return this.#parts.shutdownCommands;
   }
 
+  get rolling(): ClusterControl['rolling'] {
+    return this.#parts.rolling;
+  }
+
   get config(): ClusterControl['config'] {
     return this.#parts.configManager;
   }

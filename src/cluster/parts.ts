@@ -24,6 +24,7 @@ import type { QuorumController } from './quorum/controller.ts';
 import type { ReadinessWatch } from './readiness/watch.ts';
 import type { Maintenance } from './reload.ts';
 import type { ReportExchange } from './report/exchange.ts';
+import type { RollingChanges } from './rolling/changes.ts';
 import type { OrderExecutor } from './services/order-executor.ts';
 import type { RunningMigrations } from './services/running-migrations.ts';
 
@@ -40,6 +41,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly orderExecutor: OrderExecutor;
   readonly quorum: QuorumController;
   readonly maintenance: Maintenance;
+  readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;
   readonly reboots: PlannedReboots;

@@ -22,7 +22,9 @@ export interface Maintenance {
    */
   reload(wait?: boolean): Promise<ReloadResult>;
   /** Why a new daemon could not start or rejoin. The peers would wait for it in vain, and then fence this node. */
-  startObjection(): Promise<string | undefined>;
+  startObjection(file?: Configuration): Promise<string | undefined>;
+  keys(): ClusterKeys;
+  useKeys(keys: ClusterKeys): void;
   restart(): Promise<RestartResult>;
 }
 
@@ -30,18 +32,23 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
   const { node, nodeName, membership, leaving, configManager, nextChange, use } = deps;
   let keys = node.keys;
 
+  function useKeys(next: ClusterKeys): void {
+    keys = next;
+    use(next);
+  }
+
   function keyObjections(next: ClusterKeys): readonly string[] {
     return rotationObjections(keys, next, keysOfPeers(membership(), nodeName));
   }
 
-  async function startObjection(): Promise<string | undefined> {
-    const next = await node.checkStart?.(configManager.localConfig.current);
+  async function startObjection(file?: Configuration): Promise<string | undefined> {
+    const next = await node.checkStart?.(configManager.localConfig.current, file);
     if (next === undefined || typeof next === 'string') return next;
     const foreign = peersCutOffBy(next, keysOfPeers(membership(), nodeName));
     if (foreign.length === 0) return undefined;
     return (
       `with the current key file and cluster name, it could not communicate with ${foreign.join(', ')}. ` +
-      `Compare both with those on ${foreign[0]}. To change the key, see "Rotate the cluster key" in the manual`
+      `Compare both with those on ${foreign[0]}. To change the key, restore the file and run picket key rotate`
     );
   }
 
@@ -90,15 +97,15 @@ export function createMaintenance(deps: MaintenanceDeps): Maintenance {
         const push = configManager.apply({ text, who: node.self.name, why: 'reload' });
         const pushed = await (wait ? push : decided(next, problems, push));
         if (!pushed.ok) return refuse(pushed.message, pushed.problems);
-        keys = nextKeys;
-        use(keys);
+        useKeys(nextKeys);
         return { ok: true, message: pushed.message, problems: pushed.problems };
       }
-      keys = nextKeys;
-      use(keys);
+      useKeys(nextKeys);
       return { ok: true, message: `configuration ${nameOf(next)} is in use`, problems };
     },
     startObjection,
+    keys: () => keys,
+    useKeys,
     async restart() {
       const objection = await startObjection();
       if (leaving()) return { ok: false, message: `${node.self.name} is leaving the cluster` };

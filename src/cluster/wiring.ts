@@ -58,6 +58,7 @@ import { createNodeServices } from './node-services.ts';
 import { createNodeStrays } from './node-strays.ts';
 import type { NodeParts } from './parts.ts';
 import { createMaintenance } from './reload.ts';
+import { createRollingChanges } from './rolling/changes.ts';
 
 export interface NodeHooks {
   readonly membership: Required<
@@ -148,7 +149,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     answer,
     command: hooks.forwarded,
-    configure: (from, request) => configManager.answer(from, request),
+    configure: (from, request) =>
+      rolling.answer(request.step, request.argument) ?? configManager.answer(from, request),
     fence: (from, order) => fences.answer(from, order),
     progressed: (key, text) => migrations.onReport(key, text),
     onGuestReport: (key, text) => guests.onReport(key, text),
@@ -195,6 +197,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       membership.useKeys(keys);
       quorum.useKeys(keys);
     },
+  });
+  const rolling = createRollingChanges({
+    ...shared,
+    ...maintenance,
+    configManager,
+    witnessKey: quorum.witnessKey,
   });
   const operators = createNodeCommands({ ...shared, self: id, forward, ports, fenceTimes });
   const directives = createDirectiveCommands({
@@ -329,6 +337,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     orderExecutor,
     quorum,
     maintenance,
+    rolling,
     operators,
     reboots,
     directives,

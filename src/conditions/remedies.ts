@@ -24,7 +24,7 @@ export function toRun(commands: Step | Advice): Ending {
 }
 
 /** Follows an instruction that changes cluster.xml. */
-export const APPLY_CHANGE = 'then increase config_version and apply the file with picket config push';
+export const APPLY_CHANGE = 'using picket config edit';
 
 /** Precedes an instruction to restart the daemons with fast_failover, which an older version rejects. */
 export function upgradeFirst(nodes: readonly string[]): string {

@@ -463,7 +463,7 @@ export const WARNINGS = {
       isLoaded,
     }: ConfigFile & { hasView: boolean; isLoaded?: boolean }) {
       const summary = `${path} on ${node} has version ${version}, but ${applied} is active`;
-      const push = run(node, 'picket', 'config', 'push', path);
+      const apply = run(node, 'picket', 'config', 'apply', path);
       const settings = 'its nodes, links, timings and fence device passwords';
       const now = isLoaded
         ? advise`${settings} are already in use`
@@ -472,14 +472,14 @@ export const WARNINGS = {
         return {
           summary: `${summary} until the cluster has formed again`,
           remedies: [
-            advise`${now}. When the cluster has formed, apply the rest with: ${whenRepaired('the cluster has formed again', push)}`,
+            advise`${now}. When the cluster has formed, apply the rest with: ${whenRepaired('the cluster has formed again', apply)}`,
           ],
         };
       // The edit may be incomplete, so the operator should review the changes before choosing.
       return {
         summary,
         remedies: [
-          advise`to apply the file, run on ${node}: ${whenRepaired('its changes are complete', push)}`,
+          advise`to apply the file, run on ${node}: ${whenRepaired('its changes are complete', apply)}`,
           restore(node),
         ],
         action: run(node, 'picket', 'config', 'diff', path),

@@ -69,14 +69,36 @@ export async function loadKey(files: Files, path: string, uid: number): Promise<
 /** The ID of a key that has no explicit ID. Older versions of `keygen` assigned it to every key. */
 export const COMMON_ID = 1;
 
-/**
- * Returns a new key file with one random 256-bit key, to be written with mode 0600. The ID is also random, so that a
- * node that cannot decrypt a peer's datagrams can distinguish an unknown key from a different cluster name.
- */
+/** Returns a new key file with one random key, to be written with mode 0600. */
 export function generateKey(random: Random): string {
-  const key = Buffer.from(random.bytes(NEW_KEY_BYTES)).toString('hex');
-  const id = COMMON_ID + 1 + random.below(255 - COMMON_ID);
-  return `# Picket's key. Use the same file on every node, with mode 0600. To change it, see docs/maintenance.md.\n${id} ${key}\n`;
+  return formatKeys([randomKey(random, []) as Key]);
+}
+
+/**
+ * Returns a 256-bit key, or undefined if all IDs are taken. The ID is also random, so that a node that cannot decrypt a
+ * peer's datagrams can distinguish an unknown key from a different cluster name.
+ */
+export function randomKey(random: Random, taken: readonly number[]): Key | undefined {
+  const free = Array.from({ length: 256 }, (_, id) => id).filter(
+    (id) => id > COMMON_ID && !taken.includes(id),
+  );
+  if (free.length === 0) return undefined;
+  return { secret: random.bytes(NEW_KEY_BYTES), id: free[random.below(free.length)] as number };
+}
+
+/** Returns the text of a key file. `newId` marks the new key of an unfinished rotation. */
+export function formatKeys(keys: readonly Key[], newId?: number): string {
+  const lines = keys.map(
+    ({ id, secret }) =>
+      `${id} ${Buffer.from(secret).toString('hex')}${id === newId ? ' # new key of picket key rotate' : ''}\n`,
+  );
+  return `# Picket's key. Use the same file on every node, with mode 0600. To change it, run: picket key rotate\n${lines.join('')}`;
+}
+
+/** Returns the ID that `formatKeys` has marked. */
+export function newKeyId(text: string): number | undefined {
+  const id = /^(\d+) \w+ # new key of picket key rotate$/m.exec(text)?.[1];
+  return id === undefined ? undefined : Number(id);
 }
 
 /** Appends a random key, which is accepted but not used for sending. Returns undefined if no ID is free. */

@@ -249,6 +249,10 @@ export class Membership {
     this.#sealer.useKeys(keys);
   }
 
+  /** See SessionPool. */
+  readonly renewSessions = (): void => this.#sessions.renew();
+  readonly isRenewingSessions = (): boolean => this.#sessions.isRenewing();
+
   /** The fingerprint of the key that authenticated the peer's last heartbeat. */
   keyOf(peer: NodeId): number | undefined {
     return this.#heartbeats.keyOf(peer);

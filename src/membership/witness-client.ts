@@ -61,6 +61,8 @@ export interface WitnessClient {
   /** The former holders that the witness reported with its vote for that view. Empty without a valid vote. */
   formerHolders(epoch: Epoch): readonly FormerHolder[];
   useKeys(keys: ClusterKeys): void;
+  /** The fingerprint of the key with which the witness responds; undefined while it is unreachable. */
+  key(): number | undefined;
   readonly state: WitnessState;
   stop(): void;
 }
@@ -88,12 +90,13 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   const { self, address, clock, keepalive, deadtime, log } = deps;
   const pending = new Map<number, Pending>();
   const waiters = new Set<() => void>();
-  let requests: Sealer = createSealer(witnessKeys(deps.keys, 'request'), deps.random);
+  let requests = requestSealers(deps.keys);
   let answers: Sealer = createSealer(witnessKeys(deps.keys, 'answer'), deps.random);
   let socket: DatagramSocket | undefined;
   let sequence = 0;
   let witness = '';
   let lastAnswer: Millis | undefined;
+  let lastKey: number | undefined;
   let startedAt: Millis = 0;
   let wasReachable = true;
   let grant: Grant | undefined;
@@ -103,16 +106,20 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   let timer: Cancel = () => {};
   let stopped = false;
 
+  /** Requests are sent with every key, so that the witness can change its key at any time. It ignores duplicates. */
+  function requestSealers(keys: ClusterKeys): readonly Sealer[] {
+    const derived = witnessKeys(keys, 'request');
+    return derived.accepted.map((sending) => createSealer({ ...derived, sending }, deps.random));
+  }
+
   function send(wish: Wish | undefined): void {
     sequence++;
     for (const [old, { at }] of pending) if (clock.now() - at > deadtime) pending.delete(old);
     pending.set(sequence, { wish, witness, at: clock.now() });
     const { id: node, incarnation } = self;
     const vote = wish && { ...wish, lease: 2 * deadtime };
-    socket?.send(
-      requests.seal(encodeWitnessRequest({ node, incarnation, sequence, witness, vote })),
-      address,
-    );
+    const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote });
+    for (const sealer of requests) socket?.send(sealer.seal(plain), address);
   }
 
   function isReachable(): boolean {
@@ -160,12 +167,13 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     notify();
   }
 
-  function handleAnswer(answer: WitnessAnswer): void {
+  function handleAnswer(answer: WitnessAnswer, key: number | undefined): void {
     const request = pending.get(answer.sequence);
     const isMine = answer.node === self.id && sameIncarnation(answer.incarnation, self.incarnation);
     if (request === undefined || !isMine) return;
     pending.delete(answer.sequence);
     lastAnswer = clock.now();
+    lastKey = key;
     holders = answer.holder?.members ?? [];
     // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
     const holder = answer.holder?.epoch;
@@ -196,7 +204,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
         (packet) => {
           const plain = answers.open(packet);
           const answer = plain === undefined ? undefined : decodeWitnessAnswer(plain);
-          if (answer !== undefined && !stopped) handleAnswer(answer);
+          if (answer !== undefined && !stopped) handleAnswer(answer, answers.sealedWith(packet)?.fingerprint);
         },
         (error) => log.debug({ error: error.message }, 'cannot contact the witness'),
       );
@@ -250,8 +258,9 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     },
     granted,
     formerHolders: (epoch) => (granted(epoch) ? (grant?.former ?? []) : []),
+    key: () => (isReachable() ? lastKey : undefined),
     useKeys(keys) {
-      requests = createSealer(witnessKeys(keys, 'request'), deps.random);
+      requests = requestSealers(keys);
       answers = createSealer(witnessKeys(keys, 'answer'), deps.random);
     },
     get state() {

@@ -58,7 +58,10 @@ export function createSharedSealers(): SharedSealers {
       open(packet: Sealed) {
         const { token } = packet;
         if (token === undefined) return real.open(packet);
-        return real.sealedWith(packet)?.datagram === token.key ? token.plain : undefined;
+        const key = real.sealedWith(packet)?.datagram;
+        // After a rotation, each node has derived its own copy of the key.
+        const fits = key === token.key || (key !== undefined && Buffer.compare(key, token.key) === 0);
+        return fits ? token.plain : undefined;
       },
       useKeys(next) {
         keys = next;

@@ -65,6 +65,9 @@ export interface SessionPool {
   drop(peer: NodeId, reason: string): void;
   /** Closes any session with a previous incarnation, which a crashed host could not have closed. */
   renewed(peer: NodeId, now: Incarnation | undefined): void;
+  /** Replaces each open session once no request is in progress on it, because it would outlive a removed key. */
+  renew(): void;
+  isRenewing(): boolean;
   close(): void;
 }
 
@@ -72,6 +75,9 @@ interface Session {
   readonly connection: Connection;
   readonly remote: Incarnation;
   readonly pending: Map<number, (answer: Reply | Error) => void>;
+  /** The number of the peer's requests that this node is handling. */
+  handling: number;
+  isOutdated: boolean;
 }
 
 const MIN_STEP_TIMEOUT_MS = 2_000;
@@ -112,7 +118,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
         return;
       }
       cancelTimeout();
-      const state = { connection, remote: frame.from, pending: new Map() };
+      const state = { connection, remote: frame.from, pending: new Map(), handling: 0, isOutdated: false };
       session = { peer: frame.sender, state };
       opened(frame.sender, state);
     });
@@ -176,8 +182,13 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       answer({ type: 'refused', reason, promised: 0 });
       return;
     }
+    session.handling++;
+    const handled = (body: Reply): void => {
+      session.handling--;
+      answer(body);
+    };
     // Incarnations are fixed for the life of a session, so the hello identifies the sender.
-    deps.handle({ id: peer, incarnation: remote }, frame.body as Request).then(answer, (error: unknown) => {
+    deps.handle({ id: peer, incarnation: remote }, frame.body as Request).then(handled, (error: unknown) => {
       deps.log.error({ peer, request: frame.body.type, error: String(error) }, 'failed to handle a request');
       connection.close();
     });
@@ -239,6 +250,15 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
     ended(peer, session, reason);
   }
 
+  function dropWhenIdle(peer: NodeId, session: Session): void {
+    session.isOutdated = true;
+    deps.clock.after(REDIAL_MS, () => {
+      if (open.get(peer) !== session) return;
+      if (session.pending.size + session.handling > 0) dropWhenIdle(peer, session);
+      else drop(peer, 'the cluster key was replaced');
+    });
+  }
+
   const binding = createBinding({
     count: deps.listenOn.length,
     open: (link) =>
@@ -285,6 +305,10 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       return promise;
     },
     drop,
+    renew() {
+      for (const [peer, session] of open) dropWhenIdle(peer, session);
+    },
+    isRenewing: () => [...open.values()].some(({ isOutdated }) => isOutdated),
     renewed(peer, now) {
       const old = open.get(peer)?.remote;
       const same = old?.boot === now?.boot && old?.count === now?.count;

@@ -172,6 +172,14 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       cluster.received.push({ kind: 'reload', wait });
       return Promise.resolve(cluster.reloadResult);
     },
+    rolling: {
+      applyConfig: async () => ({ state: 'done', message: 'version 7 is already active', problems: [] }),
+      rotateKey: async () => ({
+        state: 'refused',
+        message: 'a key rotation requires all nodes',
+        problems: [],
+      }),
+    },
     restart: () => {
       cluster.received.push({ kind: 'restart' });
       return Promise.resolve({ ok: true, message: 'picketd on node1 is restarting; services keep running' });

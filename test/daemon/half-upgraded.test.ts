@@ -54,6 +54,20 @@ test.each([
   for (const node of ['n1', 'n2'])
     expect(await picket(node, 'config', 'show')).toContain('config_version="2"');
 
+  // Only changes that need no daemon restart work without the support of every node.
+  const current = (node: string, ...args: string[]) =>
+    run([`${PICKET_HOME}/bin/picket`, '--socket', cluster.socket(node), ...args, '--yes']);
+  const newer = old === 'n1' ? 'n2' : 'n1';
+  await writeFile(next, text.replace('deadtime="4s"', 'deadtime="5s"'));
+  for (const args of [
+    ['key', 'rotate'],
+    ['config', 'apply', next],
+  ])
+    expect((await current(newer, ...args)).stderr).toContain(`${old} runs an older version`);
+  expect((await current(old, 'key', 'rotate')).stderr).toContain('the running daemon is too old');
+  await writeFile(next, `${text}<!-- A comment. -->\n`);
+  expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
+
   // Each version fences the other and takes over its service.
   for (const [victim, survivor] of [
     ['n2', 'n1'],

@@ -25,6 +25,7 @@ export interface StartOptions {
   /** Overrides the path of cluster.xml. */
   readonly config?: string;
   readonly state?: string;
+  readonly cwd?: string;
   /** Overrides the node name. */
   readonly node?: string;
   /** A different number simulates a different boot of the node. Defaults to 1. */
@@ -140,6 +141,7 @@ export async function createCluster(settings: Settings = {}): Promise<TestCluste
       const [file = '', ...commandArgs] = [...AS_UNIT, ...score, options.picketd ?? PICKETD, ...args];
       const child = spawn(file, commandArgs, {
         env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin', ...options.env },
+        cwd: options.cwd,
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       const daemon = follow(child, node, self.socket(node));

@@ -28,8 +28,8 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
   expect(refused).toMatchObject({
     level: 'error',
     problems: [
-      expect.stringMatching(/^n1: <heartbeat> changed: .*restart picket/),
-      expect.stringMatching(/^n2: <heartbeat> changed: .*restart picket/),
+      expect.stringMatching(/^n1: <heartbeat> changed: .*picket config apply/),
+      expect.stringMatching(/^n2: <heartbeat> changed: .*picket config apply/),
     ],
   });
   expect((await n1.status()).configVersion).toBe(1);

@@ -40,7 +40,7 @@ test.skipIf(missing)('an older file gets a note, and its steps remove it', { tim
   const before = await pids();
   const old = await run('n1', 'picket status --timing; picket doctor || :');
   expect(old).toMatch(/^ +n1 +11\.0 s .* manual$/m);
-  expect(old).toMatch(/note +Fast failover is off.*note +The keepalive is long.*restart-daemon/s);
+  expect(old).toMatch(/note +Fast failover is off.*note +The keepalive is long.*config edit/s);
 
   const edit = `s/<heartbeat>/<heartbeat ${SETTINGS}>/; s/config_version="2"/config_version="3"/`;
   for (const node of lab.nodes) await run(node, `sed -i '${edit}' ${FILE}`);

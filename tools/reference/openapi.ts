@@ -11,13 +11,14 @@ import * as guests from '#src/api/types/guest-commands.ts';
 import * as maintenance from '#src/api/types/maintenance.ts';
 import * as readiness from '#src/api/types/readiness.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
+import * as rolling from '#src/api/types/rolling.ts';
 import * as status from '#src/api/types/status.ts';
 import { Step } from '#src/api/types/step.ts';
 import { VERSION } from '#src/wire/version.ts';
 
 /** An exported schema whose name starts with a capital letter becomes a named component. */
 export const COMPONENTS = Object.fromEntries(
-  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, Step, ReportAnswer, Problem })
+  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, Step, ReportAnswer, Problem })
     .filter(([name, value]) => /^[A-Z]/.test(name) && (value as { kind?: unknown }).kind === 'schema')
     .sort(([a], [b]) => (a < b ? -1 : 1)),
 ) as Record<string, v.GenericSchema>;

@@ -7,7 +7,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
   'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
   'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'shutdown', 'restart-daemon', 'maintenance'],
-  'Configure the cluster': ['config', 'guest', 'service', 'node', 'check', 'simulate'],
+  'Configure the cluster': ['config', 'guest', 'service', 'node', 'key', 'check', 'simulate'],
   'Fence and recover': ['fence', 'fences', 'confirm-down', 'drbd'],
   'Specialized commands': [
     'explain',
@@ -51,7 +51,13 @@ const DETAILS: Readonly<Record<string, string>> = {
     'Services on the node are not shut down. For a clean reboot, use `picket reboot`. To list past fences, use `picket fences`.',
   fences: 'This command only shows the history. To fence a node, use `picket fence`.',
   reload:
-    'To change the configuration, prefer `picket config push`, which takes any file and records a reason.',
+    'To change the configuration, prefer `picket config edit`. To change the key, use `picket key rotate`.',
+  'config edit':
+    'The editor is $VISUAL or $EDITOR. If the command is interrupted, run it again. In scripts, use `picket config apply`.',
+  'config apply':
+    'Unlike `picket config push`, this command asks for confirmation, increases config_version, and can change timings and links. If it is interrupted, run it again.',
+  'key rotate':
+    'All nodes must be online, and services keep running. If the command is interrupted, run it again on any node.',
   'config push':
     'Only the affected resources are restarted. To preview the change, use `picket config diff`.',
   'config diff':

@@ -14,6 +14,7 @@ import { withCause } from './not-running.ts';
 import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
 import { declareRestrict } from './restrict-command.ts';
+import { declareRolling } from './rolling/declare.ts';
 import { CliError, explain } from './run.ts';
 import { declareInit, declareNode, declareService } from './setup/declare.ts';
 import { declareSimulate } from './simulate/declare.ts';
@@ -213,8 +214,9 @@ function build(): Command {
 
   const config = program
     .command('config')
-    .description('show, compare, apply or import cluster.xml')
-    .addHelpText('after', '\nExample:\n  picket config push ./cluster.xml');
+    .description('edit, show, compare, apply or import cluster.xml')
+    .addHelpText('after', '\nExample:\n  picket config edit');
+  declareRolling(program, config, end);
   declareConfig(config, end);
   subcommand(config, 'import', 'convert a Heartbeat configuration to cluster.xml')
     .requiredOption(
@@ -244,7 +246,7 @@ function build(): Command {
 
   subcommand(program, 'keygen <file>', 'generate the shared cluster key')
     .option('--force', 'replace an existing file')
-    .option('--add', 'add a key to an existing file, to rotate keys in a running cluster')
+    .option('--add', 'add a key to an existing file (picket key rotate performs a whole rotation)')
     .addHelpText('after', '\nExample:\n  picket keygen /etc/picket/authkey')
     .action(async (file: string, options: CommonOptions & { force?: boolean; add?: boolean }) => {
       const { keygenCommand } = await import('./keygen-command.ts');

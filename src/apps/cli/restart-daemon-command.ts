@@ -40,13 +40,17 @@ export async function restartDaemonCommand(
   return outcome.ok ? 0 : 1;
 }
 
+export function rejoinTimeout(deadtime: Millis = 0): Millis {
+  return Math.max(MIN_WAIT_MS, WAIT_DEADTIMES * deadtime);
+}
+
 async function restartAndWait(
   client: ControlClient,
   limit: Millis | undefined,
   progress: (line: string) => void,
 ): Promise<Outcome> {
   const { node, view, timing } = await client.status();
-  const timeout = limit ?? Math.max(MIN_WAIT_MS, WAIT_DEADTIMES * (timing?.deadtime ?? 0));
+  const timeout = limit ?? rejoinTimeout(timing?.deadtime);
   const watching = new AbortController();
   try {
     const hasExited = await watchDaemon(client, watching.signal);

@@ -147,8 +147,11 @@ export async function runDaemon(
       guardUnits: createUnitGuard({ runDirectory: options.run, ports: host, log }),
     }),
     rereadKeys: () => rereadKeys(files, config),
-    checkStart: async (first) => {
-      const next = runningConfig({ ...configuration, first, file: await configuration.readFile(first.text) });
+    checkStart: async (first, planned) => {
+      const file = planned
+        ? { configuration: planned, problems: [] }
+        : await configuration.readFile(first.text);
+      const next = runningConfig({ ...configuration, first, file });
       return keysAtStart(files, next, options.node, hostname());
     },
   });

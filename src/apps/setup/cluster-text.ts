@@ -34,7 +34,7 @@ const SELF_FENCING_WATCHDOG = { timeout: '10s' };
 
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.
-  To edit it manually, increase config_version and run: picket config push FILE. For the reference, see docs/cluster-xml.md.
+  To edit it, run: picket config edit. For the reference, see docs/cluster-xml.md.
 -->
 `;
 

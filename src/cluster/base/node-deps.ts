@@ -43,8 +43,8 @@ export interface NodeDeps
     Partial<Pick<Host, 'webhooks' | 'probes' | 'lockManager' | 'watchdogs'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
-  /** Returns the keys that a new daemon would use with that active version, or why it could not start. */
-  readonly checkStart?: (active: Configuration) => Promise<ClusterKeys | string>;
+  /** Returns the keys that a new daemon would use with that active version and file, or why it could not start. */
+  readonly checkStart?: (active: Configuration, file?: Configuration) => Promise<ClusterKeys | string>;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
   readonly reboot?: () => void;
   /** Exits this daemon at the end of a cluster shutdown, and optionally powers off the host. */

@@ -64,6 +64,7 @@ export interface LocalConfig {
   earlier(digest: string): Promise<ClusterConfig | undefined>;
   /** Parses an operator's text, filling in masked values (`picket config show`). Never rejects. */
   complete(text: string, name: string): Promise<ReadFile>;
+  readonly hostObjections: LocalConfigDeps['hostObjections'];
   readonly reread: ConfigFile['reread'];
   readonly replaceFile: ConfigFile['replace'];
   readonly warnings: ConfigFile['warnings'];
@@ -223,6 +224,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
       if (text === undefined) return undefined;
       return (await source.parse(text, 'cluster.xml')).configuration?.config;
     },
+    hostObjections: deps.hostObjections,
     reread: file.reread,
     replaceFile: file.replace,
     complete,

@@ -19,7 +19,7 @@ export function restartObjections(
   const objections: string[] = [];
   const upgrade =
     next.heartbeat.fastFailover && outdated.length > 0 ? `${upgradeFirst(outdated)}. Then ` : '';
-  const restart = `${upgrade}copy the file to all nodes as cluster.xml, restart picket on each (picket restart-daemon), then push the file`;
+  const restart = `${upgrade}use picket config apply, which restarts the daemons one at a time`;
   if (running.name !== next.name) {
     objections.push(
       'the cluster name changed: stop picket on all nodes, copy the file to each, and start picket again',

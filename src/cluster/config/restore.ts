@@ -54,8 +54,8 @@ export async function restoreVersion(
   const needsRestart =
     configuration && restartObjections(localConfig.config, configuration.config).length > 0;
   if (pushed.code !== 'FAIL' || !needsRestart) return pushed;
-  const file = `picket config show ${version} > cluster.xml saves the file; set its config_version higher than`;
-  return { ...pushed, problems: [...pushed.problems, `${file} ${current.config.version}`] };
+  const file = `picket config show ${version} > cluster.xml saves the file for picket config apply`;
+  return { ...pushed, problems: [...pushed.problems, file] };
 }
 
 async function restoreFile(

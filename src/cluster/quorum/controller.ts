@@ -45,7 +45,10 @@ export interface QuorumControllerDeps
 }
 
 export interface QuorumController
-  extends Pick<QuorumWatch, 'start' | 'now' | 'formerHolders' | 'useKeys' | 'waits' | 'warnings' | 'stop'>,
+  extends Pick<
+      QuorumWatch,
+      'start' | 'now' | 'formerHolders' | 'useKeys' | 'witnessKey' | 'waits' | 'warnings' | 'stop'
+    >,
     Pick<IsolationCheck, 'permit' | 'peerChanged'> {
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
@@ -218,6 +221,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     },
     watchdog,
     useKeys: watch.useKeys,
+    witnessKey: watch.witnessKey,
     now: watch.now,
     formerHolders: watch.formerHolders,
     witness: watch.status,

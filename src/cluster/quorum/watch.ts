@@ -38,6 +38,7 @@ export interface QuorumWatch {
   holdsVote(): boolean;
   readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
+  readonly witnessKey: WitnessClient['key'];
   /** The status of the witness. Undefined if cluster.xml has none. */
   status(): WitnessStatus | undefined;
   waits(): readonly Condition[];
@@ -159,6 +160,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       return client !== undefined && view !== undefined && client.granted(view.epoch);
     },
     formerHolders: (epoch) => client?.formerHolders(epoch) ?? [],
+    witnessKey: () => client?.key(),
     useKeys: (keys) => client?.useKeys(keys),
     status() {
       if (client === undefined || witness === undefined) return undefined;

@@ -5,7 +5,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { listed } from '#src/conditions/format.ts';
 import { upgradeFirst } from '#src/conditions/remedies.ts';
 import { RECOMMENDED } from '#src/config/recommended.ts';
-import { APPLY_AT_STARTUP, tenths } from '../status/timing.ts';
+import { tenths } from '../status/timing.ts';
 import type { Note } from './finding.ts';
 
 const ADVICE: Readonly<Record<Speedup['change'], (nodes: string) => { cause: string; remedy: string }>> = {
@@ -27,6 +27,11 @@ const ADVICE: Readonly<Record<Speedup['change'], (nodes: string) => { cause: str
   }),
 };
 
+const PROCEDURE = [
+  'To make these changes, run: picket config edit',
+  'To verify the result, run: picket status --timing',
+];
+
 export function failoverTimeNotes({ timing }: StatusDocument): readonly Note[] {
   const all = timing?.speedups ?? [];
   return all.map(({ change, failure, nodes, from, to, outdated }, index) => {
@@ -39,7 +44,7 @@ export function failoverTimeNotes({ timing }: StatusDocument): readonly Note[] {
       text: `${cause}. With this${isCombined ? ' and the other changes' : ' change'}, a failover after ${event} would take ${tenths(to)} instead of ${tenths(from)}`,
       remedies: [outdated === undefined ? remedy : `${upgradeFirst(outdated)}. Then ${remedy}`],
       // One procedure applies all of the changes.
-      ...(index === all.length - 1 && { procedure: APPLY_AT_STARTUP }),
+      ...(index === all.length - 1 && { procedure: PROCEDURE }),
     };
   });
 }

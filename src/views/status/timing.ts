@@ -8,17 +8,6 @@ import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { OutputStyle } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
 
-/** The procedure for settings that the daemon reads only at startup. */
-export const APPLY_AT_STARTUP = [
-  'On every node, make the same edits in /etc/picket/cluster.xml and increase config_version.',
-  'On one node at a time, run: picket restart-daemon',
-  'When picket status shows all nodes as members, run: picket config push /etc/picket/cluster.xml',
-];
-const CHANGE = [
-  '  To change them in <heartbeat>:',
-  ...APPLY_AT_STARTUP.map((step, index) => `    ${index + 1}. ${step}`),
-];
-
 const FAILURES: Readonly<Record<FailureKind, string>> = {
   'power-off': 'Power off',
   'kernel-crash': 'Kernel crash',
@@ -116,7 +105,7 @@ function heartbeatText(
     : 'the current settings are too short for this network and these nodes';
   const proposed = `warntime ${ms(proposal.warntime)}, deadtime ${ms(proposal.deadtime)} or more`;
   lines.push(`  recommended: ${proposed}; ${(fits ? palette.good : palette.careful)(verdict)}`);
-  if (!fits) lines.push(...CHANGE);
+  if (!fits) lines.push('  To change them in <heartbeat>, run: picket config edit');
   return lines.join('\n');
 }
 

@@ -63,7 +63,7 @@ describe('a node that was offline', () => {
     for (const node of [1, 2, 3]) expect(statusOf(world, node).configVersion).toBe(1);
     expect(statusOf(world, 3).warnings).toEqual([
       expect.stringMatching(
-        /has version 7, but version 1 \(\w+\) is active\. To apply the file, run on node3: picket config push /,
+        /has version 7, but version 1 \(\w+\) is active\. To apply the file, run on node3: picket config apply /,
       ),
     ]);
     expect(await asked(world, world.host(3).daemon?.reload())).toMatchObject({ ok: true });
@@ -174,7 +174,7 @@ describe('a cluster that starts', () => {
     );
     expect(statusOf(world, 1).warnings).toContainEqual(
       expect.stringMatching(
-        /until the cluster has formed again\. Its .* fence device passwords are already in use\. .* picket config push /,
+        /until the cluster has formed again\. Its .* fence device passwords are already in use\. .* picket config apply /,
       ),
     );
   });

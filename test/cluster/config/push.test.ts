@@ -171,8 +171,8 @@ describe('a push', () => {
     const result = await push(world, 1, next);
     expect(result.ok).toBe(false);
     expect(result.problems).toEqual([
-      expect.stringMatching(/^node1: <heartbeat> changed: .*restart picket/),
-      expect.stringMatching(/^node2: <heartbeat> changed: .*restart picket/),
+      expect.stringMatching(/^node1: <heartbeat> changed: .*picket config apply/),
+      expect.stringMatching(/^node2: <heartbeat> changed: .*picket config apply/),
     ]);
   });
 

@@ -19,7 +19,11 @@ const cases: readonly (readonly [string, Partial<ClusterConfig>, readonly RegExp
     [],
   ],
   ['the name', { name: 'other' }, [/name changed: stop picket on all nodes/]],
-  ['timing', { heartbeat: { ...OLD.heartbeat, deadtime: 1 } }, [/<heartbeat> changed: .*restart picket/]],
+  [
+    'timing',
+    { heartbeat: { ...OLD.heartbeat, deadtime: 1 } },
+    [/<heartbeat> changed: .*picket config apply/],
+  ],
   [
     'a witness',
     { quorum: { ...OLD.quorum, witness: { host: '10.0.0.9', port: 694, votes: 1 } } },
@@ -95,7 +99,9 @@ test('a node that would reject fast_failover must be upgraded before the restart
     });
   const outdated = outdatedWith(['controls-guests']);
   expect(restartObjections(OLD, fast, outdated)).toEqual([
-    expect.stringMatching(/^<heartbeat> changed: first upgrade Picket on node2, .* Then copy the file/),
+    expect.stringMatching(
+      /^<heartbeat> changed: first upgrade Picket on node2, .* Then use picket config apply/,
+    ),
   ]);
   expect(restartObjections(OLD, slow, outdated).join()).not.toContain('upgrade');
   expect(restartObjections(OLD, fast, outdatedWith(OWN_ABILITIES)).join()).not.toContain('upgrade');

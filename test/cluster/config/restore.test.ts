@@ -73,9 +73,9 @@ test('a change that requires a restart is rejected by every node, with instructi
   const { ok, problems } = await restore(world, 1, 1);
   expect(ok).toBe(false);
   expect(problems).toEqual([
-    expect.stringMatching(/^node1: <heartbeat> changed: .*picket restart-daemon/),
-    expect.stringMatching(/^node2: <heartbeat> changed: .*picket restart-daemon/),
-    'picket config show 1 > cluster.xml saves the file; set its config_version higher than 2',
+    expect.stringMatching(/^node1: <heartbeat> changed: .*picket config apply/),
+    expect.stringMatching(/^node2: <heartbeat> changed: .*picket config apply/),
+    'picket config show 1 > cluster.xml saves the file for picket config apply',
   ]);
   expect(statusOf(world, 2).configVersion).toBe(2);
 });

@@ -117,7 +117,7 @@ describe('in a cluster', () => {
     put(world, '/proc/mdstat', FAILED);
     await world.run(20_000);
     const text =
-      'node2 has a RAID fault: md1 is degraded (1 of 2 members working; sdb1 failed). Run on node2: mdadm /dev/md1 --remove failed. Then replace the disk, partition it like the others, and run on node2: mdadm /dev/md1 --add /dev/NEW; or if this is intended, add "md1" to the ignore_hardware attribute of <clusternode name="node2">, then increase config_version and apply the file with picket config push';
+      'node2 has a RAID fault: md1 is degraded (1 of 2 members working; sdb1 failed). Run on node2: mdadm /dev/md1 --remove failed. Then replace the disk, partition it like the others, and run on node2: mdadm /dev/md1 --add /dev/NEW; or if this is intended, add "md1" to the ignore_hardware attribute of <clusternode name="node2">, using picket config edit';
     expect(warnings(world)).toEqual([[text], [text]]);
     const since = statusOf(world, 1).conditions?.[0]?.since;
     for (const percent of [30.1, 39.9]) {

@@ -21,7 +21,7 @@ import { readConfig } from '../given-file.ts';
 import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
 import { print, printError } from '../terminal.ts';
-import { agrees } from './ask.ts';
+import { type Asker, agrees } from './ask.ts';
 import { reachHost } from './hosts.ts';
 import type { SetupPorts } from './ports.ts';
 
@@ -72,20 +72,26 @@ export function good(text: string): ClusterConfig {
  */
 export async function isAgreed(
   { diff }: Pick<EditedText, 'diff'>,
-  { json, dryRun, yes }: ChangeOptions,
+  options: ChangeOptions,
   { asker }: Pick<SetupPorts, 'asker'>,
   details: object = {},
 ): Promise<boolean> {
+  const { json, dryRun } = options;
   if (json !== true) print(['cluster.xml:', ...diff.map(oneLine)].join('\n'));
   if (dryRun === true) {
     if (json === true) print(JSON.stringify({ ok: true, diff, ...details }));
     return false;
   }
-  if (yes === true) return true;
+  await confirmChange(options, asker);
+  return true;
+}
+
+/** Throws CliError unless the user agrees or has specified --yes. */
+export async function confirmChange({ yes }: ChangeOptions, asker: Asker | undefined): Promise<void> {
+  if (yes === true) return;
   if (asker === undefined)
     throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
   if (!(await agrees(asker, 'Apply this change', false))) throw new CliError('canceled; nothing was changed');
-  return true;
 }
 
 /** Returns exit code 0 once the text is active or, if picketd is not running, copied to all hosts. */

@@ -1,7 +1,6 @@
 /** Reports the options of `picket init` that have no effect once cluster.xml exists. */
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { listed } from '#src/conditions/format.ts';
-import { APPLY_CHANGE, correctPassword } from '#src/conditions/remedies.ts';
+import { correctPassword } from '#src/conditions/remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { InitOptions } from './options.ts';
 
@@ -32,7 +31,7 @@ export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfi
   const hasPassword = (options.bmcPasswordFile ?? options.pduPasswordFile) !== undefined;
   const hasFallback = (options.pdu ?? options.watchdogFallback) !== undefined;
   const remedies = [
-    `to change a setting, edit ${CLUSTER_FILE}, ${APPLY_CHANGE}`,
+    `to change a setting, run picket config edit`,
     ...(hasPassword ? correctPassword(nodes.flatMap(({ fence }) => fence)).map(({ text }) => text) : []),
     ...(hasFallback ? ['to add a PDU or a watchdog method, see docs/power-loss.md'] : []),
   ];

@@ -1,0 +1,55 @@
+/** Changes that proceed one node at a time. Each request performs one step, and the client repeats it until the end. */
+import { ConfigDiff, configPushFields } from './commands.ts';
+import { type Fields, flag, type Infer, list, object, oneOf, optional, shortText, text } from './schema.ts';
+
+const dryRun = optional(flag('Only check the change and return its plan'));
+
+const stepFields = {
+  state: oneOf(
+    ['planned', 'progress', 'waiting', 'done', 'refused'],
+    'Repeat the request after `progress` and `waiting`',
+  ),
+  message: text(),
+  problems: list(text(), 'Reasons for a refusal, and warnings'),
+};
+export type StepResult = Fields<typeof stepFields>;
+
+export type ConfigApplyCommand = Fields<typeof configApplyFields>;
+export const configApplyFields = {
+  ...configPushFields,
+  dryRun,
+  base: optional(shortText('Refuse the change unless the active version has this digest')),
+  force: optional(flag('Replace newer files on the nodes that were never applied')),
+};
+
+export type ConfigApplyResult = Infer<typeof ConfigApplyResult>;
+export const ConfigApplyResult = object({
+  ...stepFields,
+  plan: optional(
+    object({
+      text: text('The new version, with passwords masked'),
+      effects: ConfigDiff,
+      restarts: list(text(), 'The nodes whose daemons will be restarted, in order'),
+    }),
+  ),
+});
+
+export type KeyRotateCommand = Fields<typeof keyRotateFields>;
+export const keyRotateFields = {
+  dryRun,
+  started: optional(flag('Do not begin another rotation; set this after the first `progress`')),
+};
+
+export type KeyRotateResult = Infer<typeof KeyRotateResult>;
+export const KeyRotateResult = object({
+  ...stepFields,
+  plan: optional(
+    object({
+      nodes: list(text()),
+      file: text('Path of the key file on the nodes'),
+      resumes: flag('An interrupted rotation will be finished'),
+      witness: optional(text('Address of the witness, unless it already has the new key')),
+    }),
+  ),
+  needsWitness: optional(flag('The client must now install the first key of the key file on the witness')),
+});

@@ -1,0 +1,76 @@
+/** `picket config apply`: shows what a text would change, asks for confirmation, and applies it. */
+import type { ControlClient } from '#src/api/client.ts';
+import type { ConfigDocument } from '#src/api/types/commands.ts';
+import type { StepResult } from '#src/api/types/rolling.ts';
+import { listed } from '#src/conditions/format.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { createFiles } from '#src/host/files.ts';
+import { compareTexts } from '#src/host/text-tools.ts';
+import { diffLines } from '../config-diff-text.ts';
+import { readConfig } from '../given-file.ts';
+import { type Asker, terminalAsker } from '../setup/ask.ts';
+import { type ChangeOptions, confirmChange } from '../setup/change.ts';
+import { print, printError } from '../terminal.ts';
+import { user } from '../user.ts';
+import { reportResult, runSteps } from './steps.ts';
+
+export interface ApplyOptions extends ChangeOptions {
+  readonly message?: string;
+  readonly force?: boolean;
+}
+
+export interface Applied {
+  readonly result: StepResult;
+  /** Further fields for the JSON output. */
+  readonly details: object;
+}
+
+export async function applyCommand(
+  client: ControlClient,
+  file: string,
+  options: ApplyOptions,
+): Promise<number> {
+  const asker = options.json === true ? undefined : terminalAsker();
+  const { result, details } = await applyFile(client, file, await client.config.show(), options, asker);
+  return reportResult(result, options, details);
+}
+
+/** The change is refused if `active` is no longer the active version. Throws CliError if the user declines. */
+export async function applyFile(
+  client: ControlClient,
+  file: string,
+  active: ConfigDocument,
+  options: ApplyOptions,
+  asker: Asker | undefined,
+): Promise<Applied> {
+  const { force = false, message: why = '' } = options;
+  const text = await readConfig(createFiles(), file);
+  if (text.trim() === '')
+    return { result: { state: 'refused', message: `${file} is empty`, problems: [] }, details: {} };
+  const { node } = await client.status();
+  const command = { text, name: file, base: active.digest, who: `${user()} on ${node}`, why };
+  const planned = await runSteps(client, options, () =>
+    client.rolling.applyConfig({ ...command, force, dryRun: true }),
+  );
+  if (planned.plan === undefined) return { result: planned, details: { changed: false } };
+
+  const { effects, restarts } = planned.plan;
+  const diff = await compareTexts(active.text, planned.plan.text);
+  const details = { diff, effects, restarts };
+  if (options.json !== true) {
+    const hasEffects = effects.services.length + effects.others.length > 0;
+    for (const line of [...diff, ...(hasEffects ? diffLines(effects) : [])]) print(line);
+    if (restarts.length > 0)
+      print(`picketd will be restarted on ${listed(restarts)}. This does not stop any service.`);
+  }
+  if (options.dryRun === true) return { result: planned, details: { ...details, changed: false } };
+  const shown = options.json === true ? [] : planned.problems;
+  for (const warning of shown) printError(oneLine(warning));
+  await confirmChange(options, asker);
+  // Only the first step may replace another change. Otherwise two operators could overwrite each other indefinitely.
+  const result = await runSteps(client, options, (started) =>
+    client.rolling.applyConfig({ ...command, force: force && !started }),
+  );
+  const problems = result.problems.filter((problem) => !shown.includes(problem));
+  return { result: { ...result, problems }, details: { ...details, changed: result.state === 'done' } };
+}

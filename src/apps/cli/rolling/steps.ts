@@ -1,0 +1,75 @@
+/** Repeats the request of a change that proceeds one node at a time, and prints its progress and result. */
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { StepResult } from '#src/api/types/rolling.ts';
+import { formatDuration } from '#src/config/duration.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { createClock } from '#src/host/clock.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { rejoinTimeout } from '../restart-daemon-command.ts';
+import { CliError } from '../run.ts';
+import type { ChangeOptions } from '../setup/change.ts';
+import { print, printError } from '../terminal.ts';
+
+const POLL_MS: Millis = 300;
+/** Shorter waits are normal and are not shown. */
+const QUIET_MS: Millis = 3_000;
+
+/** Returns the final result. `started` is true once a step has changed something. */
+export async function runSteps<Result extends StepResult>(
+  client: ControlClient,
+  { json }: ChangeOptions,
+  request: (started: boolean) => Promise<Result>,
+): Promise<Partial<Result> & StepResult> {
+  const { node, timing } = await client.status();
+  const timeout = rejoinTimeout(timing?.deadtime);
+  const clock = createClock();
+  const shown = new Set<string>();
+  let started = false;
+  for (let since = clock.now(); ; await pause(clock, POLL_MS)) {
+    const result: Partial<Result> & StepResult = await request(started).catch(
+      (error: unknown) => whileRestarting(error, node) as Result,
+    );
+    const { state, message, problems } = result;
+    const unfinished = started ? ['the change is unfinished. Fix the cause, and run the command again'] : [];
+    if (state === 'refused') return { ...result, problems: [...problems, ...unfinished] };
+    if (state === 'done' || state === 'planned') return result;
+    started ||= state === 'progress';
+    // A repeated step is no progress, so it must not extend the timeout.
+    if (!shown.has(message) && (state === 'progress' || clock.now() - since > QUIET_MS)) {
+      shown.add(message);
+      if (state === 'progress') since = clock.now();
+      if (json !== true) print(`  ${oneLine(message)}`);
+    }
+    if (clock.now() - since > timeout) {
+      const failure = `no progress for ${formatDuration(timeout)}: ${message}. Check picket status`;
+      return { ...result, state: 'refused', message: failure, problems: unfinished };
+    }
+  }
+}
+
+function whileRestarting(error: unknown, node: string): StepResult {
+  if (!(error instanceof ControlError)) throw error;
+  if (error.problem?.['status'] === 404)
+    throw new CliError(
+      'the running daemon is too old for this command. After an update, run: picket restart-daemon',
+    );
+  if (error.kind !== 'no-daemon' && error.kind !== 'gone') throw error;
+  return { state: 'waiting', message: `waiting for picketd on ${node}`, problems: [] };
+}
+
+export function refusalText({ message, problems }: StepResult): string {
+  return [message, ...problems].map(oneLine).join('\n  ');
+}
+
+/** Prints the result and returns the exit code. `details` are further fields for the JSON output. */
+export function reportResult(result: StepResult, { json }: ChangeOptions, details: object = {}): number {
+  const { state, message, problems } = result;
+  const ok = state !== 'refused';
+  if (json === true) print(JSON.stringify({ ok, message, problems, ...details }));
+  else if (ok) {
+    for (const problem of problems) printError(oneLine(problem));
+    print(oneLine(message));
+  } else printError(`picket: ${refusalText(result)}`);
+  return ok ? 0 : 1;
+}

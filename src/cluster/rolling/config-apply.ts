@@ -1,0 +1,110 @@
+/**
+ * Selects and performs the next step of `picket config apply`. If startup settings change, the file is first stored on
+ * every node and the daemons are restarted one at a time. The last step is an ordinary push.
+ */
+import type { ConfigApplyCommand, ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
+import { diffConfig } from '#src/cluster/config/diff.ts';
+import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { withRunning } from '#src/cluster/config/restart-parts.ts';
+import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import type { ConfigRequest, ConfigState } from './config-participant.ts';
+import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
+
+export interface ConfigApplyDeps extends RollingDeps {
+  readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
+  readonly members: Members<ConfigRequest, ConfigState>;
+}
+
+export async function applyStep(
+  deps: ConfigApplyDeps,
+  command: ConfigApplyCommand,
+): Promise<ConfigApplyResult> {
+  const { agents, configuration: source } = deps.node;
+  const { current, config: running } = deps.configManager.localConfig;
+  const next = await numbered(deps, command, current);
+  if ('state' in next) return next;
+  const isActive = next.digest === current.digest;
+  if (!isActive && (command.base ?? current.digest) !== current.digest)
+    return step(
+      'refused',
+      `${nameOf(current)} was applied in the meantime. Compare it with your change, and try again`,
+    );
+
+  const survey = await deps.members.survey(next.text);
+  if ('state' in survey) return survey;
+  const { members, absences } = survey;
+  const restarts = members.filter(({ needsRestart }) => needsRestart);
+  if (restarts.length > 0 && absences.length > 0)
+    return step('refused', 'this change requires a daemon restart on every node', absences);
+  const foreign = members.filter(({ pending }) => pending !== undefined && pending !== next.digest);
+  if (foreign.length > 0 && command.force !== true)
+    return step(
+      'refused',
+      `${source.path} on ${namesOf(foreign)} contains another change that is not active yet`,
+      [
+        `to finish that change, run on ${foreign[0]?.name}: picket config apply ${source.path}`,
+        'to replace it with yours, use --force',
+      ],
+    );
+  if (isActive && restarts.length + foreign.length === 0)
+    return step('done', `${nameOf(current)} is already active`);
+
+  const effects = diffConfig({
+    inUse: current,
+    running: withRunning(running, next.config),
+    next: { configuration: next, problems: next.warnings },
+    ledger: deps.membership().agreement.ledger,
+    agents,
+  });
+  if (!effects.ok) return step('refused', 'this version cannot be applied now', effects.objections);
+  const busy = restarts.length > 0 ? members.find((member) => member.busy !== undefined)?.busy : undefined;
+  if (busy !== undefined) return step('waiting', `waiting for ${busy}`);
+
+  const send = async (action: ConfigRequest['action'], to: readonly MemberState<ConfigState>[]) => {
+    for (const member of to) {
+      const seen = { active: current.digest, pending: member.pending };
+      const obstacle = await deps.members.send([member], { action, text: next.text, seen });
+      if (obstacle !== undefined) return obstacle;
+    }
+    return undefined;
+  };
+  const obstacle = await send('check', restarts.length > 0 ? members : []);
+  if (obstacle !== undefined) return obstacle;
+  if (command.dryRun === true) {
+    const text = maskSecrets(next.text, secretAttributes(agents));
+    const plan = { text, effects, restarts: restarts.map(({ name }) => name) };
+    return { ...step('planned', `${nameOf(next)} can be applied`, next.warnings), plan };
+  }
+
+  // A daemon takes its startup settings from a newer file, or else from the active version.
+  const stale =
+    restarts.length > 0 && !isActive ? members.filter(({ pending }) => pending !== next.digest) : foreign;
+  if (stale.length > 0)
+    return (await send('store', stale)) ?? step('progress', `stored ${nameOf(next)} on ${namesOf(stale)}`);
+  const [first] = restarts;
+  if (first !== undefined)
+    return (await send('restart', [first])) ?? step('progress', `restarting picketd on ${first.name}`);
+  const { who, why, name = 'cluster.xml' } = command;
+  const { ok, code, message, problems } = await deps.configManager.push({ text: next.text, name, who, why });
+  return step(ok ? 'done' : code === 'AGAIN' ? 'waiting' : 'refused', message, problems);
+}
+
+/** Restores the masked values and sets config_version. Returns the active version if nothing else differs from it. */
+async function numbered(
+  { node, configManager }: ConfigApplyDeps,
+  { text, name = 'cluster.xml' }: ConfigApplyCommand,
+  current: Configuration,
+): Promise<(Configuration & { readonly warnings: readonly string[] }) | StepResult> {
+  const { withVersion, parse } = node.configuration;
+  const { version } = current.config;
+  let { configuration, problems } = await configManager.localConfig.complete(text, name);
+  if (configuration !== undefined && configuration.config.version <= version) {
+    if (withVersion(configuration.text, version) === current.text) return { ...current, warnings: [] };
+    const increased = withVersion(configuration.text, version + 1) ?? configuration.text;
+    ({ configuration, problems } = await parse(increased, name));
+  }
+  return configuration === undefined
+    ? step('refused', 'the file has errors', problems)
+    : { ...configuration, warnings: problems };
+}

@@ -1,0 +1,128 @@
+/** A member's part in `picket config apply`: it checks the new file, stores it, and restarts its daemon. */
+import type { RestartResult } from '#src/api/types/commands.ts';
+import type { StepResult } from '#src/api/types/rolling.ts';
+import type { Configuration } from '#src/cluster/base/configuration.ts';
+import type { LocalConfig } from '#src/cluster/config/local-config.ts';
+import { restartObjections } from '#src/cluster/config/restart-parts.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { HostError } from '#src/host/ports.ts';
+import { type Participant, type RollingDeps, step } from './members.ts';
+import { mixedObjections } from './mixed-settings.ts';
+
+export interface ConfigParticipantDeps extends RollingDeps {
+  readonly localConfig: LocalConfig;
+  readonly leaving: () => boolean;
+  readonly startObjection: (file: Configuration) => Promise<string | undefined>;
+  readonly restart: () => Promise<RestartResult>;
+}
+
+export interface ConfigState {
+  /** Whether the daemon runs with other startup settings than those of the new text. */
+  readonly needsRestart: boolean;
+  /** The digest of the version in use. */
+  readonly active: string;
+  /** The digest of the node's cluster.xml, if that is newer than the version in use. */
+  readonly pending: string | undefined;
+  /** What a daemon restart on any node must wait for. */
+  readonly busy: string | undefined;
+}
+
+export type ConfigRequest = {
+  readonly text: string;
+  /** The state on which the request is based. */
+  readonly seen: Pick<ConfigState, 'active' | 'pending'>;
+  readonly action: 'check' | 'store' | 'restart';
+};
+
+const IN_TRANSITION: readonly string[] = ['starting', 'stopping', 'migrating'];
+
+export function createConfigParticipant(
+  deps: ConfigParticipantDeps,
+): Participant<ConfigRequest, ConfigState> {
+  const { localConfig, membership } = deps;
+  const { self, configuration: source, ports } = deps.node;
+
+  function busy(): string | undefined {
+    if (deps.leaving()) return `${self.name}, which is leaving the cluster`;
+    const peer = membership()
+      .peers()
+      .find(({ id, state }) => state !== 'up' || membership().held(id) !== undefined);
+    if (peer !== undefined) return `picketd on ${deps.nodeName(peer.id)}`;
+    for (const { id } of localConfig.config.services) {
+      const state = serviceEntry(membership().agreement.ledger, id)?.state ?? '';
+      if (IN_TRANSITION.includes(state)) return `${id}, which is ${state}`;
+    }
+    return undefined;
+  }
+
+  async function state(next: Configuration | undefined): Promise<ConfigState> {
+    const { configuration: file } = await localConfig.reread();
+    const { current, config } = localConfig;
+    const isNewer = file !== undefined && file.config.version > current.config.version;
+    const pending = isNewer ? file.digest : undefined;
+    const needsRestart = next !== undefined && restartObjections(config, next.config).length > 0;
+    return { needsRestart, active: current.digest, pending, busy: busy() };
+  }
+
+  /** A link is reported as up for a deadtime after it has failed, so this applies the shorter warntime. */
+  function linksUp(): readonly number[] {
+    const { links: names, keepalive, warntime } = localConfig.config.heartbeat;
+    const peers = membership().peers();
+    return [...names.keys()].filter((link) =>
+      peers.every(
+        ({ links }) => links[link]?.up === true && (links[link].silentFor ?? 0) < warntime + keepalive,
+      ),
+    );
+  }
+
+  async function unusableAddresses({ nodes }: ClusterConfig): Promise<readonly string[]> {
+    const own = (all: ClusterConfig['nodes']) => all.find(({ id }) => id === self.id)?.addresses ?? [];
+    const problems: string[] = [];
+    const ignore = (): void => {};
+    for (const { ip, port } of own(nodes)) {
+      if (own(localConfig.config.nodes).some((old) => old.ip === ip && old.port === port)) continue;
+      try {
+        (await ports.datagrams.open({ host: ip, port }, ignore, ignore)).close();
+      } catch (error) {
+        if (!(error instanceof HostError)) throw error;
+        problems.push(error.message);
+      }
+    }
+    return problems;
+  }
+
+  async function objections(next: Configuration): Promise<readonly string[]> {
+    const mixed = mixedObjections(localConfig.config, next.config, linksUp());
+    if (mixed.length > 0) return mixed;
+    const start = await deps.startObjection(next);
+    return [
+      ...(start === undefined ? [] : [start]),
+      ...(await unusableAddresses(next.config)),
+      ...(await localConfig.hostObjections(next.config)),
+    ];
+  }
+
+  async function execute({ action, text, seen }: ConfigRequest): Promise<StepResult | undefined> {
+    const { configuration: next, problems } = await source.parse(text, 'cluster.xml');
+    if (next === undefined) return step('refused', `${self.name} rejected the file`, problems);
+    const needsRestart = restartObjections(localConfig.config, next.config).length > 0;
+    const found = needsRestart ? await objections(next) : [];
+    const now = await state(next);
+    if (now.active !== seen.active || now.pending !== seen.pending)
+      return step('waiting', `waiting for a concurrent change on ${self.name}`);
+    if (needsRestart && now.busy !== undefined) return step('waiting', `waiting for ${now.busy}`);
+    if (found.length > 0)
+      return step('refused', `picketd on ${self.name} cannot be restarted with these settings`, found);
+    if (action === 'store') {
+      await source.writeFile(text);
+      await localConfig.reread();
+    } else if (action === 'restart' && needsRestart) {
+      const { ok, message } = await deps.restart();
+      if (!ok) return step('refused', `${self.name}: ${message}`);
+    }
+    return undefined;
+  }
+
+  return { state: async (text) => state((await source.parse(text, 'cluster.xml')).configuration), execute };
+}

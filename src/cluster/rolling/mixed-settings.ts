@@ -1,0 +1,91 @@
+/** Decides whether daemons with the old and the new startup settings can form one cluster during a rolling restart. */
+import { formatDuration } from '#src/config/duration.ts';
+import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+const WHILE_STOPPED = 'stop Picket on all nodes, copy the file to each, and start Picket again';
+/** The peers must wait at least this long for a restarting daemon. */
+const RESTART_MS: Millis = 3_000;
+const KEEPALIVES_PER_DEADTIME = 3;
+
+/** `linksUp` has the positions of the links on which this node reaches all peers. Each objection includes its remedy. */
+export function mixedObjections(
+  running: ClusterConfig,
+  next: ClusterConfig,
+  linksUp: readonly number[],
+): readonly string[] {
+  if (running.name !== next.name) return [`to change the cluster name, ${WHILE_STOPPED}`];
+  const names = ({ nodes }: ClusterConfig): unknown => nodes.map(({ id, name }) => `${id} ${name}`).sort();
+  if (!sameJson(names(running), names(next)))
+    return ['to add, remove, rename or renumber a node, use picket node add and picket node remove'];
+  return [
+    linkObjection(running, next, linksUp),
+    timingObjection(running.heartbeat, next.heartbeat),
+    timingObjection(next.heartbeat, running.heartbeat),
+    holdObjection(running.heartbeat) ?? holdObjection(next.heartbeat),
+    quorumObjection(next),
+    watchdogObjection(running, next),
+  ].filter((objection) => objection !== undefined);
+}
+
+/** Heartbeats identify their link by its position, so a link that moves in the list is a different link. */
+function linkObjection(
+  running: ClusterConfig,
+  next: ClusterConfig,
+  linksUp: readonly number[],
+): string | undefined {
+  const endpoints = ({ nodes }: ClusterConfig, link: number): unknown =>
+    nodes.map(({ id, addresses }) => `${id} ${addresses[link]?.ip} ${addresses[link]?.port}`).sort();
+  const isKept = (link: number): boolean => sameJson(endpoints(running, link), endpoints(next, link));
+  if (next.nodes.length === 1 || linksUp.some(isKept)) return undefined;
+  return (
+    'the nodes would lose contact, because no working link keeps its addresses, port and position in the list. ' +
+    `Change one link at a time while another one is up, or ${WHILE_STOPPED}`
+  );
+}
+
+function timingObjection(sender: HeartbeatConfig, receiver: HeartbeatConfig): string | undefined {
+  const { keepalive } = sender;
+  const { warntime, deadtime } = receiver;
+  if (keepalive <= receiver.keepalive) return undefined;
+  if (keepalive <= warntime && deadtime >= Math.min(sender.deadtime, KEEPALIVES_PER_DEADTIME * keepalive))
+    return undefined;
+  const longer = (name: 'warntime' | 'deadtime'): string =>
+    formatDuration(Math.max(sender[name], receiver[name]));
+  return (
+    `during the restarts, keepalive ${formatDuration(keepalive)} would be too long for a node with ` +
+    `warntime ${formatDuration(warntime)} and deadtime ${formatDuration(deadtime)}. First apply ` +
+    `keepalive="${formatDuration(receiver.keepalive)}" warntime="${longer('warntime')}" deadtime="${longer('deadtime')}"`
+  );
+}
+
+function holdObjection({ restartHold, deadtime, warntime, fastDeath }: HeartbeatConfig): string | undefined {
+  const patience = Math.max(restartHold, fastDeath ? warntime : deadtime);
+  if (patience >= RESTART_MS) return undefined;
+  return (
+    `a node would be fenced if its daemon took more than ${formatDuration(patience)} to restart. ` +
+    `Use a restart_hold of at least ${formatDuration(RESTART_MS)} in both versions, or ${WHILE_STOPPED}`
+  );
+}
+
+/** A new witness may be unreachable, so its votes are not counted. */
+function quorumObjection({ nodes, quorum }: ClusterConfig): string | undefined {
+  const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
+  if (quorum.twoNode || 2 * votes > quorum.expectedVotes) return undefined;
+  return (
+    `the nodes would have only ${votes} of ${quorum.expectedVotes} votes, and could lose quorum during the restarts. ` +
+    `Correct the votes, or ${WHILE_STOPPED}`
+  );
+}
+
+/** The old fence methods apply until the last step, and an armed watchdog keeps its timeout until the next boot. */
+function watchdogObjection(running: ClusterConfig, next: ClusterConfig): string | undefined {
+  const fencesItself = running.nodes.some(({ fence }) => fence.some(({ self }) => self === true));
+  if (fencesItself && (next.watchdog === undefined || next.quorum.twoNode))
+    return 'the active <method name="self"> depends on the watchdog and on a majority. First remove that method in a separate change';
+  const { keepalive } = next.heartbeat;
+  const timeout = running.watchdog?.timeout ?? Infinity;
+  if (keepalive <= running.heartbeat.keepalive || 2 * keepalive <= timeout) return undefined;
+  return `keepalive ${formatDuration(keepalive)} is too long for the armed watchdog. First increase its timeout, and reboot each node`;
+}

@@ -1,0 +1,82 @@
+/**
+ * The drafts of `picket config edit`. Each has a private directory that survives a reboot and also protects the editor's
+ * swap files. The directory is named after its process, because several operators may share one account.
+ */
+import { rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { createFiles } from './files.ts';
+import { HostError } from './ports.ts';
+import { readProcess } from './process-table.ts';
+
+export interface Draft {
+  readonly path: string;
+  text(): Promise<string>;
+  /** The text from which the draft was derived. */
+  base(): Promise<string>;
+  save(text: string, base: string): Promise<void>;
+  /** Whether an editor that was killed has left unsaved changes. */
+  hasSwapFile(): Promise<boolean>;
+  remove(): Promise<void>;
+}
+
+const files = createFiles();
+/** The recovery files of vim, nano and Emacs. */
+const SWAP_FILE = /\.sw.$|\.save|#$/;
+
+export async function createDraft(cluster: string, text: string): Promise<Draft> {
+  const directory = `${await draftsOf(cluster)}/${ownerName(process.pid)}`;
+  await files.makeDirectory(directory, 0o700);
+  const draft = draftIn(directory);
+  await draft.save(text, text);
+  return draft;
+}
+
+/** Takes over a draft whose process has exited. */
+export async function findAbandonedDraft(cluster: string): Promise<Draft | undefined> {
+  const parent = await draftsOf(cluster);
+  const directory = `${parent}/${ownerName(process.pid)}`;
+  for (const name of await files.list(parent)) {
+    if (!/^\d+-\d+$/.test(name) || name === ownerName(Number.parseInt(name, 10))) continue;
+    try {
+      await files.rename(`${parent}/${name}`, directory);
+      return draftIn(directory);
+    } catch (error) {
+      // Another operator has just taken it.
+      if (!(error instanceof HostError) || error.code !== 'ENOENT') throw error;
+    }
+  }
+  return undefined;
+}
+
+async function draftsOf(cluster: string): Promise<string> {
+  const state = process.env['XDG_STATE_HOME'] || `${homedir()}/.local/state`;
+  const directory = `${state}/picket/${encodeURIComponent(cluster)}`;
+  await files.makeDirectory(directory, 0o700);
+  return directory;
+}
+
+/** The start time distinguishes a process from a later one with the same PID. */
+function ownerName(pid: number): string {
+  return `${pid}-${readProcess(pid)?.startTicks}`;
+}
+
+async function read(path: string): Promise<string> {
+  return Buffer.from((await files.read(path)) ?? []).toString();
+}
+
+function draftIn(directory: string): Draft {
+  const path = `${directory}/cluster.xml`;
+  const basePath = `${directory}/base.xml`;
+  return {
+    path,
+    text: () => read(path),
+    base: () => read(basePath),
+    async save(text, base) {
+      // An interruption in between only repeats the merge. The other order would skip it.
+      await files.writeDurably(path, Buffer.from(text), 0o600);
+      await files.writeDurably(basePath, Buffer.from(base), 0o600);
+    },
+    hasSwapFile: async () => (await files.list(directory)).some((name) => SWAP_FILE.test(name)),
+    remove: () => rm(directory, { recursive: true, force: true }),
+  };
+}
