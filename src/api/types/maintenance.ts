@@ -9,7 +9,6 @@ const common = {
   stay,
 };
 
-export type RebootPlanCommand = Fields<typeof rebootPlanFields>;
 export const rebootPlanFields = {
   node: nodeName,
   stop: optional(flag('Stop services that no other node can run')),
