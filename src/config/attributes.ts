@@ -2,7 +2,15 @@
 
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { isWhole, LONGEST_LABEL, LONGEST_NAME, oneOf, PATTERNS, parseFlag } from './attribute-values.ts';
+import {
+  isWhole,
+  LONGEST_LABEL,
+  LONGEST_NAME,
+  oneOf,
+  PATTERNS,
+  parseFlag,
+  splitWords,
+} from './attribute-values.ts';
 import { durationHelp, formatDuration, parseDuration } from './duration.ts';
 import type { AttributeRule, ElementRule, ValueRule } from './grammar/rules.ts';
 import type { Problems } from './problems.ts';
@@ -26,6 +34,8 @@ export interface Attributes {
   required(name: string, hint?: string): string | undefined;
   /** A required name that is safe in commands and paths. */
   name(name?: string): string | undefined;
+  /** An optional list of names, without duplicates. */
+  names(name: string): readonly string[];
   /** A required display name. */
   labelled(name?: string): string | undefined;
   integer<F extends number | undefined>(name: string, fallback: F): number | F;
@@ -94,6 +104,13 @@ export function readAttributes(
     wrong,
     warning: reporter(problems.warning),
     name: (name = 'name') => readName(name, PATTERNS.name, LONGEST_NAME, NAME_HELP),
+    names(name) {
+      const all = [...new Set(splitWords(text(name)))];
+      const invalid = all.find((one) => !PATTERNS.name.test(one) || [...one].length > LONGEST_NAME);
+      if (invalid === undefined) return all;
+      reporter(problems.error)(name, `${name} "${invalid}" is invalid`, NAME_HELP);
+      return [];
+    },
     labelled: (name = 'name') => readName(name, PATTERNS.label, LONGEST_LABEL, LABEL_HELP),
     integer(name, fallback) {
       const value = text(name);

@@ -213,7 +213,7 @@ export interface ServiceConfig {
   readonly only: number | undefined;
   /** The ID of the service that this is an instance of: `service:storage`. */
   readonly instanceOf: string | undefined;
-  /** Name of a group of services that never share a node. */
+  /** Space-separated groups; see keep-apart.ts. It is a string because releases compare checksums of this model. */
   readonly keepApart: string | undefined;
   /** Name of a group of services that are always on one node. */
   readonly keepTogether: string | undefined;

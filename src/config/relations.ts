@@ -1,4 +1,5 @@
 /** Checks service relations and required health checks for unknown names and unsatisfiable constraints. */
+import { apartGroups, commonApartGroup } from './keep-apart.ts';
 import type { HealthCheck, ServiceConfig } from './model.ts';
 import { serviceNear } from './no-service.ts';
 import type { ServiceEntry } from './services.ts';
@@ -67,35 +68,30 @@ type Groups = ReadonlyMap<string, readonly string[]>;
 function groupsOf(entries: readonly ServiceEntry[]): Groups {
   const groups = new Map<string, string[]>();
   for (const { service } of entries)
-    for (const key of [apartKey(service), bothKey(service)])
-      if (key !== undefined) groups.set(key, [...(groups.get(key)?.slice(0, 2) ?? []), service.id]);
+    for (const key of [...apartGroups(service), ...bothKeys(service)])
+      groups.set(key, [...(groups.get(key)?.slice(0, 2) ?? []), service.id]);
   return groups;
 }
 
-function apartKey({ keepApart }: ServiceConfig): string | undefined {
-  return keepApart === undefined ? undefined : JSON.stringify([keepApart]);
-}
-
-function bothKey({ keepApart, keepTogether }: ServiceConfig): string | undefined {
-  return keepApart === undefined || keepTogether === undefined
-    ? undefined
-    : JSON.stringify([keepApart, keepTogether]);
+function bothKeys(service: ServiceConfig): readonly string[] {
+  const { keepTogether } = service;
+  return keepTogether === undefined ? [] : apartGroups(service).map((group) => `${group} ${keepTogether}`);
 }
 
 /** Reports services that are required to run both together and apart. Each error names only one of the others. */
 function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: ById, groups: Groups): void {
   if (service.keepApart === undefined) return;
-  const othersOf = (key: string | undefined): readonly string[] =>
-    (groups.get(key ?? '') ?? []).filter((id) => id !== service.id);
+  const othersOf = (keys: readonly string[]): readonly string[] =>
+    keys.flatMap((key) => groups.get(key) ?? []).filter((id) => id !== service.id);
   const needed = service.dependMode === 'hard' ? service.depend : [];
-  const hard = needed.filter(
-    (id) => id !== service.id && byId.get(id)?.service.keepApart === service.keepApart,
-  );
-  for (const id of new Set([...othersOf(bothKey(service)).slice(0, 1), ...hard])) {
-    const message = `it must run on the same node as ${id}, but both have keep_apart="${service.keepApart}"`;
+  for (const id of new Set([...othersOf(bothKeys(service)).slice(0, 1), ...needed])) {
+    const other = id === service.id ? undefined : byId.get(id)?.service;
+    const group = other && commonApartGroup(service, other);
+    if (group === undefined) continue;
+    const message = `it must run on the same node as ${id}, but both have keep_apart="${group}"`;
     attributes.error('keep_apart', message, 'remove one of the conflicting constraints');
   }
-  if (everywhere && othersOf(apartKey(service)).length > 0) {
+  if (everywhere && othersOf(apartGroups(service)).length > 0) {
     attributes.error(
       'keep_apart',
       'this service runs on every node, so no service can be kept apart from it',

@@ -76,7 +76,7 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
     exclusive: readExclusive(attributes),
     depend: splitWords(attributes.text('depend')),
     dependMode: attributes.choice('depend_mode', DEPEND_MODES, 'hard'),
-    keepApart: readGroup(attributes, 'keep_apart'),
+    keepApart: attributes.names('keep_apart').join(' ') || undefined,
     keepTogether: readGroup(attributes, 'keep_together'),
     needs: splitWords(attributes.text('needs')),
     weight: attributes.integer('weight', 1),

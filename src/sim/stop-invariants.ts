@@ -2,6 +2,7 @@
  * Checks L3: a healthy service is stopped only for a reason that the simulated world has recorded. What a daemon claims
  * is never sufficient. A reason applies only to the current run of the service, so an old one excuses no later stop.
  */
+import { commonApartGroup } from '#src/config/keep-apart.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -250,7 +251,7 @@ function follows(service: ServiceConfig, other: ServiceConfig, node: number): bo
 
 /** Whether the two services may not share a node. */
 function conflicts(one: ServiceConfig, other: ServiceConfig): boolean {
-  if (one.keepApart !== undefined && one.keepApart === other.keepApart) return true;
+  if (commonApartGroup(one, other) !== undefined) return true;
   if (one.keepTogether !== undefined && one.keepTogether === other.keepTogether) return false;
   const isInstance = one.instanceOf !== undefined || other.instanceOf !== undefined;
   return !isInstance && (one.exclusive === 1 || other.exclusive === 1);

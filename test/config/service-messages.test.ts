@@ -115,7 +115,7 @@ const CASES = [
   {
     title: 'services that must be together and apart',
     from: 'name="jobs"',
-    to: 'name="jobs" keep_apart="a" keep_together="b"/><service name="mail" keep_apart="a" keep_together="b"',
+    to: 'name="jobs" keep_apart="a" keep_together="b"/><service name="mail" keep_apart="z, a" keep_together="b"',
     expected: [
       '39:38: error: service "jobs": it must run on the same node as service:mail, but both have keep_apart="a" (remove one of the conflicting constraints)',
       '39:93: error: service "mail": it must run on the same node as service:jobs, but both have keep_apart="a" (remove one of the conflicting constraints)',

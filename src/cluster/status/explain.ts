@@ -8,6 +8,7 @@ import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { outcomeText } from '#src/conditions/readiness.ts';
+import { apartGroups } from '#src/config/keep-apart.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -102,7 +103,7 @@ function rulesOf(
     domain === undefined ? '' : domainRule(domain, nodeName),
     service.depend.length === 0 ? '' : dependRule(service),
     exclusive[service.exclusive],
-    service.keepApart === undefined ? '' : `kept apart from the other services in group ${service.keepApart}`,
+    ...apartGroups(service).map((group) => `kept apart from the other services in group ${group}`),
     service.keepTogether === undefined
       ? ''
       : `kept together with the other services in group ${service.keepTogether}`,

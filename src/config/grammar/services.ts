@@ -120,7 +120,10 @@ const COMMON = {
     'With `hard`, the service runs on the same node as its dependencies and stops when they stop. With `soft`, they only need to be running on some node when it starts.',
     'hard',
   ),
-  keep_apart: may(NAME, 'Services with the same value never run on the same node.'),
+  keep_apart: may(
+    TEXT,
+    'Group names, separated by spaces or commas. Services that have a group in common never run on the same node.',
+  ),
   keep_together: may(NAME, 'Services with the same value always run on the same node.'),
   needs: may(
     TEXT,

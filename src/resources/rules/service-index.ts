@@ -2,6 +2,7 @@
  * An index of the services by node. It is updated incrementally, so that placing one service does not scan a thousand
  * others, and it is rebuilt when cluster.xml changes.
  */
+import { apartGroups } from '#src/config/keep-apart.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { mayRunOn, wantsStart } from './service-record.ts';
@@ -56,7 +57,10 @@ export function createServiceIndex(
   const byId = new Map(services.map((service) => [service.id, service]));
   const turns = new Map(inStartOrder(services).map(({ id }, turn) => [id, turn]));
   const instances = Map.groupBy(services, ({ instanceOf }) => instanceOf);
-  const apart = Map.groupBy(services, ({ keepApart }) => keepApart);
+  const apart = Map.groupBy(
+    services.flatMap((service) => apartGroups(service).map((group) => ({ group, service }))),
+    ({ group }) => group,
+  );
   const together = Map.groupBy(services, ({ keepTogether }) => keepTogether);
   const dependents = dependentsOf(services, instances);
   const entries = new Map<string, ServiceEntry>();
@@ -126,8 +130,10 @@ export function createServiceIndex(
     instances: (id) => instances.get(id) ?? [],
     dependency: (id, node) => byId.get(id) ?? instances.get(id)?.find(({ only }) => only === node),
     dependents: (id) => dependents.get(id) ?? [],
-    apart: (service) =>
-      service.keepApart === undefined ? [] : others(apart.get(service.keepApart), service),
+    apart(service) {
+      const members = apartGroups(service).flatMap((group) => apart.get(group) ?? []);
+      return others([...new Set(members.map((member) => member.service))], service);
+    },
     together: (service) =>
       service.keepTogether === undefined ? [] : others(together.get(service.keepTogether), service),
     exclusive: (node) => alone.get(node) ?? NONE,
