@@ -391,6 +391,17 @@ export const WAITS = {
       };
     },
   },
+  'reboot.postponed': {
+    severity: 'warning',
+    area: 'services',
+    meaning: 'A service with `on_stop_failure="fence"` has failed, but its node cannot be fenced safely.',
+    render: ({ node, cause }: Named<'node' | 'cause'>) => ({
+      summary: `reset of ${node} after a failed stop is postponed: ${cause}`,
+      ends: [
+        advise`the fence becomes safe, or the failed service is cleaned up. To cancel, run: ${picket('online', node)}`,
+      ],
+    }),
+  },
   'reboot.running': {
     severity: 'warning',
     area: 'services',

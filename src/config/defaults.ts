@@ -11,6 +11,7 @@ export const SERVICE_DEFAULTS: Omit<ServiceConfig, 'id' | 'kind' | 'name' | 'res
   domain: undefined,
   autostart: true,
   recovery: 'restart',
+  onStopFailure: undefined,
   maxRestarts: 0,
   restartExpireTime: 0,
   priority: 0,

@@ -196,6 +196,8 @@ export interface ServiceConfig {
   readonly domain: string | undefined;
   readonly autostart: boolean;
   readonly recovery: Recovery;
+  /** Undefined if a failed stop waits for an operator. */
+  readonly onStopFailure: 'fence' | undefined;
   /** 0: no limit. */
   readonly maxRestarts: number;
   readonly restartExpireTime: Millis;

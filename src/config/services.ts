@@ -8,7 +8,14 @@ import { type Attributes, readAttributes } from './attributes.ts';
 import { RESOURCE_DEFAULTS, SERVICE_DEFAULTS } from './defaults.ts';
 import type { DomainEntry } from './domains.ts';
 import { readFailback } from './failback.ts';
-import { DEPEND_MODES, HIGHEST_EXCLUSIVE, RECOVERIES, SERVICE, VM } from './grammar/services.ts';
+import {
+  DEPEND_MODES,
+  HIGHEST_EXCLUSIVE,
+  RECOVERIES,
+  SERVICE,
+  STOP_FAILURES,
+  VM,
+} from './grammar/services.ts';
 import { acceptMeta } from './meta-attributes.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 import { readOldFlag, warnAboutOldFlag } from './old-flags.ts';
@@ -68,6 +75,8 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
     domain: domain?.domain.name,
     autostart: readOldFlag(attributes, 'autostart', true),
     recovery: attributes.choice('recovery', RECOVERIES, 'restart'),
+    onStopFailure:
+      attributes.choice('on_stop_failure', STOP_FAILURES, 'block') === 'fence' ? 'fence' : undefined,
     maxRestarts: attributes.integer('max_restarts', 0),
     restartExpireTime: attributes.duration('restart_expire_time', 0),
     priority: attributes.integer('priority', 0),

@@ -8,10 +8,12 @@
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
  * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
  */
+
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { ContactHistory } from './contact.ts';
+import type { FailedStops } from './failed-stops.ts';
 import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
@@ -39,6 +41,7 @@ export interface FencingInvariantsDeps {
   readonly isRequested: (target: number) => boolean;
   /** When the node's storage last needed a fence, because it lost its replication link or withdrew. */
   readonly lastStorageFault: (node: number) => Millis;
+  readonly failedStops: Pick<FailedStops, 'lastReason' | 'judge'>;
   /** See EarlyFences. */
   readonly lastEvidence: (by: number, target: number) => Millis;
   readonly now: () => Millis;
@@ -163,7 +166,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       return true;
     if (deps.lastStorageFault(target) >= since || hasRelapsed(by, target)) return true;
     if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
-    report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
+    if (deps.failedStops.lastReason(target) >= since) deps.failedStops.judge(target, since);
+    else report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
     return true;
   }
 

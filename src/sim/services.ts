@@ -67,7 +67,7 @@ export interface ServiceWitness {
   /** The service's first resource on the node has started, or its last one has stopped. */
   activeChanged(service: string, node: number, is: boolean): void;
   /** A stop failed, and the service may still run. */
-  stopFailed(): void;
+  stopFailed(service: string, node: number): void;
   /** The guest has moved to that node without Picket's involvement. */
   migratedManually(service: string, node: number): void;
   /** An operator has manually stopped all remaining resources of the service on that node. */
@@ -203,7 +203,7 @@ export function createServiceWorld(
     const failed = (): void => {
       witness.failed(service, node);
       invariants.stopFailed(service, node);
-      witness.stopFailed();
+      witness.stopFailed(service, node);
     };
     if (manner === 'hang') {
       failed();

@@ -48,6 +48,8 @@ export interface StopInvariantsDeps {
   readonly hasQuorum: (node: number) => boolean;
   /** Whether only a reset can recover the node's kernel. */
   readonly needsReset: (node: number) => boolean;
+  /** See FailedStops.lastReason. */
+  readonly lastFailedStop: (node: number) => Millis;
   readonly reachesWitness: (node: number) => boolean;
   readonly reachesPingTarget: (node: number) => boolean;
 }
@@ -145,6 +147,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     seen.add(id);
     const since = after - IN_FLIGHT_MS;
     if (Math.max(requests.lastStop(id), requests.lastEvacuation(node)) >= since) return true;
+    if (deps.lastFailedStop(node) >= now() - STOP_MS) return true;
     if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS)) return true;
     if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
     // The service was started in the absence of a node that had disabled it, and that node has now joined.

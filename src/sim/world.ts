@@ -23,6 +23,7 @@ import type { DeviceUse } from './drbd-device.ts';
 import { drbdPrograms } from './drbd-tools.ts';
 import { createEarlyFences } from './early-fences.ts';
 import { meet, repair, settle } from './ending.ts';
+import { createFailedStops } from './failed-stops.ts';
 import { answersPing, createFalseReadings } from './false-readings.ts';
 import { createFencingInvariants } from './fencing-invariants.ts';
 import { createFrameInvariants } from './frame-invariants.ts';
@@ -147,6 +148,7 @@ export function createWorldFrom(
       startBegins(service, node) {
         if (!locks.isContinuingStart(service, node)) checkStart(service, node);
         if (!invariants.where(service).includes(node)) stops.began(service, node);
+        failedStops.began(service);
         memory.arrives(service, node);
         counter.started();
       },
@@ -165,7 +167,10 @@ export function createWorldFrom(
         recordEvent('world', `${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
         activeChanged?.(service, node, is);
       },
-      stopFailed: () => count('stop-failed'),
+      stopFailed(service, node) {
+        count('stop-failed');
+        failedStops.failed(service, node);
+      },
       migratedManually: (service, node) => views.comesTo(service, node),
       cleanedUp: (service, node) => drbd.demote(service, node),
       hasDisks,
@@ -376,7 +381,15 @@ export function createWorldFrom(
   const storageFaults = new Map<number, Millis>();
   const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
   const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
+  const failedStops = createFailedStops({
+    config,
+    now,
+    invariants,
+    drbd,
+    isPowered: (id) => host(id).powered,
+  });
   const fencing = createFencingInvariants({
+    failedStops,
     config,
     host,
     contact,
@@ -401,6 +414,7 @@ export function createWorldFrom(
     hasQuorum: (node) =>
       views.hasQuorum(node, reachesWitness(node) && !witness.hasRevoked(host(node).daemon?.activeView)),
     needsReset: services.needsReset,
+    lastFailedStop: failedStops.lastReason,
     reachesWitness,
     reachesPingTarget: pings.isReachable,
   });
@@ -452,7 +466,7 @@ export function createWorldFrom(
       const isDisconnected = drbd.devices.length > 0 && hasDrbd(id) && !replicates();
       if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
     }
-    for (const part of [contact, early, requests, fencing, stops]) part.sample();
+    for (const part of [contact, early, requests, fencing, stops, failedStops]) part.sample();
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
   if (judged) sample();

@@ -68,7 +68,7 @@ describe('a resource of an existing file', () => {
     expect(
       messagesFor('<fs name="f" device="/dev/a" mountpoint="/a" self_fence="1" quick_status="1"/>'),
     ).toEqual([
-      '3 warning: fs "f": self_fence is ignored: after a failed stop, the service stays failed until its node is fenced or an operator has cleaned up',
+      '3 warning: fs "f": self_fence is ignored: to fence the node after a failed stop, set on_stop_failure="fence" on the service',
       '3 warning: fs "f": quick_status is ignored: the monitor only reads the mount table',
     ]);
   });

@@ -63,7 +63,7 @@ export const NFS_LOCK: MappedAttribute = ignored(
 
 export const SELF_FENCE: MappedAttribute = ignored(
   'self_fence',
-  'after a failed stop, the service stays failed until its node is fenced or an operator has cleaned up',
+  'to fence the node after a failed stop, set on_stop_failure="fence" on the service',
 );
 
 /** Converts `yes` and its synonyms to `true`, and any other value to `false`. */

@@ -20,9 +20,9 @@ import {
   type RebootExecutorDeps,
 } from '#src/cluster/services/reboot-executor.ts';
 import { createResetExecutor } from '#src/cluster/services/reset-executor.ts';
+import { resetObjection } from '#src/cluster/services/reset-limits.ts';
 import { createResetRequest, type ResetRequest } from '#src/cluster/services/reset-request.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
@@ -62,11 +62,6 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   stays(why: string): Promise<void>;
 }
 
-/**
- * The minimum time between two resets of a node. A damaged file system fails again after each reset, so without this
- * limit the host would be reset endlessly.
- */
-const BETWEEN_RESETS_MS: Millis = 3_600_000;
 /** How long to wait for a view before asking the operator to try again. */
 const STORE_TIMEOUT_MS: Millis = 60_000;
 
@@ -78,16 +73,6 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const resetExecutor = createResetExecutor({ ...deps, refuse, fence, withdrawDrill });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
 
-  /** Returns a refusal if the node cannot be reset, or was already reset recently. */
-  function resetObjection(node: NodeConfig): CommandResult | undefined {
-    const { id, name } = node;
-    if (deviceMethods(node).length === 0) return result('INVAL', `${name} has no fence device`);
-    const last = lastReset(committedLedger(deps.membership().agreement), id);
-    return last !== undefined && clock.wall() - last < BETWEEN_RESETS_MS
-      ? result('FAIL', `${name} was already reset within the last hour, and that did not fix it`)
-      : undefined;
-  }
-
   async function begin(
     { directives, drain, rebooting, returns, view }: Coordinator,
     node: NodeConfig,
@@ -98,10 +83,13 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     if (!sameIncarnation(member?.incarnation, target))
       return result('FAIL', absent(name, id, member !== undefined));
     const before = directives.reboot(id);
-    const joins = isRebootPending(before) && sameIncarnation(before.reboot.target, target);
+    // A reset that the kernel needs replaces one for a failed stop, which would end with the cleanup of the service.
+    const replaces = reset !== undefined && before?.reboot?.failedStop !== undefined;
+    const joins = !replaces && isRebootPending(before) && sameIncarnation(before.reboot.target, target);
     if (joins && before.reboot.drill && reset === undefined)
       return result('FAIL', `a drill of ${name} is in progress. To cancel it, run: picket online ${name}`);
-    const noReset = reset === undefined ? undefined : resetObjection(node);
+    const last = lastReset(committedLedger(deps.membership().agreement), id);
+    const noReset = reset === undefined ? undefined : resetObjection(node, last, clock.wall());
     if (noReset !== undefined) return noReset;
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);

@@ -46,6 +46,7 @@ import {
 } from '#src/cluster/services/shutdown-coordinator.ts';
 import type { ShutdownDeadline } from '#src/cluster/services/shutdown-deadline.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
+import { createStopFailures } from '#src/cluster/services/stop-failures.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
@@ -316,11 +317,21 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     services,
     unready: readiness.unready,
     movesBlocked,
+    refresh: (): void => stopFailures.check(),
     directives,
     drain,
     leaving,
     nodeName,
     clock,
+  });
+  const stopFailures = createStopFailures({
+    ...deps,
+    services,
+    directives,
+    readiness,
+    rebooting,
+    startsBlocked,
+    recheck: rebooting.check,
   });
 
   function changed(): void {
@@ -472,6 +483,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       returns.stop();
       rebooting.stop();
       shutdown.stop();
+      stopFailures.stop();
       selfFences.stop();
       return fences.stop();
     },

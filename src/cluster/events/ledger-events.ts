@@ -9,6 +9,7 @@ import {
   byWhom,
   type DirectiveRecord,
   isDirectiveKey,
+  isPostponed,
   isRebootKey,
   LOCK,
   restrictedNode,
@@ -294,7 +295,7 @@ function rebootEvents(
   const operation = drill ? 'drill' : 'reboot';
   if (failed !== undefined) {
     if (before?.failed === failed) return [];
-    const message = `${reset === undefined ? operation : 'reset'} of ${node} was aborted: ${failed}`;
+    const message = `${reset === undefined ? operation : 'reset'} of ${node} was ${isPostponed(directive.reboot) ? 'postponed' : 'aborted'}: ${failed}`;
     return [{ name: 'node.reboot-failed', node, message }];
   }
   if (told !== undefined) {

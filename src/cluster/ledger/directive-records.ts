@@ -30,6 +30,8 @@ export interface Reboot {
   readonly drill?: true;
   /** The guests do not return after the reboot. */
   readonly stay?: true;
+  /** Set if the reset is due to `on_stop_failure`. `lastReset` preserves the time of the previous reset. */
+  readonly failedStop?: { readonly lastReset?: Millis };
   /** The view in which the drained node was instructed to reboot. The instruction is valid only in that view. */
   readonly told?: Epoch;
   /** Why the reboot failed. The record is then only informational, and no longer keeps the node in standby. */
@@ -99,6 +101,11 @@ export function isRebootPending(
   record: DirectiveRecord | undefined,
 ): record is DirectiveRecord & { readonly reboot: Reboot } {
   return record?.reboot !== undefined && record.reboot.failed === undefined;
+}
+
+/** Whether a reset for a failed stop is unsafe at present, and will be requested again once it is safe. */
+export function isPostponed(reboot: Reboot | undefined): boolean {
+  return reboot?.failedStop !== undefined && reboot.failed !== undefined && reboot.told === undefined;
 }
 
 /** Adds the reason why the reboot failed to the directive. */

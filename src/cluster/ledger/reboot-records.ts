@@ -65,12 +65,12 @@ export function lastReboot(ledger: Ledger, node: NodeId): DirectiveRecord | unde
 }
 
 /**
- * When the node rejoined after it was last reset to recover its kernel, in wall-clock ms. Undefined if it never was.
+ * When the node rejoined after it was last reset, in wall-clock ms. Undefined if it never was.
  */
 export function lastReset(ledger: Ledger, node: NodeId): Millis | undefined {
   const record = lastReboot(ledger, node);
   const isOver = record?.on === false && record.reboot?.told !== undefined;
-  return isOver && record.reboot?.reset !== undefined ? record.since : undefined;
+  return isOver && record.reboot?.reset !== undefined ? record.since : record?.reboot?.failedStop?.lastReset;
 }
 
 /**

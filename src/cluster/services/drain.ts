@@ -13,7 +13,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { frozenAbove } from '#src/resources/rules/dependents.ts';
+import { frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -119,6 +119,8 @@ export function createDrain(deps: DrainDeps): Drain {
       return entry.state === 'failed' && !entry.frozen ? { ...plan, isFailed: true } : plan;
     }
     if (entry.frozen) return stays(`frozen: picket thaw ${id}`, toRun(picket('thaw', id)));
+    if (standby.reboot?.failedStop !== undefined && waitsForFailed(services.index, id))
+      return { ...stays('a dependent service failed to stop', advise`the node is fenced`), isFailed: true };
     if (entry.state !== 'started') return { kind: 'busy' };
     const pinned = frozenAbove(services.index, service.id);
     if (pinned !== undefined) return stays(pinned, advise`its dependents can be moved too`);
@@ -162,7 +164,7 @@ export function createDrain(deps: DrainDeps): Drain {
       const blocked = deps.startsBlocked() !== undefined && directives.startsBlocked() === undefined;
       return blocked || services.unplaced(id) === undefined;
     }
-    return isInTransit(entry);
+    return isInTransit(entry) && !waitsForFailed(services.index, id);
   }
 
   function move(node: NodeId, standby: DirectiveRecord): void {

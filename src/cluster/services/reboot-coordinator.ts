@@ -28,6 +28,8 @@ export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly unready: NodeFacts['unready'];
   readonly movesBlocked: () => string | undefined;
   readonly isShuttingDown: () => boolean;
+  /** Updates the directives that depend on the current state, so that no outdated one is executed. */
+  readonly refresh?: () => void;
   /** Members that are leaving. */
   readonly leaving: () => ReadonlySet<NodeId>;
 }
@@ -155,6 +157,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
 
   function check(): void {
     if (stopped || !deps.quorum().quorate) return;
+    deps.refresh?.();
     const due = view.members.flatMap(({ id, incarnation }) =>
       sameIncarnation(find(id)?.target, incarnation) ? (advance(id) ?? []) : [],
     );

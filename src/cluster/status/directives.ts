@@ -4,6 +4,7 @@ import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts'
 import {
   type DirectiveRecord,
   directive,
+  isPostponed,
   LOCK,
   MAINTENANCE,
   rebootKey,
@@ -150,7 +151,11 @@ function rebootWait(name: string, record: DirectiveRecord, standing: NodeStandin
     return reboot.failed === undefined
       ? condition('drill.running', { ...facts, isDrained: reboot.told !== undefined })
       : condition('drill.failed', { ...facts, cause: reboot.failed });
-  if (reboot?.failed !== undefined) return condition('reboot.failed', { ...facts, cause: reboot.failed });
+  if (reboot?.failed !== undefined)
+    return condition(isPostponed(reboot) ? 'reboot.postponed' : 'reboot.failed', {
+      ...facts,
+      cause: reboot.failed,
+    });
   if (standing !== 'member' || reboot?.told !== undefined) return condition('reboot.running', facts);
   const until = reboot === undefined || isReset ? null : since + reboot.patience;
   return condition('reboot.pending', { ...facts, cause: reboot?.reset, until });

@@ -26,6 +26,7 @@ const TEN_YEARS = 3650 * DAY;
 
 export const READ_AS = ['rgmanager', 'picket'] as const;
 export const RECOVERIES = ['restart', 'relocate', 'disable', 'restart-disable'] as const;
+export const STOP_FAILURES = ['block', 'fence'] as const;
 export const DEPEND_MODES = ['hard', 'soft'] as const;
 export const HIGHEST_EXCLUSIVE = 1_000_000;
 const FAILBACK = either(FLAG, choice('live'));
@@ -81,6 +82,11 @@ const COMMON = {
     'The response to a failure. `restart` restarts the service on the same node, and relocates it if that fails. `relocate` moves it immediately. `disable` disables it. `restart-disable` restarts it on the same node, and disables it if that fails.',
     'restart',
   ),
+  on_stop_failure: may(
+    choice(...STOP_FAILURES),
+    'The response to a failed stop. `block` waits for an operator. `fence` moves the other services off the node and then [fences it](services.md#fence-after-a-failed-stop).',
+    'block',
+  ),
   max_restarts: may(
     integer(0, 1_000_000),
     'The number of restarts on the same node before the service is relocated. 0 means no limit.',
@@ -134,7 +140,7 @@ const COMMON = {
     'The load that the service represents when Picket chooses the least loaded node.',
     '1',
   ),
-  ...ignoring({ hardrecovery: 'a node is fenced only when it is lost' }),
+  ...ignoring({ hardrecovery: 'to fence the node after a failed stop, set on_stop_failure="fence"' }),
 };
 
 /** Service attributes on a guest inside a service. They have no effect there, but rgmanager's tools wrote them. */

@@ -82,6 +82,16 @@ export function frozenAbove(index: ServiceIndex, id: string): string | undefined
   return undefined;
 }
 
+/** Whether the stop of the service cannot begin, because a direct or indirect dependent has failed to stop. */
+export function waitsForFailed(index: ServiceIndex, id: string): boolean {
+  const { state, owner = 0 } = index.entry(id) ?? {};
+  if (owner === 0 || (state !== 'stopping' && state !== 'recovering')) return false;
+  return index.dependents(id).some((dependent) => {
+    const entry = index.entry(dependent.id);
+    return entry?.owner === owner && (entry.state === 'failed' || waitsForFailed(index, dependent.id));
+  });
+}
+
 /** Returns the services with a hard dependency on `id` or, for an instance, on the service that it belongs to. */
 export function dependentsOf(services: readonly ServiceConfig[], id: string): readonly string[] {
   const names = [id, services.find((one) => one.id === id)?.instanceOf];

@@ -20,6 +20,7 @@ import { partFailures, withParts } from './parts.ts';
 import { reboots } from './reboots.ts';
 import { restricts } from './restricts.ts';
 import { shutdowns } from './shutdowns.ts';
+import { withFailedStop } from './stop-failures.ts';
 import { withdrawals, withStorage } from './storage.ts';
 import { withWatchdogs } from './watchdogs.ts';
 
@@ -57,7 +58,8 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   plan.push(...bmcRestarts(seed, cluster, length), ...deafBmcs(seed, cluster, length));
   plan.push(...advised(seed, cluster, length));
   // The sort is stable, so simultaneous actions keep their order.
-  return withDiscardedCopy({ xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length });
+  const simulation = { xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length };
+  return withDiscardedCopy(withFailedStop(simulation, cluster.nodes));
 }
 
 /** Boots all hosts at about the same time. Occasionally one boots much later. */
