@@ -7,7 +7,7 @@ import { places } from '#test/cluster/support/guests.ts';
 
 function load(guests: string): ReturnType<typeof loadConfig> {
   const nodes =
-    '<clusternodes><clusternode name="n" nodeid="1"><address ip="10.0.0.1"/></clusternode></clusternodes>';
+    '<fence_daemon allow_none="yes"/><clusternodes><clusternode name="n" nodeid="1"><address ip="10.0.0.1"/></clusternode></clusternodes>';
   return loadConfig(`<cluster name="c" config_version="1">${nodes}<rm>${guests}</rm></cluster>`, 'f', agents);
 }
 

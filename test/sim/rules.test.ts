@@ -348,6 +348,7 @@ describe('L2', () => {
     const made = [1, 2].map((id) => ({ id, powered: true, losses: 0 }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
     const fencing = createFencingInvariants({
+      failedStops: { lastReason: () => -Infinity, judge: () => {} },
       lastEvidence: () => -Infinity,
       config: clusterConfig({ nodes, services: [] }),
       host,

@@ -374,4 +374,20 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'boot-into-a-split',
     nodes: 2,
   },
+  {
+ name: 'failed-stop-fences-the-only-copy',
+ what: 'A node is fenced for a failed stop although it has the only current copy of a disk.',
+ rules: ['S7'],
+ patches: [{
+ file: 'cluster/services/stop-failures.ts', find: 'if (!readiness.isNeeded(service)) return false;', replace: 'if (node > 0) return false;' }],
+ seeds: 0,
+ scenario: 'failed-stop-is-fenced' },
+  {
+ name: 'failed-stop-fences-healthy-services',
+ what: 'A node is fenced for a failed stop before its other services have moved.',
+ rules: ['S7'],
+ patches: [{
+ file: 'cluster/services/reboot-coordinator.ts', find: 'return runs || ', replace: 'return runs && ' }],
+ seeds: 0,
+ scenario: 'failed-stop-is-fenced' },
 ];

@@ -71,8 +71,8 @@ export function createStopFailures(deps: StopFailuresDeps): StopFailures {
   function previousReset({ id, incarnation }: Member): Millis | undefined {
     const { on, reboot } = initial(id) ?? {};
     // If the node has rejoined in this view, the initial ledger does not show the end of its reset yet.
-    const isBack = on === true && reboot?.reset !== undefined && reboot.target.boot !== incarnation.boot;
-    return isBack ? began : lastReset(ledger, id);
+    const wasReset = on === true && reboot?.reset !== undefined && reboot.told !== undefined;
+    return wasReset && reboot.target.boot !== incarnation.boot ? began : lastReset(ledger, id);
   }
 
   /** Uses the reports of both sides, because either side may be the first to detect a fault. */
