@@ -127,7 +127,8 @@ const SKIPPED: Readonly<Record<string, string>> = {
   apiauth: 'access is controlled by the group of the socket /run/picket/control.sock',
   deadping: 'Picket pings its targets only when a node is lost, not continuously',
   use_apphbd: 'systemd restarts picketd when it hangs (WatchdogSec)',
-  watchdog: 'systemd restarts picketd when it hangs (WatchdogSec), and the peer fences a host that hangs',
+  watchdog:
+    'to reset a host that hangs, add <watchdog device="/dev/watchdog"/> to cluster.xml (see docs/watchdog.md)',
   quorum_server: 'use picket-witness on a third host instead; see docs/witness.md',
   record_config_changes: CRM,
   record_pengine_inputs: CRM,

@@ -83,11 +83,6 @@ const READERS: Readonly<Record<string, (values: readonly string[]) => ScriptResu
   LVSSyncDaemonSwap: () => ({
     note: 'LVSSyncDaemonSwap is skipped: there is no equivalent agent. To preserve connections during a failover, start both sync daemons at boot on every node (ipvsadm --start-daemon master, and backup)',
   }),
-  // This script belongs to Xen, not Heartbeat, but Xen's manuals used it in haresources.
-  xendomains: () => ({
-    problem:
-      'xendomains starts every guest that is linked in /etc/xen/auto. Remove it from haresources. In the generated cluster.xml, add <vm name="..."/> for each guest after the resources that it depends on',
-  }),
   'hto-mapfuncs': () => ({ problem: 'hto-mapfuncs is not a resource' }),
 };
 
@@ -105,6 +100,11 @@ export function convertScript(word: string, systemd: boolean): ScriptResult {
     const [first = ''] = word.split(/,|::/);
     return { problem: `${first} is followed by a comma; separate resources with spaces only` };
   }
+  // Xen's manuals used this script in haresources, often as one renamed copy per node.
+  if (/^xendomains[\w.-]*$/i.test(written))
+    return {
+      problem: `${written} starts and migrates guests without Picket. Remove it from haresources. In the generated cluster.xml, add <vm name="..."/> for each guest in its XENDOMAINS_AUTO directory (by default /etc/xen/auto), after the resources that the guest depends on`,
+    };
   if (script !== undefined) {
     const result = readOwn(script, values);
     if (written === script || !('resource' in result)) return result;

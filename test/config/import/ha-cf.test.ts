@@ -46,7 +46,7 @@ describe('ha.cf', () => {
     ['serial /dev/ttyS0', 'serial is skipped: Picket communicates only over IP networks'],
     ['logfile /var/log/ha-log', 'logfile is skipped: Picket logs to the journal'],
     ['apiauth ipfail uid=hacluster', 'apiauth is skipped'],
-    ['watchdog /dev/watchdog', 'watchdog is skipped'],
+    ['watchdog /dev/watchdog', 'add <watchdog device='],
     ['respawn hacluster /usr/lib/heartbeat/ipfail', 'respawn /usr/lib/heartbeat/ipfail is skipped'],
     ['respawn root /usr/local/bin/mine', 'run it with systemd'],
     ['autojoin any', 'only the nodes listed in the file'],

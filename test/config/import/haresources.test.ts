@@ -161,6 +161,7 @@ describe('an haresources entry', () => {
   it.each([
     ['drbddisk', 'specify the one that this service needs'],
     ['drbdupper::r0', 'has no equivalent'],
+    ['xendomainsHA1', 'XENDOMAINS_AUTO'],
     ['xendomains', 'add <vm name="..."/> for each guest'],
     ['IPaddr::www.example.com', '"www.example.com" is not an IP address'],
     ['IPaddr::10.0.0.5/255.0.255.0', 'is not a valid netmask'],
