@@ -4,7 +4,6 @@ import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { originOf } from '#src/agents/ocf.ts';
 import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
 import { suggestion } from '#src/config/suggest.ts';
-import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
 import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot, askDistribution } from './ask-host.ts';
 import { drbdFindings } from './drbd/drbd-here.ts';
 import { readLvmSettings } from './drbd/lvm-settings.ts';
@@ -13,6 +12,7 @@ import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths-here.ts';
 import { unitFindings } from './units-here.ts';
 import type { Finding, Thing, Wanted } from './wanted.ts';
+import { xenFindings } from './xen-here.ts';
 
 const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
@@ -32,7 +32,7 @@ export async function checkHostRequirements(
     groupFindings(ports, wanted),
     orUnchecked(ports, wanted, 'drbd', drbdFindings),
     orUnchecked(ports, wanted, 'lockspace', lockspaceFindings),
-    idleOnXen(ports, wanted),
+    xenFindings(ports, wanted),
   ]);
   return [...Map.groupBy(found.flat(), keyOf).values()].flatMap(([first]) => first ?? []);
 }
@@ -117,6 +117,7 @@ export function pathOf(wanted: Thing): string | undefined {
     case 'drbd':
     case 'lockspace':
     case 'not-xen':
+    case 'xen-file':
       return undefined;
     default:
       return wanted.path;
@@ -137,17 +138,6 @@ async function missingAddresses(ports: AskPorts, all: readonly Wanted[]): Promis
       hint:
         others.length === 0 ? 'it has only loopback addresses' : `it has ${others.slice(0, 8).join(', ')}`,
     }));
-}
-
-async function idleOnXen(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
-  const wanted = all.flatMap((one) => (one.kind === 'not-xen' ? [one] : []));
-  const capabilities = wanted.length === 0 ? '' : await ask(ports, 'cat', [XEN_CAPABILITIES]);
-  if (!isXen(capabilities ?? '')) return [];
-  return wanted.map((one) => ({
-    wanted: one,
-    message: `${one.attribute} has no effect on this Xen host: ${one.why}`,
-    hint: 'remove the attribute',
-  }));
 }
 
 /** Reports a path that exists but is unusable. */

@@ -1,8 +1,11 @@
 /** Determines the host requirements of a resource from its type. */
+
 import type { Attributes } from '#src/agents/attributes.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
 import { unsupportedAttributes } from '#src/agents/vm/attributes.ts';
+import { candidateFiles } from '#src/agents/vm/definition-files.ts';
+import { driverOf } from '#src/agents/vm/driver.ts';
 import { hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { XEN_URI } from '#src/libvirt/host-uri.ts';
@@ -36,6 +39,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
   vm: (attributes, name) => [
     ...path('file', attributes, 'xmlfile'),
     ...guest(attributes, name),
+    ...xenFile(attributes, name),
     ...(given(attributes, 'status_program') === '0' ? [] : commandIn(attributes, 'status_program')),
     // If the hypervisor is configured explicitly, the configuration check already covers this.
     ...(hypervisorUri(attributes) === undefined ? unsupportedAttributes(attributes, XEN_URI) : []).map(
@@ -158,4 +162,11 @@ function guest(attributes: Attributes, name: string): readonly ResourceWant[] {
   const isDefined = ['xmlfile', 'path'].some((one) => given(attributes, one) !== undefined);
   const isHere = uri === 'auto' || uri === 'qemu:///system';
   return isDefined || !isHere ? [] : [{ thing: { kind: 'guest', name }, attributes: ['name'] }];
+}
+
+function xenFile(attributes: Attributes, name: string): readonly ResourceWant[] {
+  const driver = driverOf(hypervisorUri(attributes) ?? XEN_URI);
+  if (driver.ownFiles === undefined) return [];
+  const files = candidateFiles(name, attributes, driver, false);
+  return [{ thing: { kind: 'xen-file', files }, attributes: ['xmlfile', 'path', 'name'] }];
 }

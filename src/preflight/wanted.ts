@@ -34,6 +34,8 @@ export type Thing =
   | { readonly kind: 'lockspace'; readonly locks: LockspaceUse }
   /** The hypervisor must not be Xen, because Xen ignores this guest attribute. */
   | { readonly kind: 'not-xen'; readonly attribute: string; readonly why: string }
+  /** On a Xen host, the first of these files that exists must be a usable guest configuration. */
+  | { readonly kind: 'xen-file'; readonly files: readonly string[] }
   /** A libvirt guest. Nodes exchange definitions, so it does not have to be defined on this host. */
   | { readonly kind: 'guest'; readonly name: string };
 

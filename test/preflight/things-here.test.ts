@@ -315,3 +315,14 @@ test.each([
   const host = pretend({ ...HOST, prints: { 'cat /etc/os-release': release } });
   expect(await checkHostRequirements(host, wanted)).toMatchObject([{ hint }]);
 });
+
+test.each([
+  ['', '/etc/xen/web0.cfg', 'disk = [\r\n "drbd:r0,xvda,w" ]', true],
+  [' path="/a:/b"', '/b/web0', "disk = [ 'file:/#1,xvdb,w', 'drbd:r0,xvda,w' ]", true],
+  ['', '/etc/xen/web0', '# disk = [ "drbd:r0,xvda,w" ]\ndisk = [ "phy:/dev/drbd0,xvda,w" ]', false],
+])('a drbd: disk of a Xen guest%s in %s', async (attributes, path, content, isReported) => {
+  const prints = { 'cat /proc/xen/capabilities': 'control_d\n', [`cat -- ${path}`]: content };
+  expect(await messagesFor(file(`<vm name="web0"${attributes}/>`), 'n1', { ...HOST, prints })).toEqual(
+    isReported ? [expect.stringContaining(`${path} uses the disk drbd:r0. Replace it with phy:`)] : [],
+  );
+});

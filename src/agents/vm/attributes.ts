@@ -201,6 +201,15 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
         'use %s in place of the host name',
       ),
     );
+  // This is only a warning, because released versions accept the file and can run the guest.
+  if (/^(?:xenmigr|tcp):/i.test(uri))
+    findings.push(
+      doubtful(
+        'migration_uri',
+        `migration_uri="${uri}" is not a libvirt connection URI, so every migration would fail`,
+        'remove the attribute; use migration_mapping to select a network',
+      ),
+    );
   const mapping = text('migration_mapping');
   const odd = mapping.split(',').find((pair) => mapping !== '' && !/^\s*[^:\s]+:\S+\s*$/.test(pair));
   if (odd !== undefined)

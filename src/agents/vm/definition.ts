@@ -2,6 +2,7 @@
 import { HostError, type Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
+import { candidateFiles, drbdDiskProblem } from './definition-files.ts';
 import type { Guest } from './guest.ts';
 import { guestSettings } from './settings.ts';
 
@@ -25,16 +26,11 @@ export async function findDefinition(
   known: boolean,
 ): Promise<DefinitionFile | undefined | string> {
   const { files } = guest.operation.ports;
-  const { xmlfile, path } = guestSettings(guest.operation.resource.attributes);
+  const { attributes } = guest.operation.resource;
+  const { xmlfile } = guestSettings(attributes);
   const { ownFiles } = guest.driver;
-  const directories = path.length === 0 && !known && ownFiles !== undefined ? [ownFiles.directory] : path;
-  const suffixes = ownFiles === undefined ? ['', '.xml'] : ['', '.xml', '.cfg'];
-  const candidates =
-    xmlfile === undefined
-      ? directories.flatMap((directory) => suffixes.map((suffix) => `${directory}/${guest.name}${suffix}`))
-      : [xmlfile];
   try {
-    for (const file of candidates) {
+    for (const file of candidateFiles(guest.name, attributes, guest.driver, known)) {
       const data = await files.read(file);
       if (data === undefined) continue;
       const text = new TextDecoder().decode(data);
@@ -83,12 +79,8 @@ async function translate(
   text: string,
   formats: readonly string[],
 ): Promise<Translated> {
-  // Xen's block-drbd script promotes the device without checking whether the peer is using it.
-  const replicated = /["']drbd:([^,"']+)/.exec(text)?.[1];
-  if (replicated !== undefined)
-    return {
-      why: `${file} uses the disk drbd:${replicated}. Replace it with phy: followed by the device that "drbdadm sh-dev ${replicated}" prints, and add <drbd name="${replicated}" resource="${replicated}"/> before the guest in cluster.xml`,
-    };
+  const problem = drbdDiskProblem(file, text);
+  if (problem !== undefined) return { why: problem };
   let why = '';
   for (const format of formats) {
     const answer = await guest.call(['domxml-from-native', format, '/dev/stdin'], TRANSLATE_MS, text);

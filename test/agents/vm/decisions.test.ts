@@ -19,6 +19,10 @@ describe('attributes', () => {
       { migration_uri: 'qemu+ssh://n2/system' },
       ['migration_uri="qemu+ssh://n2/system" uses the same host for every target'],
     ],
+    [
+      { migration_uri: 'xenmigr://%s/' },
+      ['migration_uri="xenmigr://%s/" is not a libvirt connection URI, so every migration would fail'],
+    ],
     [{ migration_mapping: 'n1:a, n2:[::1]' }, []],
     [{ migration_mapping: 'n1:a,n2' }, ['"n2" is not in the form NODE:HOST']],
     [{ tunnelled: 'yes', postcopy: '1' }, ['postcopy cannot be combined with tunnelled']],
