@@ -38,7 +38,7 @@ import type {
 } from '#src/preflight/guests/guest-types.ts';
 import { guestsHere } from '#src/preflight/guests/guests-here.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
-import { definedBy, judge, type NodeFits } from '#src/preflight/guests/judge.ts';
+import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
 export interface GuestCommandsDeps
@@ -179,7 +179,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       guests: wanted.map((name) => {
         const definition = definedBy(name, hosts)?.definition ?? '';
         const report = judge(name, services.get(name)?.service ?? null, hosts, fits);
-        if (added !== undefined) return withMemory(report, definition, added);
+        if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
         return isUnwatched(services.get(name), definition) ? { ...report, unwatched: true } : report;
       }),
     };

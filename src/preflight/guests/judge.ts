@@ -16,7 +16,7 @@ import {
 } from './guest-types.ts';
 
 /** The guests of one node, or `problem` if it did not respond. */
-export interface NodeGuests extends HostGuests {
+export interface NodeGuests extends HostGuests, Pick<NodeFits, 'absence'> {
   readonly node: string;
 }
 
@@ -24,6 +24,8 @@ export interface NodeFits extends Partial<HostFits> {
   readonly node: string;
   /** Why the node did not respond; empty if it did. */
   readonly problem: string;
+  /** Set if the problem is with the node or its daemon, and not with its libvirt. */
+  readonly absence?: string;
 }
 
 /** Returns the authoritative definition: from the node that runs the guest, or else the first node that has one. */
@@ -59,6 +61,14 @@ export function judge(
     nodes,
     findings: definition === undefined ? [unknownGuest(name, hosts)] : guestFindings(name, known, definition),
   };
+}
+
+/** Adds the faults of each host to the report about a new guest. They do not prevent adding it. */
+export function withHostWarnings(report: GuestReport, hosts: readonly NodeGuests[]): GuestReport {
+  const warnings = hosts.flatMap(({ node, host = [] }) =>
+    host.map((one): Finding => ({ ...one, severity: 'warning', text: `${node}: ${one.text}` })),
+  );
+  return { ...report, findings: [...report.findings, ...warnings] };
 }
 
 /** `name` may be that of a service (`vm:web0`). */
@@ -121,7 +131,8 @@ function nodeFindings(
   const { node } = fit;
   const host = hosts.find((one) => one.node === node);
   const silent = problemOf(fit, hosts);
-  if (silent !== '') return [error(silent, START_LIBVIRT)];
+  const isAbsent = (host?.absence ?? fit.absence) !== undefined;
+  if (silent !== '') return [error(silent, isAbsent ? `see picket why ${node}` : START_LIBVIRT)];
   const own = fit.guests?.find((one) => one.name === name);
   const other = host?.guests.find((one) => one.name === name);
   const twin =

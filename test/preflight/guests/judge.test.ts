@@ -1,7 +1,7 @@
 /** Problems that require comparing hosts: different disks at one path, different guests with one name, duplicates. */
 import { describe, expect, test } from 'vitest';
 import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
-import { judge, type NodeFits, type NodeGuests } from '#src/preflight/guests/judge.ts';
+import { judge, type NodeFits, type NodeGuests, withHostWarnings } from '#src/preflight/guests/judge.ts';
 
 const WEB: HostGuest = {
   name: 'web',
@@ -137,4 +137,25 @@ describe('on any host', () => {
     const report = judge('web', null, hosts, [{ node: 'n1', problem: '' }]);
     expect(report.nodes).toMatchObject([{ starts: false, findings: [{ text: 'no answer within 15 s' }] }]);
   });
+});
+
+test.each([
+  [{ problem: 'it is not currently a member', absence: 'not-member' }, /^see picket why n2$/],
+  [{ problem: 'libvirt is not running' }, /systemctl start libvirtd/],
+])('the remedy for a node without a report fits the cause: %o', (cause, fix) => {
+  const n2 = { node: 'n2', guests: [], ...cause };
+  expect(judge('web', null, [n2], [n2]).nodes[0]?.findings[0]?.fix).toMatch(fix);
+});
+
+test('the report about a new guest warns about the faults of each host', () => {
+  const fault = {
+    severity: 'error',
+    stops: 'start',
+    text: 'libvirt-guests is enabled',
+    fix: 'disable it',
+  } as const;
+  const { findings } = withHostWarnings(judged({}).report, [
+    { node: 'n2', problem: '', guests: [], host: [fault] },
+  ]);
+  expect(findings).toEqual([{ ...fault, severity: 'warning', text: 'n2: libvirt-guests is enabled' }]);
 });
