@@ -39,7 +39,12 @@ export function openShell({ file, args, env }: Program): Shell {
   child.stdin.on('error', () => {});
   child.on('error', ({ message }) => end(new HostError('ENOENT', `cannot start ${file}: ${message}`)));
   child.on('close', (code) =>
-    end(new HostError('EPIPE', lastLine(errors) ?? `${file} exited with code ${code}`)),
+    end(
+      new HostError(
+        'EPIPE',
+        changedHostKey(errors) ?? lastLine(errors) ?? `${file} exited with code ${code}`,
+      ),
+    ),
   );
 
   return {
@@ -74,6 +79,13 @@ function answerIn(received: string): ShellAnswer | undefined {
   const code = /^(\d+)\n/.exec(received.slice(to + END.length))?.[1];
   if (from < 0 || to < from || code === undefined) return undefined;
   return { code: Number(code), stdout: received.slice(from + BEGIN.length + 1, to) };
+}
+
+/** The last line from ssh reports only that the verification failed. */
+function changedHostKey(errors: string): string | undefined {
+  const host = /host key for ([\w.:%[\]-]+) has changed/i.exec(errors)?.[1];
+  if (host === undefined) return undefined;
+  return `the host key of ${host} has changed. If that host was reinstalled, run ssh-keygen -R '${host}' and try again`;
 }
 
 function lastLine(errors: string): string | undefined {

@@ -31,6 +31,17 @@ test.each([
     ['sh', '-c', 'echo "root@n2: Permission denied (publickey)." >&2; exit 255'],
     /^root@n2: Permission denied/,
   ],
+  [
+    'a changed host key',
+    [
+      'sh',
+      '-c',
+      'printf "%s\\r\\n" "$0" "$1" >&2; exit 255',
+      'Host key for 192.0.2.2 has changed and you have requested strict checking.',
+      'Host key verification failed.',
+    ],
+    /has changed.*ssh-keygen -R '192.0.2.2'/,
+  ],
   ['a program that is not there', ['/no/such/ssh'], /cannot start \/no\/such\/ssh/],
 ])('%s is reported with its own message', async (_what, [file = '', ...args], message) => {
   const shell = shellOf(file, ...args);
