@@ -53,7 +53,7 @@ const MEANINGS: Readonly<Record<number, string>> = {
   2: 'invalid parameter',
   3: 'action not implemented',
   4: 'insufficient privileges',
-  5: 'a required program is not installed',
+  5: 'a required program, file or device is missing',
   6: 'not configured',
   7: 'not running',
   8: 'running promoted',

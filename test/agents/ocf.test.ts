@@ -143,7 +143,7 @@ describe('agent results', () => {
       reason: 'ocf:test:It start: last (exit code 1: failed)',
     });
     expect(await write('It', 'exit 5').stop(mine())).toMatchObject({
-      reason: 'ocf:test:It stop: a required program is not installed (exit code 5)',
+      reason: 'ocf:test:It stop: a required program, file or device is missing (exit code 5)',
     });
   });
 
