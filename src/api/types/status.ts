@@ -302,6 +302,7 @@ export const Wait = object({
 export type StatusDocument = Infer<typeof StatusDocument>;
 export const StatusDocument = object({
   version: text(),
+  commit: optional(text('Commit from which the package of the reporting daemon was built')),
   cluster: text(),
   configVersion: integer(),
   configDigest: optional(text('SHA-256 of that version of cluster.xml')),

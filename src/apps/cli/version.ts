@@ -1,16 +1,12 @@
 /** The output of `--version`. The commit distinguishes builds that have the same version number. */
 import { createCommands } from '#src/host/commands.ts';
-import { VERSION } from '#src/wire/version.ts';
-
-/** Defined by tools/bundle.ts. It is empty if the bundle was not built from a clone. */
-declare const PICKET_COMMIT: string | undefined;
+import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 
 /** `0.1.0 (commit fe60613f)`, or only the version number if the commit is unknown. */
 export async function versionLine(): Promise<string> {
-  const commit =
-    typeof PICKET_COMMIT === 'string' ? PICKET_COMMIT : await commitOf(`${import.meta.dirname}/../../..`);
+  const commit = BUNDLED_COMMIT ?? (await commitOf(`${import.meta.dirname}/../../..`));
   return commit === '' ? VERSION : `${VERSION} (commit ${commit})`;
 }
 

@@ -32,6 +32,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { BUNDLED_COMMIT } from '#src/wire/version.ts';
 import {
   directiveFields,
   directiveReason,
@@ -98,6 +99,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
   const conditions = [...allWaits(input), ...allWarnings(input)];
   return {
     version: input.version,
+    ...(BUNDLED_COMMIT ? { commit: BUNDLED_COMMIT } : {}),
     cluster: config.name,
     configVersion: config.version,
     ...(input.configDigest !== undefined && { configDigest: input.configDigest }),

@@ -114,7 +114,8 @@ function header(status: StatusDocument, style: OutputStyle): readonly string[] {
   const { view, at } = status;
   const name = `Cluster ${palette.heading(status.cluster)}`;
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
-  const source = `config version ${status.configVersion}${digest}, reported by ${status.node} at ${clockTime(at, at)}`;
+  const build = status.commit === undefined ? '' : `, build ${status.commit}`;
+  const source = `config version ${status.configVersion}${digest}, reported by ${status.node} at ${clockTime(at, at)}${build}`;
   if (view === null) {
     const state = status.state === 'joining' ? withoutView(status) : status.state;
     return [`${name}: ${palette.careful(state)}`, source];
