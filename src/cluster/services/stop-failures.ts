@@ -4,7 +4,6 @@
  * reason instead, and the node keeps its other services.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { ClusterReadiness } from '#src/cluster/health/cluster-readiness.ts';
 import {
   type DirectiveRecord,
   failing,
@@ -19,6 +18,7 @@ import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ServiceController } from './controller.ts';
 import { LONGEST_WAIT_MS } from './drain.ts';
+import type { NodeFacts } from './placer.ts';
 import type { RebootCoordinator } from './reboot-coordinator.ts';
 import { resetObjection } from './reset-limits.ts';
 
@@ -28,7 +28,7 @@ export interface StopFailuresDeps extends Pick<NodeContext, 'clock' | 'config'> 
   readonly ledger: Ledger;
   readonly services: Pick<ServiceController, 'entry'>;
   readonly directives: Pick<Directives, 'reboot' | 'standby' | 'update'>;
-  readonly readiness: Pick<ClusterReadiness, 'isNeeded' | 'unready'>;
+  readonly readiness: Pick<NodeFacts, 'unready'> & { readonly isNeeded: NodeFacts['needsPrerequisites'] };
   readonly rebooting: Pick<RebootCoordinator, 'objection' | 'isGoing'>;
   /** Checks the reboots, which calls `check` if the view has quorum. */
   readonly recheck: () => void;

@@ -160,3 +160,12 @@ test('simulate reproduces a fault of the real hosts', async () => {
   expect(result.notes).toEqual(['as in the running cluster: on node2, the unit is missing']);
   expect(JSON.stringify(result.story)).toContain('the unit is missing');
 });
+
+test('doctor names a service whose start has failed on the only other node', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  world.services.behave('service:web', 2, { start: 'fail' });
+  await asked(world, world.host(1).daemon?.service({ verb: 'relocate', service: 'service:web' }));
+  await world.run(30_000);
+  const status = statusOf(world, 1);
+  expect(JSON.stringify(clusterFindings(status, [status]))).toContain('If node1 fails, service:web');
+});
