@@ -66,7 +66,10 @@ test('the bundled daemons form a cluster, start services and respond to the bund
   const cluster = await createCluster({ heartbeat: TOLERANT });
   const [, n2] = await cluster.startPair({ picketd: `${home}/bin/picketd` });
   expect(await cluster.processes('service:a')).toEqual([expect.stringMatching(/^n1 /)]);
-  expect(await installed('picket', '--socket', cluster.socket('n1'), 'status')).toContain('service:a');
+  const status = await installed('picket', '--socket', cluster.socket('n1'), 'status');
+  expect(status).toContain('service:a');
+  const version = await installed('picketd', '--version');
+  expect(/, build (\w+)/.exec(status)?.[1]).toBe(/commit (\w+)/.exec(version)?.[1]);
   n2.signal('SIGTERM');
   expect(await n2.ended).toBe(0);
 });
