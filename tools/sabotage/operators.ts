@@ -9,8 +9,8 @@ export const OPERATORS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/commands/service-commands.ts',
-        find: "if (done.code !== 'SUCCESS' || (await services.committed(id))) return done;",
-        replace: 'if (Math.min(1, 2) === 1) return done;',
+        find: '!(await services.committed(each))',
+        replace: "each === ''",
       },
     ],
     seeds: 20,
