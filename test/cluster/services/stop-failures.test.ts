@@ -165,3 +165,11 @@ test('if stops fail on both nodes, they are fenced one after the other', async (
   );
   expect(fences(world).toSorted()).toEqual(['off node1', 'off node2']);
 });
+
+test('a stop that fails during a cluster shutdown causes no fence', async () => {
+  const world = await cluster([WEB]);
+  world.services.behave('service:web', 1, { stop: 'fail' });
+  await asked(world, world.host(2).daemon?.shutdown.begin({ poweroff: true, within: 60_000 }));
+  await world.until('all hosts are off', () => world.hosts.every(({ powered }) => !powered), 600_000);
+  expect(fences(world)).toEqual([]);
+});
