@@ -60,6 +60,7 @@ function isReset(web: ServiceEntry): boolean {
     unready: () => ({}),
     movesBlocked: () => undefined,
     witnessed: () => false,
+    isShuttingDown: () => false,
     leaving: () => new Set(),
     nodeName: String,
   }).check();
