@@ -39,6 +39,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'installation',
   'lintian',
   'npm-package',
+  'operations',
   'pressure',
   'readiness-facts',
   'readiness-memory',
