@@ -77,12 +77,14 @@ test('it is restarted after a crash', async () => {
 
 test('Picket does not interfere when it reboots', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
+  const recoveries = async () => (await lab.console(host)).match(/service\.recovering/g);
+  const before = await recoveries();
   await shell(host, 'virsh -c xen:/// reboot web0');
   await startsAgain(starts);
   await guest.ticks();
   const { services } = await statusWhen(lab, host, 'the guest', () => true);
   expect(services[0]).toMatchObject({ state: 'started', owner: host });
-  expect(await shell(host, 'journalctl -u picket')).not.toMatch(/service\.recovering/);
+  expect(await recoveries()).toEqual(before);
   expect(await guest.starts()).toBe(starts + 1);
 });
 
