@@ -35,6 +35,8 @@ describe.skipIf(missing)('routine operations', { timeout: WAIT_MS }, () => {
   const guests = new Map<string, Guest>();
 
   const run = (node: string, line: string) => hosts.shell(node, line, { timeout: WAIT_MS });
+  /** A process that the test runs directly would prevent the host from finishing its shutdown. */
+  const launch = (node: string, line: string) => run(node, `systemd-run ${line}`);
   const onEach = <T>(read: (node: string) => Promise<T>) => Promise.all(hosts.lab.nodes.map(read));
   const bmcCommands = () => onEach(async (node) => (await hosts.lab.orders(node)).map(({ order }) => order));
   const boots = () =>
@@ -116,17 +118,14 @@ describe.skipIf(missing)('routine operations', { timeout: WAIT_MS }, () => {
   });
 
   test('reboot --all reboots each host once, and the guests return', async () => {
-    // The command may be killed by the reboot of its own host.
-    const { stdout, stderr } = await hosts.lab.exec('n1', ['picket', 'reboot', '--all', '--yes'], {
-      timeout: WAIT_MS,
-    });
+    await launch('n1', 'picket reboot --all --yes');
     const { rollingReboot } = await hosts.statusWhen(
       'n2',
       'the end of the rolling reboot',
-      (status) => status.rollingReboot?.state !== 'running',
+      (status) => (status.rollingReboot?.state ?? 'running') !== 'running',
       WAIT_MS,
     );
-    expect(rollingReboot, stdout + stderr).toMatchObject({ state: 'done' });
+    expect(rollingReboot).toMatchObject({ state: 'done' });
     expect(await boots()).toEqual([2, 2]);
     expect(await bmcCommands()).toEqual([[], []]);
     await expectGuestsAtHome();
@@ -147,9 +146,7 @@ describe.skipIf(missing)('routine operations', { timeout: WAIT_MS }, () => {
     const places = () => [...guests.keys()].map((name) => [...watch.places(name)]);
     for (const [name, home] of Object.entries(HOMES)) await watch.seenOn(name, home);
     const [commands, before] = [await bmcCommands(), places()];
-    await lab.exec('n1', ['picket', 'shutdown', '--poweroff', '--within', '2m', '--yes'], {
-      timeout: WAIT_MS,
-    });
+    await launch('n1', 'picket shutdown --poweroff --within 2m --yes');
     await onEach((node) =>
       until(`the poweroff of ${node}`, async () => (await lab.power(node)) === 'off' || undefined, 120_000),
     );

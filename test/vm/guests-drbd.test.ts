@@ -179,6 +179,20 @@ test('after a manually caused split brain, the guest keeps running and status sh
   await guest.settled(host);
 });
 
+test('a drill powers off its host, and it returns there without a restart', async () => {
+  const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
+  await guest.settled(host);
+  await shell(peerOf(host), `picket drill ${host} --yes`);
+  await guest.returned(host);
+  await guest.runsOn(host);
+  await guest.settled(host);
+  expect(await guest.starts()).toBe(starts);
+  expect(await ordersOf(lab)).toEqual({
+    ...before,
+    [host]: [...(before[host] ?? []), 'set power 0', 'set power 1'],
+  });
+});
+
 test('both disks are identical at the end', async () => {
   const host = await guest.place();
   await guest.drbd.drbdadm(host, 'verify', 'r0');

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { statusWhen, together, WAIT_MS } from './cluster.ts';
+import { boot, statusWhen, together, WAIT_MS } from './cluster.ts';
 import { DESIGNS } from './designs.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
@@ -221,6 +221,22 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
     expect(await guest.starts()).toBe(starts + 1);
     await guest.returned(host);
     await whole(peer);
+  });
+
+  test('picket shutdown powers off both hosts, and the guest starts in place without a recovery', async () => {
+    const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
+    await shell(host, 'systemd-run picket shutdown --poweroff --yes');
+    for (const node of lab.nodes) {
+      const isOff = async () => (await lab.power(node)) === 'off' || undefined;
+      await until(`the poweroff of ${node}`, isOff, WAIT_MS, () => guest.findings(), 1_000);
+    }
+    Object.assign(guest.boots, await boot(lab));
+    expect(await guest.place()).toBe(host);
+    await guest.ticks();
+    await whole(host);
+    expect(await guest.starts()).toBe(starts + 1);
+    expect(await Promise.all(lab.nodes.map(replays))).toEqual([0, 0]);
+    expect(await ordersOf(lab)).toEqual(before);
   });
 
   test('the file system is consistent and both disks are identical at the end', async () => {
