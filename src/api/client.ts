@@ -39,6 +39,7 @@ const QUERY_TIMEOUT: Millis = 10_000;
 const OPERATION_TIMEOUT: Millis = 3_600_000;
 /** The event stream times out after three missed keepalive comments. */
 const STREAM_TIMEOUT: Millis = 45_000;
+const TOO_OLD = 'the running daemon is too old for this command. After an update, run: picket restart-daemon';
 
 /** If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory. */
 export function createControlClient(socketPath: string): ControlClient {
@@ -141,7 +142,9 @@ function refusal(status: number, text: string): ControlError {
   try {
     const document = JSON.parse(text) as Readonly<Record<string, unknown>>;
     const detail = typeof document['detail'] === 'string' ? document['detail'] : `HTTP status ${status}`;
-    return new ControlError('refused', detail, document);
+    // Every release refers to its OpenAPI document when it does not have the route.
+    const isOld = status === 404 && detail.endsWith('/v1/openapi.json');
+    return new ControlError('refused', isOld ? TOO_OLD : detail, document);
   } catch {
     return new ControlError('protocol', `picketd returned HTTP status ${status} without an explanation`);
   }

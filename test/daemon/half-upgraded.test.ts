@@ -64,7 +64,8 @@ test.each([
     ['config', 'apply', next],
   ])
     expect((await current(newer, ...args)).stderr).toContain(`${old} runs an older version`);
-  expect((await current(old, 'key', 'rotate')).stderr).toContain('the running daemon is too old');
+  for (const args of [['key', 'rotate'], ['shutdown'], ['reboot', '--all']])
+    expect((await current(old, ...args, '--dry-run')).stderr).toContain('the running daemon is too old');
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 

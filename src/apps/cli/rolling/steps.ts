@@ -7,7 +7,6 @@ import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { rejoinTimeout } from '../restart-daemon-command.ts';
-import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
 
@@ -50,10 +49,6 @@ export async function runSteps<Result extends StepResult>(
 
 function whileRestarting(error: unknown, node: string): StepResult {
   if (!(error instanceof ControlError)) throw error;
-  if (error.problem?.['status'] === 404)
-    throw new CliError(
-      'the running daemon is too old for this command. After an update, run: picket restart-daemon',
-    );
   if (error.kind !== 'no-daemon' && error.kind !== 'gone') throw error;
   return { state: 'waiting', message: `waiting for picketd on ${node}`, problems: [] };
 }
