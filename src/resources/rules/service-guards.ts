@@ -100,8 +100,8 @@ export const serviceSetup = setup({
       outcome('stayed')(moment) &&
       fallsBack(moment.event.by.service) &&
       !moment.context.frozen &&
-      // The return after a standby is not worth a restart.
-      moment.context.home?.node !== moment.context.migration?.to,
+      // The return after a standby is not worth a restart, unless the current node is being drained too.
+      (moment.context.home?.node !== moment.context.migration?.to || moment.context.evacuation !== undefined),
     gone: outcome('gone'),
     goneFrozen: (moment) => outcome('gone')(moment) && moment.context.frozen,
     unclear: outcome('unclear'),

@@ -128,6 +128,15 @@ test.each(['1', '2'])(
   },
 );
 
+test('a standby still restarts a guest with migrate="fallback" after its return has failed', async () => {
+  const world = await drained([guest('a', { migrate: 'fallback' })]);
+  world.apply({ kind: 'behave', service: A, node: 2, operation: 'migrate', manner: 'fail' });
+  await restrict(world, 'online');
+  await world.run(10_000);
+  await restrict(world, 'standby', { node: 'node2' });
+  await settlesAt(world, '1');
+});
+
 test("failback respects an operator's placement after the return", async () => {
   const services = [{ ...guest('a'), domain: 'second', autoFailback: 'live', failbackDelay: 1_000 } as const];
   const world = await runningCluster({ nodes: 2, services, domains: [prefers('second', 2, 1)] });
