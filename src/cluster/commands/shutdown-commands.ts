@@ -14,6 +14,7 @@ import { SHUTTING_DOWN } from '#src/cluster/services/shutdown-coordinator.ts';
 import type { ShutdownExecutor } from '#src/cluster/services/shutdown-executor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import { blockedText, blockingServices, planShutdown, type ShutdownInput } from './shutdown-plan.ts';
 
@@ -52,10 +53,15 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
     return `the Picket version on ${old.join(' and ')} does not support a cluster shutdown. Upgrade it, or run systemctl stop picket on each node`;
   }
 
-  async function attempt(terms: ShutdownTerms): Promise<CommandResult> {
+  async function attempt(terms: ShutdownTerms, elapsed: Millis): Promise<CommandResult> {
+    const refused = refusal(terms.poweroff);
+    if (refused !== undefined) return result('INVAL', refused);
     const coordinator = deps.coordinator();
     const isLeaving = executor.current()?.phase === 'leaving';
-    if (isLeaving || deps.membership().agreement.view === undefined) executor.leaveAlone(terms);
+    // A daemon that has just started is about to join its peers, which must shut down too.
+    const isAlone =
+      deps.membership().agreement.view === undefined && elapsed >= deps.config().heartbeat.deadtime;
+    if (isLeaving || isAlone) executor.leaveAlone(terms);
     const response =
       coordinator === undefined
         ? await deps.rpc().forward('shutdown', terms)
@@ -74,7 +80,7 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
     for (;;) {
       const elapsed = Math.round(clock.now() - began);
       const rest = terms.within === undefined ? {} : { within: Math.max(0, terms.within - elapsed) };
-      const response = await attempt({ ...terms, ...rest });
+      const response = await attempt({ ...terms, ...rest }, elapsed);
       const isTemporary = response.code === 'AGAIN' || response.code === 'QUORUM';
       if (!isTemporary || elapsed >= RETRY_DEADTIMES * deps.config().heartbeat.deadtime) return response;
       await deps.nextChange();
@@ -104,10 +110,11 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
   }
 
   return {
-    plan: async (poweroff) => ({ ...planShutdown(input()), refusal: refusal(poweroff) ?? null }),
+    plan: async (poweroff) => ({
+      ...planShutdown(input(), clock.wall()),
+      refusal: refusal(poweroff) ?? null,
+    }),
     async begin({ who = '', poweroff = false, wait = false, ...limit }) {
-      const refused = refusal(poweroff);
-      if (refused !== undefined) return result('INVAL', refused);
       const response = await submit({ who, poweroff, ...limit });
       if (response.code !== 'SUCCESS' || !wait) return response;
       return outcome(input().members.map(deps.nodeName).join(', '));

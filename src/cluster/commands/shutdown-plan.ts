@@ -1,11 +1,19 @@
 /** Describes what `picket shutdown` would do, and which services block it. */
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
-import { directive, inMaintenance, LOCK, standbyKey } from '#src/cluster/ledger/directive-records.ts';
+import {
+  directive,
+  inMaintenance,
+  LOCK,
+  rebootKey,
+  standbyKey,
+} from '#src/cluster/ledger/directive-records.ts';
+import { expectedBackFor } from '#src/cluster/ledger/reboot-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { Stuck } from '#src/cluster/services/leavers.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { shutdownOrder } from '#src/resources/rules/shutdown-order.ts';
 
@@ -15,7 +23,7 @@ export interface ShutdownInput {
   readonly members: readonly NodeId[];
 }
 
-export function planShutdown(input: ShutdownInput): Omit<ShutdownPlan, 'refusal'> {
+export function planShutdown(input: ShutdownInput, now: Millis): Omit<ShutdownPlan, 'refusal'> {
   const { config, ledger, members } = input;
   const name = (id: NodeId): string => nameOfNode(config.nodes, id);
   const groups = shutdownOrder(config.services).map((group) =>
@@ -27,7 +35,11 @@ export function planShutdown(input: ShutdownInput): Omit<ShutdownPlan, 'refusal'
   const stops = groups.filter(({ length }) => length > 0);
   const warnings = blockingServices(input).map(blockedText);
   for (const { id, name } of config.nodes) {
-    if (!members.includes(id))
+    if (expectedBackFor(directive(ledger, rebootKey(id)), now) > 0)
+      warnings.push(
+        `${name} is rebooting, and the shutdown waits for it. To end the wait, run: picket online ${name}`,
+      );
+    else if (!members.includes(id))
       warnings.push(`${name} is not a member and is not shut down. The next start may wait for it`);
     else if (directive(ledger, standbyKey(id)) !== undefined)
       warnings.push(`${name} is in standby and starts no services until you run: picket online ${name}`);

@@ -251,6 +251,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const shutdown: ShutdownCoordinator = createShutdownCoordinator({
     ...deps,
     services: () => services,
+    directives,
     deadline: deps.shutdownDeadline,
     quorate: () => verdict().quorate,
   });

@@ -43,6 +43,7 @@ import {
   serviceEntry,
 } from './records.ts';
 import { withRetired } from './retired.ts';
+import { withCurrentShutdown } from './shutdown-record.ts';
 import { votesOf } from './votes.ts';
 import { fencesItself, watchdogKey } from './watchdog-terms.ts';
 
@@ -91,7 +92,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const isReplaced = !proposal.startUp && mayHaveBeenReplaced(proposal, given);
   const startUp = proposal.startUp || isReplaced || mayHaveForgotten(proposal, given.config);
   const nodes = given.config.nodes.map(({ id }) => id);
-  const base = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
+  const combined = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
+  const base = withCurrentShutdown(combined, proposal);
   const input: Merge = {
     ...proposal,
     startUp,

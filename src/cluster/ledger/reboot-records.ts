@@ -59,6 +59,13 @@ export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined
   return isRebootPending(record) && record.reboot.told !== undefined && !sameEpoch(record.reboot.told, view);
 }
 
+/** The time for which a node that has gone down for an operator's reboot or drill is still expected back, or 0. */
+export function expectedBackFor(record: DirectiveRecord | undefined, now: Millis): Millis {
+  if (!isRebootPending(record)) return 0;
+  const { told, reset, patience } = record.reboot;
+  return told === undefined || reset !== undefined ? 0 : Math.max(0, record.since + patience - now);
+}
+
 /** The node's last reboot directive, even if it has ended. */
 export function lastReboot(ledger: Ledger, node: NodeId): DirectiveRecord | undefined {
   return (ledger.get(rebootKey(node))?.value ?? undefined) as DirectiveRecord | undefined;

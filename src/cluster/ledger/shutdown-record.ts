@@ -1,7 +1,8 @@
 /** The ledger record of `picket shutdown`. It names the daemons that take part, so it expires when they have exited. */
 import type { Millis } from '#src/host/ports.ts';
+import type { MergeInput } from '#src/membership/agreement.ts';
 import { includesMember } from '#src/membership/epoch.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 
 export const SHUTDOWN = 'shutdown';
@@ -20,11 +21,17 @@ export interface ShutdownRecord extends ShutdownTerms {
   readonly members: readonly Member[];
   /** Wall-clock ms. */
   readonly since: Millis;
+  /** The `since` of the shutdown that was canceled. */
+  readonly cancels?: Millis | undefined;
+}
+
+function stored(ledger: Ledger): ShutdownRecord | undefined {
+  return (ledger.get(SHUTDOWN)?.value ?? undefined) as ShutdownRecord | undefined;
 }
 
 /** The last shutdown, unless it was canceled or is recorded as over. */
 export function lastShutdown(ledger: Ledger): ShutdownRecord | undefined {
-  const record = ledger.get(SHUTDOWN)?.value as ShutdownRecord | null | undefined;
+  const record = stored(ledger);
   return record?.phase === 'stopping' || record?.phase === 'leaving' ? record : undefined;
 }
 
@@ -32,6 +39,27 @@ export function lastShutdown(ledger: Ledger): ShutdownRecord | undefined {
 export function shutdownOf(ledger: Ledger, daemons: readonly Member[]): ShutdownRecord | undefined {
   const record = lastShutdown(ledger);
   return record?.members.some((member) => includesMember(daemons, member)) ? record : undefined;
+}
+
+/**
+ * A shutdown continues in a new view only if one of its running daemons has stored it, and no member has canceled it.
+ * Stamps cannot decide this, because a node that boots weeks later may hold a request that never reached its peers.
+ */
+export function withCurrentShutdown(merged: Ledger, { acceptances, members, epoch }: MergeInput): Ledger {
+  const canceled = acceptances.map(({ ledger }) => stored(ledger)?.cancels);
+  const participants = acceptances.filter(({ ledger, member }) => {
+    const record = shutdownOf(ledger, [member]);
+    return record !== undefined && !canceled.includes(record.since);
+  });
+  // A partition that has finished its own stops must not end those of the other members.
+  const stopping = participants.filter(({ ledger }) => stored(ledger)?.phase === 'stopping');
+  const current = stored(
+    mergeLedgers((stopping.length > 0 ? stopping : participants).map(({ ledger }) => ledger)),
+  );
+  const stale = shutdownOf(merged, members);
+  const value = current ?? (stale && { ...stale, phase: 'over', cancels: stale.since });
+  if (value === undefined || value === stored(merged)) return merged;
+  return new Map(merged).set(SHUTDOWN, { key: SHUTDOWN, stamp: { epoch, version: 0 }, value });
 }
 
 /** Whether the cluster was being powered off when the node was last a member. */

@@ -40,7 +40,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
   /** Commands and steps read a record before they replace it, so they must not overlap. */
   function inTurn<T>(work: () => Promise<T>): Promise<T> {
     const done = queue.then(work);
-    queue = done;
+    queue = done.catch(() => undefined);
     return done;
   }
 

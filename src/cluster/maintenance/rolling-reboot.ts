@@ -21,6 +21,8 @@ import { nodePlan, rollingObjection, STEP_TIMEOUT_MS, strictObjection } from './
 
 /** A host that has just booted needs this long at most to complete its first checks. */
 const FIRST_CHECKS_MS: Millis = 90_000;
+/** The drain, the boot and the recovery. */
+const STEPS_PER_NODE = 3;
 
 /** `last` is the node that received the command, whose client can then show the progress for as long as possible. */
 export async function beginRollingReboot(
@@ -90,6 +92,7 @@ export async function advanceRollingReboot(context: MaintenanceContext): Promise
   const fail = async (failed: string): Promise<void> => void (await update({ state: 'failed', failed }));
   const elapsed = (step: string): Millis => context.elapsed(`${since} ${begun} ${step}`);
 
+  if (context.coordinator.shutdown.current() !== undefined) return fail('a cluster shutdown was requested');
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   if (obstacle?.kind === 'failed') return fail(obstacle.why);
   if (obstacle !== undefined) {
@@ -102,6 +105,9 @@ export async function advanceRollingReboot(context: MaintenanceContext): Promise
   const next = context.coordinator.view.members.find(({ id }) => id === record.nodes[begun]?.id);
   if (next === undefined) return;
   const node = context.nodeName(next.id);
+  // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
+  if (context.clock.wall() - since > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS))
+    return fail(`it was interrupted for too long to reboot ${node} automatically`);
   const objection = strictObjection(context, next.id);
   const isUncertain = objection !== undefined || context.readiness()?.state === 'checking';
   if (begun > 0 && isUncertain && elapsed('checks') < FIRST_CHECKS_MS) return;

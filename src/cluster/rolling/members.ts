@@ -5,9 +5,12 @@
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { directive, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import { rollingReboot } from '#src/cluster/ledger/maintenance-records.ts';
+import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { listed } from '#src/conditions/format.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
 
 export interface RollingDeps extends NodeContext {
   readonly node: NodeDeps;
@@ -91,13 +94,24 @@ export function createMembers<Request, State>(
     return { obstacle: step('waiting', `waiting for picketd on ${deps.nodeName(id)}`) };
   }
 
+  /** A daemon restart would abort these operations, and a witness restart could cost quorum while a node is down. */
+  function plannedAbsences({ members }: View): readonly string[] {
+    const { ledger } = deps.membership().agreement;
+    if (shutdownOf(ledger, members) !== undefined) return ['the cluster is shutting down; see picket status'];
+    if (rollingReboot(ledger)?.state === 'running')
+      return ['a rolling reboot is in progress. Wait for it, or run: picket reboot --cancel'];
+    return members
+      .filter(({ id }) => isRebootPending(directive(ledger, rebootKey(id))))
+      .map(({ id }) => `a reboot or drill of ${deps.nodeName(id)} is in progress; see picket status`);
+  }
+
   return {
     answer,
     async survey(subject = '') {
       const view = deps.membership().agreement.activeView;
       if (view === undefined) return step('waiting', `waiting for ${self.name} to join the cluster`);
       const members: MemberState<State>[] = [];
-      const absences: string[] = [];
+      const absences = [...plannedAbsences(view)];
       for (const { id, name } of deps.config().nodes.toSorted((a, b) => a.id - b.id)) {
         if (!view.members.some((member) => member.id === id)) {
           absences.push(

@@ -4,6 +4,8 @@
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
+import type { Directives } from '#src/cluster/ledger/directives.ts';
+import { expectedBackFor } from '#src/cluster/ledger/reboot-records.ts';
 import {
   lastShutdown,
   SHUTDOWN,
@@ -12,7 +14,7 @@ import {
   shutdownOf,
 } from '#src/cluster/ledger/shutdown-record.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameMembers } from '#src/membership/epoch.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -21,11 +23,12 @@ import { needsCleanup } from './clean-up.ts';
 import type { ServiceController, ShutdownRules } from './controller.ts';
 import type { ShutdownDeadline } from './shutdown-deadline.ts';
 
-export interface ShutdownCoordinatorDeps extends Pick<NodeContext, 'clock'> {
+export interface ShutdownCoordinatorDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly view: View;
   readonly ledger: Ledger;
   readonly submit: Submit;
   readonly services: () => ServiceController;
+  readonly directives: Pick<Directives, 'reboot'>;
   readonly deadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
   /** Nodes whose daemon is restarting. Their services are still running. */
   readonly held: () => readonly NodeId[];
@@ -55,6 +58,7 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
     | { readonly of: readonly ServiceConfig[]; readonly groups: readonly (readonly string[])[] }
     | undefined;
   const cancelTimer = expired && clock.after(RESUME_MS, finishResuming);
+  let cancelWait: Cancel | undefined;
 
   function finishResuming(): void {
     // A minority may have missed that the shutdown is still in progress.
@@ -86,6 +90,27 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
     return index.dependents(id).some((dependent) => isStuck(dependent.id));
   }
 
+  function isIdle(): boolean {
+    return deps.held().length === 0 && !members.some(({ id }) => services().mayRunOn(id));
+  }
+
+  /** A node that boots after the others have left would power them on again, so it must join the shutdown first. */
+  function waitsForBoot(): boolean {
+    const times = deps
+      .config()
+      .nodes.map(({ id }) => expectedBackFor(deps.directives.reboot(id), clock.wall()));
+    const remaining = Math.min(Math.max(...times), deadline.remaining());
+    cancelWait?.();
+    if (remaining > 0) cancelWait = clock.after(remaining, () => services().evaluate());
+    return remaining > 0;
+  }
+
+  /** A node that joins while the others are leaving would otherwise remain, and start all services. */
+  function addLateMembers(leaving: ShutdownRecord): void {
+    const late = members.filter(({ id }) => !leaving.members.some((member) => member.id === id));
+    if (late.length > 0 && isIdle()) void update({ ...leaving, members: [...leaving.members, ...late] });
+  }
+
   return {
     current: () => record,
     isResuming: () => expired !== undefined,
@@ -98,12 +123,20 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
       return stored;
     },
     async cancel(who) {
-      const stored = store({ phase: 'canceled', who, poweroff: false, members: [], since: clock.wall() });
+      const stored = store({
+        phase: 'canceled',
+        who,
+        poweroff: false,
+        members: [],
+        since: clock.wall(),
+        cancels: record?.since,
+      });
       record = undefined;
       services().evaluate();
       return stored;
     },
     advance() {
+      if (record?.phase === 'leaving') addLateMembers(record);
       if (record?.phase !== 'stopping') return record !== undefined;
       // A daemon that has joined in the meantime takes part too.
       if (!sameMembers(record.members, members)) void update({ ...record, members });
@@ -115,8 +148,7 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
         if (entry.state !== 'stopping' || entry.target === 0)
           apply(id, { type: 'shut-down', why: SHUTTING_DOWN });
       }
-      if (deps.held().length === 0 && !members.some(({ id }) => services().mayRunOn(id)))
-        void update({ ...record, phase: 'leaving' });
+      if (isIdle() && !waitsForBoot()) void update({ ...record, phase: 'leaving' });
       return true;
     },
     stopsFirst(id, node) {
@@ -132,6 +164,9 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
       }
       return [];
     },
-    stop: () => cancelTimer?.(),
+    stop() {
+      cancelTimer?.();
+      cancelWait?.();
+    },
   };
 }

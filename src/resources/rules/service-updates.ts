@@ -64,9 +64,9 @@ export function withdrawn(_: Context, event: EventOf<'withdraw'>): Patch {
   return { after: 'relocate', why: event.why };
 }
 
-/** A pending `disable` is kept. */
-export function shuttingDown({ after, owner }: Context, { why }: EventOf<'shut-down'>): Patch {
-  return after === 'disable' ? { why } : { after: 'relocate', target: owner, why };
+/** A pending `disable` is kept. So is a target, because the owner may only be a node that is being probed. */
+export function shuttingDown({ after, owner, target }: Context, { why }: EventOf<'shut-down'>): Patch {
+  return after === 'disable' ? { why } : { after: 'relocate', target: target || owner, why };
 }
 
 export function running(entry: Context, event: EventOf<'started'>): Patch {
