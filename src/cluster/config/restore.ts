@@ -68,10 +68,15 @@ async function restoreFile(
     return refused('INVAL', `${active}, and ${where} already matches it; there is nothing to restore`);
   const problem = await localConfig.replaceFile();
   if (problem !== undefined) return refused('FAIL', problem);
+  // An interrupted `picket config apply` may already have restarted the daemon with the replaced file.
+  const restart =
+    restartObjections(localConfig.config, localConfig.current.config).length === 0
+      ? ''
+      : `. picketd still uses other startup settings. To revert them too, run on ${nodeName}: picket restart-daemon`;
   return {
     ok: true,
     code: 'SUCCESS',
-    message: `${active}; ${where} now matches it. The previous content is in picket config history or in ${source.path}.old`,
+    message: `${active}; ${where} now matches it. The previous content is in picket config history or in ${source.path}.old${restart}`,
     problems: [],
   };
 }

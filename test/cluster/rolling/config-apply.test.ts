@@ -56,6 +56,20 @@ test.each([1, 2, 3])('a change that was killed after %i steps is reverted only w
   expectSettings(world, 1, 5_000);
 });
 
+test('restoring the file reports a daemon that already uses the new settings', async () => {
+  const world = await runningCluster(PAIR);
+  const undisturbed = watchServices(world);
+  await operate(world, [applies(1, SLOWER)], 2);
+  await undisturbed();
+  const restore = (node: number) =>
+    asked(world, world.host(node).daemon?.config.restore({ file: true, who: 'root', why: '' }));
+  expect((await restore(1)).message).toContain('run on node1: picket restart-daemon');
+  expect((await restore(2)).message).not.toContain('restart-daemon');
+  world.apply({ kind: 'restart-daemon', node: 1 });
+  await undisturbed();
+  expectSettings(world, 1, 5_000);
+});
+
 test.each([
   [8_000, ['done', 'done']],
   [9_000, ['done', 'refused']],
