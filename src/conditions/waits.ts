@@ -459,7 +459,11 @@ export const WAITS = {
     meaning: 'A fencing drill is in progress.',
     render: ({ node, who, isDrained }: Named<'node' | 'who'> & { isDrained: boolean }) => ({
       summary: `${node} is being ${isDrained ? 'power-cycled' : 'drained'} for a fencing drill${requestedBy(who)}`,
-      ends: [advise`${node} has booted and rejoined. To cancel the drill, run: ${picket('online', node)}`],
+      ends: [
+        isDrained
+          ? `${node} has booted and rejoined`
+          : advise`${node} has booted and rejoined. To cancel the drill, run: ${picket('online', node)}`,
+      ],
     }),
   },
   'drill.failed': {

@@ -21,7 +21,7 @@ test('a dry run and a missing confirmation only show the plan', async () => {
   const world = await guestOnEachNode();
   expect(await picket(world, 'reboot node1 --dry-run')).toMatchObject({
     code: 0,
-    stdout: 'Would reboot node1\nnode1\n  Migrate live: service:a\n',
+    stdout: 'Would reboot node1\nDrain node1\n  Migrate live: service:a\n',
   });
   expect(JSON.parse((await picket(world, 'reboot --all --dry-run --json')).stdout).nodes).toHaveLength(2);
   expect(await picket(world, 'reboot --all')).toMatchObject({

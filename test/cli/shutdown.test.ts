@@ -26,6 +26,11 @@ Warning: all services stay stopped until you run: picket unlock
   expect(cluster.received).toEqual([]);
 });
 
+test('the plan shows the unit of a limit that has none', async () => {
+  const { socketPath } = await serve();
+  expect((await shutdown(socketPath, '--dry-run --within 5')).stdout).toContain('after 5 seconds');
+});
+
 test.each([
   ['--yes --poweroff --within 90s', { kind: 'shutdown', poweroff: true, within: 90_000, wait: true }],
   ['--cancel', { kind: 'shutdown-cancel' }],

@@ -248,6 +248,11 @@ test('a failed stop blocks the shutdown until an operator has cleaned up', async
   await allOff(world);
 });
 
+test('the status does not report the stopped services as a problem', async () => {
+  const world = await blocked();
+  for (const node of [1, 2]) expect(JSON.stringify(statusOf(world, node).conditions)).not.toContain(DB);
+});
+
 test('a blocked shutdown can be canceled, which also ends its deadline', async () => {
   const world = await blocked();
   await shutDown(world, 1);

@@ -95,6 +95,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     const orderly = (kind === 'running' && ready) || kind === 'passing';
     if (orderly && !isForced() && (await button.press(kind === 'running'))) continue;
     if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
+    if (orderly) operation.log.warn({}, 'the guest did not shut down in time; destroying it');
     await guest.call(['destroy', guest.name], DESTROY_MS);
   }
 }

@@ -174,7 +174,7 @@ async function follow(
 
 function waitTexts(status: StatusDocument | undefined): readonly string[] {
   return (status?.conditions ?? []).flatMap((one) =>
-    hasCode(one, 'reboot.rolling', 'return.pending') ? one.text : [],
+    hasCode(one, 'reboot.rolling', 'drill.running', 'return.pending') ? one.text : [],
   );
 }
 
@@ -197,5 +197,5 @@ function nodeLines({ node, migrate, restart, stop }: NodePlan): readonly string[
   const lines = Object.entries(groups).flatMap(([label, ids]) =>
     ids.length === 0 ? [] : `  ${label}: ${ids.join(', ')}`,
   );
-  return [node, ...(lines.length === 0 ? ['  No services'] : lines)];
+  return [`Drain ${node}`, ...(lines.length === 0 ? ['  No services to move'] : lines)];
 }

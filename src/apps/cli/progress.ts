@@ -13,6 +13,7 @@ export async function withProgress<T>(
   client: ControlClient,
   concerns: (event: ClusterEvent) => boolean,
   operation: () => Promise<T>,
+  describe: (event: ClusterEvent) => string = ({ message }) => message,
 ): Promise<T> {
   const leaving = new AbortController();
   let following: Promise<void> = Promise.resolve();
@@ -20,7 +21,7 @@ export async function withProgress<T>(
     const options = { signal: leaving.signal, connected: ready };
     following = client
       .follow(options, (event) => {
-        if (concerns(event)) printError(`  ${oneLine(event.message)}`);
+        if (concerns(event)) printError(`  ${oneLine(describe(event))}`);
       })
       .catch(() => {})
       .finally(ready);

@@ -66,6 +66,8 @@ export async function serviceCommand(
 function execute(client: ControlClient, command: ServiceCommand, isSilent: boolean): Promise<CommandResult> {
   let hasMoved = false;
   const concerns = ({ service, name }: ClusterEvent): boolean => {
+    // The command also waits for the rest of a keep_together group.
+    if (command.verb === 'migrate' && name === 'service.migrating') return true;
     // Events after a migration are hidden, because the cleanup on the source would suggest that the guest has stopped.
     if (service !== command.service || hasMoved) return false;
     hasMoved = command.verb === 'migrate' && name === 'service.started';

@@ -81,6 +81,8 @@ async function shutDown(
     client,
     ({ name }) => /^(cluster|node)\.|^service\.(stopped|failed)$/.test(name),
     begin,
+    // The usual message ends with "to be started", which is misleading here.
+    ({ name, service, message }) => (name === 'service.stopped' ? `${service} has stopped` : message),
   );
 }
 
@@ -98,7 +100,9 @@ function planText({ nodes, stops, warnings }: ShutdownPlan, { poweroff, within }
   ];
   return [
     ...steps.map((step, index) => `${index + 1}. ${step}`),
-    ...(within === undefined ? [] : [`Guests that are still running after ${within} are destroyed.`]),
+    ...(within === undefined
+      ? []
+      : [`Guests that are still running after ${within.replace(/^\d+$/, '$& seconds')} are destroyed.`]),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ].join('\n');
 }

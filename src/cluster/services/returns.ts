@@ -75,7 +75,8 @@ export function createReturns(deps: ReturnsDeps): Returns {
 
   function canReturn(service: ServiceConfig, node: NodeId): boolean {
     const group = groupOf(service);
-    return group.every(([one, entry]) => {
+    return group.every(([one, current]) => {
+      const entry = afterLeaving(current, node);
       if (awayFrom(entry) !== node || !services.migratable(one).can) return false;
       // A dependent is stopped when its dependency has migrated.
       if (group.some(([other]) => services.index.dependents(one.id).includes(other))) return false;
@@ -144,7 +145,8 @@ export function createReturns(deps: ReturnsDeps): Returns {
       const [returning, staying]: [string[], string[]] = [[], []];
       const since = directives.standby(node)?.since ?? Infinity;
       for (const service of services.index.services) {
-        const entry = services.entry(service.id);
+        const current = services.entry(service.id);
+        const entry = current && afterLeaving(current, node);
         if (entry?.state !== 'started' || entry.owner === node) continue;
         const wasRestarted = entry.choice?.from === node && entry.choice.at >= since;
         if (awayFrom(entry) !== node && !wasRestarted) continue;
@@ -160,4 +162,11 @@ export function createReturns(deps: ReturnsDeps): Returns {
       timer();
     },
   };
+}
+
+/** The entry as it will be if a migration off the node succeeds. */
+function afterLeaving(entry: ServiceEntry, node: NodeId): ServiceEntry {
+  const { state, owner, migration } = entry;
+  if (state !== 'migrating' || owner !== node || migration === undefined) return entry;
+  return { ...entry, state: 'started', owner: migration.to };
 }

@@ -16,6 +16,7 @@ import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
@@ -373,7 +374,7 @@ function holdWaits(input: StatusInput): readonly Condition[] {
   });
 }
 
-/** The waits of individual services. A fence, lock or maintenance that blocks all services is listed once instead. */
+/** The waits of individual services. A fence, lock, maintenance or shutdown that blocks all services is listed once instead. */
 function waitsOfServices(input: StatusInput): readonly Condition[] {
   const { view, ledger, config } = input;
   const isLost = lostAmong(config.nodes, ledger).length > 0;
@@ -382,7 +383,15 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);
   const coordinator = view.epoch.proposer;
   const elsewhere = coordinator === input.self ? undefined : nameOfNode(config.nodes, coordinator);
-  return serviceWaits({ ...input, members, elsewhere, entry, memory: (node) => memoryOf(ledger, node) });
+  const waits = serviceWaits({
+    ...input,
+    members,
+    elsewhere,
+    entry,
+    memory: (node) => memoryOf(ledger, node),
+  });
+  if (shutdownOf(ledger, view.members) === undefined) return waits;
+  return waits.filter(({ code }) => code === 'service.stop-delayed');
 }
 
 /** The health checks of a member, including `unfence`. Absent if cluster.xml defines none. */

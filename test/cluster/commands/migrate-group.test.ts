@@ -108,3 +108,14 @@ test('a failback waits for the retry delay of a member that failed to migrate', 
     expect(places(world)).toBe('2 2 2');
   }
 });
+
+test('online announces the return of a group that is still migrating away', async () => {
+  const world = await group(GUESTS, { nodes: 2 });
+  world.services.behave('service:c', 1, { migrate: 'slow' });
+  await asked(world, world.host(2).daemon?.restrict({ verb: 'standby', node: 'node1' }));
+  await world.until('two have arrived', () => places(world) === '2 2 1');
+  const { message } = await asked(world, world.host(2).daemon?.restrict({ verb: 'online', node: 'node1' }));
+  expect(message).toMatch(/service:a, service:b, service:c will migrate back$/);
+  await world.run(120_000);
+  expect(places(world)).toBe('1 1 1');
+});
