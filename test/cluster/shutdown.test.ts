@@ -231,7 +231,7 @@ async function blocked(): Promise<World> {
   const result = await shutDown(world, 1, { poweroff: true, wait: true });
   expect(result).toMatchObject({
     code: 'FAIL',
-    message: expect.stringContaining('picket disable service:web'),
+    message: expect.stringMatching(/picket disable service:web\. .*After the next start, run: picket enable/),
   });
   await world.run(120_000);
   expect(places(world)).toEqual([

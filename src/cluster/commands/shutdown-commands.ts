@@ -104,7 +104,7 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
       if (blocking !== undefined && !(record.poweroff && record.within !== undefined))
         return result(
           'FAIL',
-          `${blockedText(blocking)}. The shutdown then continues. To cancel it, run: picket shutdown --cancel`,
+          `${blockedText(blocking)}. To cancel the shutdown, run: picket shutdown --cancel`,
         );
     }
   }

@@ -58,7 +58,13 @@ export function blockingServices({ config, ledger, members }: ShutdownInput): re
     const entry = serviceEntry(ledger, id);
     if (entry === undefined || !needsCleanup(entry)) return [];
     if (entry.state === 'failed' && !members.includes(entry.owner)) return [];
-    return [{ id, why: entry.why, ends: { ...cleanUp(id, entry, config.nodes), manual: true } }];
+    const remedy = cleanUp(
+      id,
+      entry,
+      config.nodes,
+      '. The shutdown then continues. After the next start, run: ',
+    );
+    return [{ id, why: entry.why, ends: { ...remedy, manual: true } }];
   });
 }
 

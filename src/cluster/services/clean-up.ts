@@ -24,11 +24,12 @@ export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & {
   return { ...advise`${why}${rest}`, summary: why };
 }
 
-export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes): Advice {
+/** `beforeEnable` is the text between the `disable` and `enable` commands. */
+export function cleanUp(id: string, entry: ServiceEntry, nodes: Nodes, beforeEnable?: string): Advice {
   const where = entry.state === 'error' ? 'any node' : suspects(entry, nodes).join(' or ');
   // The operator must fix the cause first, or the stop would fail again in the same way.
   const first = entry.state === 'failed' ? 'fix the cause, ' : '';
-  return advise`${first}${cleanedOn(id, where, suspects(entry, nodes))}`;
+  return advise`${first}${cleanedOn(id, where, suspects(entry, nodes), beforeEnable)}`;
 }
 
 export function disableWhenClean(id: string, entry: ServiceEntry, nodes: Nodes): Step {
@@ -52,7 +53,7 @@ export function copiesFound(id: string, { running, unclear }: Copies, nodes: Nod
   return advise`${reasons.join('; ')}; if you have verified that all of its resources are stopped, run: ${again}`;
 }
 
-function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice {
+function cleanedOn(id: string, where: string, nodes: readonly string[], beforeEnable = '; '): Advice {
   // `picket test stop` uses the agents, which is the most reliable way to stop the service. It appears only in the text
   // and not as a Step, because it may fail again and need an operator.
   const stop = commandLine(picket('test', 'stop', id));
@@ -61,7 +62,7 @@ function cleanedOn(id: string, where: string, nodes: readonly string[]): Advice 
       advise`stop its remaining resources on ${where} (run ${stop} there), then run: ${disableCleaned(id, nodes)}`,
       advise`${picket('enable', id)}`,
     ],
-    '; ',
+    beforeEnable,
   );
 }
 
