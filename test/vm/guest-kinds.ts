@@ -38,7 +38,7 @@ const XEN: GuestKind = {
     <type arch='x86_64' machine='xenpvh'>xenpvh</type>
     <kernel>${XEN_GUEST}/vmlinux</kernel>
     <initrd>${XEN_GUEST}/initrd</initrd>
-    <cmdline>console=hvc0 quiet</cmdline>
+    <cmdline>console=hvc0 quiet mitigations=off cryptomgr.notests norandmaps</cmdline>
   </os>
   <on_poweroff>destroy</on_poweroff>
   <on_reboot>restart</on_reboot>
