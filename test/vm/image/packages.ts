@@ -18,6 +18,7 @@ export const NODE_PACKAGES: readonly string[] = [
   // Since Debian 13, fence-agents pulls in every agent and the libraries of several clouds.
   SUITE === 'bookworm' ? 'fence-agents' : 'fence-agents-ipmilan',
   ...['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'systemd-container'],
+  ...[SUITE === 'bookworm' ? 'virtinst' : 'virt-install', 'qemu-utils', 'xorriso'],
   // Not dlm-controld, which brings corosync.
   ...['gfs2-utils', 'lvm2', 'lvm2-lockd'],
   // These are inactive unless a host boots with Xen.
@@ -28,8 +29,8 @@ export const NODE_PACKAGES: readonly string[] = [
 export const KERNEL_MODULES: readonly string[] = [
   ...['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'squashfs', 'overlay', '9pnet_virtio', '9p'],
   ...['ext4', 'crypto-crc32c', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4'],
-  ...['configfs', 'dlm', 'gfs2', 'dm_mod'],
-  ...['raid1', 'loop', 'bonding', 'veth'],
+  ...['configfs', 'dlm', 'gfs2', 'dm_mod', 'dm_snapshot'],
+  ...['raid1', 'loop', 'bonding', 'veth', 'bridge', 'tun'],
   ...['ipmi_si', 'ipmi_devintf', 'ipmi_watchdog'],
   ...['xenfs', 'xen-privcmd', 'xen-evtchn', 'xen-gntdev', 'xen-gntalloc', 'xen-blkback'],
 ];
