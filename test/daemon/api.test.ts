@@ -56,6 +56,14 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/why/n2');
   await check(200, '/v1/nodes/n2/online', { who });
   await check(404, '/v1/nodes/n9/reboot', { who });
+  await check(200, '/v1/nodes/n2/reboot-plan', {});
+  await check(200, '/v1/rolling-reboot', { who, dryRun: true });
+  await check(200, '/v1/rolling-reboot/cancel', {});
+  await check(200, '/v1/nodes/n2/drill', { who, dryRun: true });
+  await check(200, '/v1/shutdown/plan');
+  await check(200, '/v1/shutdown/cancel', { who });
+  await check(200, '/v1/config/apply', { text: next, who, dryRun: true });
+  await check(200, '/v1/key/rotate', { dryRun: true });
   await check(200, '/v1/nodes/n1/fence-test', { who });
   await check(409, '/v1/nodes/n1/confirm-down', { who });
   await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });
@@ -82,5 +90,9 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/status', undefined, 'n1');
   await check(200, '/v1/events', undefined, 'n1');
   await check(200, '/v1/restart', {}, 'n1');
+  n1.signal('SIGKILL');
+  await n1.ended;
+  await (await cluster.start('n1')).statusWhere('the API', () => true);
+  await check(200, '/v1/shutdown', { who }, 'n1');
   expect([...untested]).toEqual([]);
 });

@@ -143,11 +143,13 @@ esac
 
   test('a daemon stalled for less than deadtime', async () => {
     const { night } = fixture;
+    const linkFailures = async () =>
+      (await night.shell('n1', 'picket events')).stdout.match(/.*one-way link failure.*/g) ?? [];
+    const before = await linkFailures();
     await night.shell('n2', 'pid=$(cat /run/picketd.pid); kill -STOP $pid; sleep 2; kill -CONT $pid');
     const [here] = await night.both(/^n2 stalled and has recovered: .* unresponsive for \d\.\d s/);
     expect(await night.type(here.steps[0], 'n1')).toMatch(/deadtime/);
-    const { stdout } = await night.shell('n1', 'picket events');
-    expect(stdout).not.toContain('one-way link failure');
+    expect(before).toEqual(expect.arrayContaining(await linkFailures()));
   });
 
   test('one node has a different cluster.xml with the same version', async () => {
