@@ -18,7 +18,7 @@ export function directiveObjection(
   { verb }: ServiceCommand,
 ): CommandResult | undefined {
   if (shutdown.current() !== undefined && STARTS.has(verb)) {
-    const advice = advise`the cluster is shutting down; to cancel that, run: ${picket('shutdown', '--cancel')}`;
+    const advice = advise`the cluster is shutting down. Repeat this command after the next start, or cancel the shutdown with: ${picket('shutdown', '--cancel')}`;
     return { code: 'AGAIN', ...messageOf(advice), owner: null };
   }
   const maintenance = directives.maintenance();

@@ -145,7 +145,7 @@ export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
   return {
     migration: undefined,
     notTo,
-    why: `still on ${name(event, entry.owner)}; ${text}: ${event.reason}`,
+    why: `${text}: ${event.reason}`,
   };
 }
 

@@ -38,7 +38,7 @@ describe('a migration', () => {
   it('that failed is reported, and prevents moving to that node but not starting there', () => {
     const { entry: now, output } = applyEvents(between, [ended('stayed', 'no route to host')]);
     expect(now).toMatchObject({ state: 'started', owner: 1, failedOn: [], notTo: [{ node: 2 }] });
-    expect(now.why).toBe('still on node 1; migration to node 2 failed: no route to host');
+    expect(now.why).toBe('migration to node 2 failed: no route to host');
     expect(output).toEqual([]);
   });
 
