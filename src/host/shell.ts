@@ -1,5 +1,5 @@
 /** The real Shell: `sh` or `ssh HOST sh`. The child shares this terminal, so that ssh can prompt for a password. */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { HostError, type Program, type Shell, type ShellAnswer } from '#src/host/ports.ts';
 
 /** How much of the end of the shell's error output is kept. */
@@ -16,7 +16,6 @@ interface Waiting {
 export function openShell({ file, args, env }: Program): Shell {
   const child = spawn(file, [...args], { env: { ...env }, stdio: 'pipe' });
   let received = '';
-  let errors = '';
   let gone: HostError | undefined;
   let waiting: Waiting | undefined;
 
@@ -32,20 +31,7 @@ export function openShell({ file, args, env }: Program): Shell {
     waiting?.answer(answer);
     waiting = undefined;
   });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    errors = (errors + text).slice(-STDERR_TAIL);
-  });
-  // The shell may have exited before a write.
-  child.stdin.on('error', () => {});
-  child.on('error', ({ message }) => end(new HostError('ENOENT', `cannot start ${file}: ${message}`)));
-  child.on('close', (code) =>
-    end(
-      new HostError(
-        'EPIPE',
-        changedHostKey(errors) ?? lastLine(errors) ?? `${file} exited with code ${code}`,
-      ),
-    ),
-  );
+  whenEnded(child, end);
 
   return {
     async run(lines, timeout) {
@@ -70,6 +56,26 @@ export function openShell({ file, args, env }: Program): Shell {
       child.kill();
     },
   };
+}
+
+/** Reports why the child has exited or could not start. */
+export function whenEnded(child: ChildProcessWithoutNullStreams, end: (error: HostError) => void): void {
+  const file = child.spawnfile;
+  let errors = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    errors = (errors + text).slice(-STDERR_TAIL);
+  });
+  // The shell may have exited before a write.
+  child.stdin.on('error', () => {});
+  child.on('error', ({ message }) => end(new HostError('ENOENT', `cannot start ${file}: ${message}`)));
+  child.on('close', (code) =>
+    end(
+      new HostError(
+        'EPIPE',
+        changedHostKey(errors) ?? lastLine(errors) ?? `${file} exited with code ${code}`,
+      ),
+    ),
+  );
 }
 
 /** Extracts the script's output once it is complete. A login banner may precede it. */

@@ -8,7 +8,7 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import { type Files, NO_LOG, type Random } from '#src/host/ports.ts';
+import { type Files, NO_LOG, type Program, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openShell } from '#src/host/shell.ts';
 import { CliError } from '../run.ts';
@@ -24,26 +24,29 @@ export interface SetupPorts extends GatherDeps {
 
 const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
 
+/** Runs a fixed command on this host, or over SSH. ssh prompts for a password only if `mayAsk` is set. */
+export function asRoot(reach: string | undefined, command: readonly string[], mayAsk: boolean): Program {
+  // ssh needs the environment, for example to find ssh-agent.
+  const env = Object.fromEntries(
+    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  );
+  const ssh =
+    reach === undefined
+      ? []
+      : ['ssh', ...SSH, ...(mayAsk ? [] : ['-o', 'BatchMode=yes']), '-l', 'root', '--', reach];
+  const [file = '', ...args] = [...ssh, ...command];
+  return { file, args, env };
+}
+
 /** If `mayAsk` is false, there are no prompts, even on a terminal. */
 export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const asker = mayAsk ? terminalAsker() : undefined;
   const files = createFiles();
   const agentPorts = { ...createTryPorts(), log: NO_LOG };
   const notes: string[] = [];
-  // ssh needs the environment, for example to find ssh-agent.
-  const env = Object.fromEntries(
-    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
-  /** In non-interactive mode, ssh must not prompt either. */
-  const mode = asker === undefined ? ['-o', 'BatchMode=yes'] : [];
   return {
     asker,
-    open: (reach) =>
-      openShell(
-        reach === undefined
-          ? { file: 'sh', args: [], env }
-          : { file: 'ssh', args: [...SSH, ...mode, '-l', 'root', '--', reach, 'sh'], env },
-      ),
+    open: (reach) => openShell(asRoot(reach, ['sh'], asker !== undefined)),
     probe: localProbe(agentPorts),
     metadata: cached(metadataReader(agentPorts)),
     // Standard input can be read only once, but it may hold the password of several nodes.

@@ -1,0 +1,91 @@
+/** `picket storage-helper`: executes the requests of remote-client.ts from standard input. */
+import { constants } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { createInterface } from 'node:readline';
+import { execa } from 'execa';
+import { createFiles } from './files.ts';
+import { errorCode } from './host-error.ts';
+import { parseJson } from './json.ts';
+import { errorMessage } from './ports.ts';
+import {
+  CHUNK_BYTES,
+  type Exit,
+  KEEPALIVE_MS,
+  NOT_FOUND,
+  type RemoteReply,
+  type RemoteRequest,
+  type RunOptions,
+} from './remote-port.ts';
+import { USUAL_PATH } from './usual-path.ts';
+
+/** sshd takes hours to detect that the client's host has crashed, and this process would hold the lock until then. */
+const SILENCE_MS = 9 * KEEPALIVE_MS;
+
+/** Resolves when the client is gone. The process exits, and releases its lock, only when its last program has exited. */
+export async function serveRemoteHost(): Promise<void> {
+  const files = createFiles();
+  const gone = new AbortController();
+  const lines = createInterface({ input: process.stdin });
+  const silence = setTimeout(() => lines.close(), SILENCE_MS);
+  const reply = (message: RemoteReply): void => void process.stdout.write(`\n${JSON.stringify(message)}\n`);
+  process.stdout.removeAllListeners('error').on('error', () => lines.close());
+  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, () => lines.close());
+
+  async function execute(request: RemoteRequest): Promise<unknown> {
+    if (request.action === 'run') return run(request.argv, request, gone.signal);
+    if (request.action === 'read') return read(request.path, request.offset);
+    const data = Buffer.from(request.data, 'base64');
+    if (request.action === 'append') return files.append(request.path, data, { sync: true });
+    await files.makeDirectory(dirname(request.path));
+    return files.writeDurably(request.path, data, request.mode);
+  }
+
+  // QEMU must be able to enter the directories that are created here.
+  process.umask(0o022);
+  reply({ id: 0 });
+  for await (const line of lines) {
+    silence.refresh();
+    const request = parseJson<(RemoteRequest & { readonly id: number }) | null>(line);
+    if (!request) continue;
+    execute(request).then(
+      (value) => reply({ id: request.id, value }),
+      (error: unknown) => reply({ id: request.id, error: errorMessage(error) }),
+    );
+  }
+  clearTimeout(silence);
+  process.stdin.destroy();
+  gone.abort();
+}
+
+async function run(
+  [file = '', ...args]: readonly string[],
+  { input = '', timeout }: RunOptions,
+  gone: AbortSignal,
+): Promise<Exit> {
+  const { exitCode, code, signal, stdout, stderr } = await execa(file, args, {
+    input,
+    env: { PATH: USUAL_PATH, LC_ALL: 'C', HOME: '/root' },
+    extendEnv: false,
+    reject: false,
+    stripFinalNewline: false,
+    // An LVM command that is killed halfway can leave a volume suspended, so neither Ctrl-C nor SIGKILL is sent to it.
+    detached: true,
+    forceKillAfterDelay: false,
+    ...(timeout === undefined ? { cancelSignal: gone } : { timeout }),
+  });
+  if (code === 'ENOENT') return { code: NOT_FOUND, stdout: '', stderr: '' };
+  return exitCode === undefined
+    ? { code: -1, stdout: '', stderr: `terminated by ${signal ?? code}` }
+    : { code: exitCode, stdout, stderr };
+}
+
+async function read(path: string, offset: number): Promise<string | undefined> {
+  // Opening a named pipe must not block.
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((error: unknown) => {
+    if (errorCode(error) !== 'ENOENT') throw error;
+  });
+  if (file === undefined) return undefined;
+  const chunks = await file.createReadStream({ start: offset, end: offset + CHUNK_BYTES - 1 }).toArray();
+  return Buffer.concat(chunks).toString('base64');
+}
