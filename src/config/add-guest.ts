@@ -1,4 +1,5 @@
 /** Adds a guest to the text of a cluster.xml, preserving its comments, order and formatting. */
+import { GUEST_INSIDE } from '#src/config/grammar/services.ts';
 import { type EditedText, editCluster, insertion } from '#src/config/xml/edit.ts';
 
 export interface NewGuest {
@@ -6,7 +7,9 @@ export interface NewGuest {
   readonly domain: string | undefined;
   /** DRBD resources that hold the guest's disks. If there are any, the guest is placed in a service with them. */
   readonly drbd: readonly string[];
-  /** Other attributes of the `<vm>`. */
+  /** The same for logical volumes of a shared volume group, as `GROUP/VOLUME`. */
+  readonly volumes?: readonly string[];
+  /** Other attributes of the `<vm>` or its service. */
   readonly attributes?: Readonly<Record<string, string>>;
 }
 
@@ -26,17 +29,25 @@ export function addToRm(text: string, lines: readonly string[]): EditedText | { 
   });
 }
 
-function element(guest: NewGuest): readonly string[] {
-  const name = escaped(guest.name);
-  const domain = guest.domain === undefined ? '' : ` domain="${escaped(guest.domain)}"`;
-  const more = Object.entries(guest.attributes ?? {})
-    .map(([key, value]) => ` ${key}="${escaped(value)}"`)
-    .join('');
-  if (guest.drbd.length === 0) return [`<vm name="${name}"${domain}${more}/>`];
-  const disks = guest.drbd.map((one) => `  <drbd name="${escaped(one)}" resource="${escaped(one)}"/>`);
-  return [`<service name="${name}"${domain}>`, ...disks, `  <vm name="${name}"${more}/>`, '</service>'];
+function element({ name, domain, drbd, volumes = [], attributes = {} }: NewGuest): readonly string[] {
+  const disks = [
+    ...drbd.map((one) => `  <drbd name="${escaped(one)}" resource="${escaped(one)}"/>`),
+    ...volumes.map((one) => {
+      const [group, volume] = escaped(one).split('/');
+      return `  <clvm name="${volume}" vg_name="${group}" lv_name="${volume}" activation_mode="exclusive"/>`;
+    }),
+  ];
+  const all = [...Object.entries(domain === undefined ? {} : { domain }), ...Object.entries(attributes)];
+  const text = (entries: typeof all = []): string =>
+    [['name', name], ...entries].map(([key, value = '']) => `${key}="${escaped(value)}"`).join(' ');
+  if (disks.length === 0) return [`<vm ${text(all)}/>`];
+  // Attributes such as `priority` and `depend` have no effect on a <vm> inside a service.
+  const { service, vm } = Object.groupBy(all, ([key]) =>
+    Object.hasOwn(GUEST_INSIDE, key) ? 'service' : 'vm',
+  );
+  return [`<service ${text(service)}>`, ...disks, `  <vm ${text(vm)}/>`, '</service>'];
 }
 
-function escaped(value: string): string {
+export function escaped(value: string): string {
   return value.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }

@@ -80,6 +80,10 @@ export const guestAddFields = {
   name: guestName,
   domain: optional(shortText('Failover domain')),
   drbd: optional(names('DRBD resources that hold the disks'), []),
+  volumes: optional(names('Logical volumes of a shared volume group that hold the disks, as GROUP/VOLUME')),
+  definition: optional(
+    text('With `dryRun`: the libvirt XML of a guest that does not exist yet, without its disks'),
+  ),
   attributes: optional(
     described(
       v.message(attributes, 'must be an object with string values'),

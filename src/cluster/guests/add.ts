@@ -25,6 +25,9 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   const { name } = command;
   const invalid = Object.keys(command.attributes ?? {}).find((key) => !/^[a-z_][a-z0-9_]*$/.test(key));
   if (invalid !== undefined) return refuse(`"${invalid}" is not a valid attribute name`);
+  if (command.definition !== undefined && !command.dryRun) return refuse('a definition requires dryRun');
+  const volume = command.volumes?.find((one) => !/^[\w.+-]+\/[\w.+-]+$/.test(one));
+  if (volume !== undefined) return refuse(`"${volume}" is not a logical volume; specify GROUP/VOLUME`);
   const holder = guestsOf(deps.config()).get(name);
   if (holder !== undefined) return refuse(`${name} is already in cluster.xml (${holder.service})`);
   const { localConfig } = deps.configManager();
@@ -73,8 +76,14 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   };
 }
 
-function edit({ name, domain, drbd, attributes = {} }: GuestAddCommand): Parameters<typeof addGuest>[1] {
-  return { name, domain, drbd, attributes };
+function edit({
+  name,
+  domain,
+  drbd,
+  volumes = [],
+  attributes = {},
+}: GuestAddCommand): Parameters<typeof addGuest>[1] {
+  return { name, domain, drbd, volumes, attributes };
 }
 
 /** Names of the nodes that the guest's failover domain allows. */

@@ -34,6 +34,7 @@ import type {
   FitQuestion,
   GuestReport,
   HostFits,
+  HostGuest,
   HostGuests,
 } from '#src/preflight/guests/guest-types.ts';
 import { guestsHere } from '#src/preflight/guests/guests-here.ts';
@@ -120,7 +121,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
-  function withMemory(report: GuestReport, definition: string, { domain }: GuestAddCommand): GuestReport {
+  function withMemory(report: GuestReport, definition: string, added: GuestAddCommand): GuestReport {
     const { agreement } = deps.membership();
     const view = agreement.activeView;
     const size = parseDomain(definition);
@@ -136,18 +137,20 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     });
     const running = report.on.find(({ state }) => state !== 'off')?.node;
     const runsOn = config.nodes.find(({ name }) => name === running)?.id;
+    // An existing guest is better off with protection, but a planned one should be made smaller.
+    const severity = added.definition === undefined ? 'warning' : 'error';
+    const shortages = memoryWarnings(survey, { ...size, domain: added.domain, runsOn });
     return {
       ...report,
-      findings: [...report.findings, ...memoryWarnings(survey, { ...size, domain, runsOn })],
+      findings: [...report.findings, ...shortages.map((one): Finding => ({ ...one, severity }))],
     };
   }
 
   /** `added` describes a guest that is not in cluster.xml yet. */
   async function inspect(names: readonly string[], added?: GuestAddCommand): Promise<GuestsResult> {
-    const hosts = await askAll<HostGuests>('guests-here', {}, LIST_TIMEOUT, {
-      problem: '',
-      guests: [],
-    });
+    const planned = plannedGuest(added);
+    const replies = await askAll<HostGuests>('guests-here', {}, LIST_TIMEOUT, { problem: '', guests: [] });
+    const hosts = replies.map((host) => ({ ...host, guests: [...host.guests, ...planned] }));
     const services = guestsOf(deps.config());
     // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
@@ -159,8 +162,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       if (definition === undefined) return [];
       const kept = services.get(name);
       const attributes = kept?.resource.attributes ?? added?.attributes ?? {};
-      const drbd = kept?.drbd ?? added?.drbd ?? [];
-      const volumes = kept?.volumes ?? [];
+      const drbd = planned.length > 0 ? [] : (kept?.drbd ?? added?.drbd ?? []);
+      const volumes = kept?.volumes ?? added?.volumes?.map((volume) => `/dev/${volume}`) ?? [];
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
     const fits: readonly NodeFits[] = await askAll<Partial<HostFits>>(
@@ -218,6 +221,14 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       isGuestQuestion(question) ? answerHere(question, argument) : deps.tests().answer(question, argument),
     waits: () => [...running],
   };
+}
+
+/** A guest that `picket guest create` is about to define is checked as if every node had its definition. */
+function plannedGuest(added: GuestAddCommand | undefined): readonly HostGuest[] {
+  if (added?.definition === undefined) return [];
+  const { name, definition } = added;
+  const uuid = parseDomain(definition)?.uuid ?? '';
+  return [{ name, uuid, definition, state: 'off', autostart: false, transient: false, runningCpu: '' }];
 }
 
 /** Whether nothing would detect a hang of a managed guest. */
