@@ -122,13 +122,17 @@ export async function makeMachine(place: MachinePlace, machine: Machine): Promis
   const source = own(place, 'disk.d');
   const files: Readonly<Record<string, string>> = {
     addresses: `${NETWORKS.map((name) => `${nodeAddress(name, place.index)}/24`).join('\n')}\n`,
+    // As in docs/shared-storage.md, LVM uses lvmlockd, and scans the DRBD device but not its backing disk.
+    'lvmlocal.conf': 'global/use_lvmlockd = 1\ndevices/global_filter = [ "a|^/dev/drbd|", "r|.*|" ]\n',
     ...machine.files,
   };
   const directories = [
     'picket.conf',
     'picket',
     'drbd.d',
+    'drbd',
     'ssh',
+    '.ssh',
     ...(machine.hardware.guests ? ['libvirt'] : []),
   ];
   for (const name of directories) await mkdir(`${source}/${name}`, { recursive: true });

@@ -31,6 +31,11 @@ done
 rm -f "$root"/etc/ssh/ssh_host_* "$root/etc/hostname"
 printf '127.0.0.1 localhost\n' >"$root/etc/hosts"
 mkdir -p "$root/disk" "$root/shared" "$root/usr/lib/picket" "$root/var/lib/picket" "$root/etc/picket" "$root/etc/drbd.d"
+# These are stored on the host's own disk, so that they survive a reboot.
+for path in root/.ssh var/lib/drbd etc/lvm/lvmlocal.conf; do
+  rm -rf "${root:?}/$path"
+  ln -s "/disk/${path##*/}" "$root/$path"
+done
 command systemd-sysusers --root="$root" "$here/../../../packaging/picket.sysusers"
 rm -rf "$root"/var/cache/apt/* "$root"/var/lib/apt/lists/* "$root"/var/log/* "$root"/boot/*
 # Its programs exit without this.

@@ -1,0 +1,81 @@
+/** Two virtual hosts that have Picket's packages, a bridge and an empty disk, but no cluster or storage yet. */
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { BMC_USER } from '#test/lab/bmc.ts';
+import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
+import { until } from '#test/lab/until.ts';
+import { boot, lastConsoles, PASSWORD, together, WAIT_MS } from './cluster.ts';
+import { GUEST_KINDS } from './guest-kinds.ts';
+import { createVmLab, type VmLab } from './lab.ts';
+
+export const DEVICE = '/dev/vdc';
+/** The counting guest of test/lab. */
+export const IMAGE = '/shared/tick.qcow2';
+
+const FILES = {
+  'lvmlocal.conf': '',
+  // The emulated hosts would miss DRBD's default timeouts.
+  'drbd.d/global_common.conf':
+    'global { usage-count no; }\ncommon { net { timeout 100; ping-timeout 50; connect-int 5; } }\n',
+};
+
+export async function createBareHosts(): Promise<VmLab> {
+  const lab = await createVmLab({
+    password: PASSWORD,
+    ...GUEST_KINDS.qemu.hardware,
+    memory: 2_048,
+    disks: [512],
+    files: () => FILES,
+  });
+  await writeFile(`${lab.shared}/tick.raw`, await GUEST_KINDS.qemu.disk(lab.shared));
+  await writeFile(`${lab.shared}/bmc-password`, PASSWORD);
+  await cp(`${lab.directory}/user`, `${lab.shared}/operator`);
+  await boot(lab);
+  // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
+  await Promise.all(lab.nodes.map((node) => shell(lab, node, 'virsh domcapabilities')));
+  await shell(
+    lab,
+    'n1',
+    `qemu-img convert -O qcow2 /shared/tick.raw ${IMAGE}; ssh-keyscan -T 60 n2 ${lab.address('n2', 'lan0')} >/root/.ssh/known_hosts`,
+  );
+  return lab;
+}
+
+export function shell(lab: VmLab, node: string, script: string): Promise<string> {
+  return lab.must(node, ['bash', '-ec', script], { timeout: WAIT_MS });
+}
+
+/** Runs a command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. */
+export function asOperator(lab: VmLab, command: string): Promise<string> {
+  return lab.must('n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`], {
+    timeout: WAIT_MS,
+  });
+}
+
+export async function initCluster(lab: VmLab): Promise<void> {
+  const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
+  const nodes = lab.nodes
+    .map((node) => `${node}=${lab.address(node, 'lan0')},${lab.address(node, 'lan1')}`)
+    .join(' ');
+  await asOperator(
+    lab,
+    `picket init --node ${nodes} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password --bmc-agent fence_ipmi --start --yes`,
+  );
+  await together(lab);
+}
+
+/** The guest's power button requires the i440FX chipset, and its console is written to the shared directory. */
+export function guestCreate(name: string, options = `--disk 32M --image ${IMAGE}`): string {
+  return `picket guest create ${name} --memory 32M --vcpus 1 ${options} --yes -- --machine pc --serial file,path=/shared/${name}.console --xml ./devices/serial/source/@append=on`;
+}
+
+export async function consoleOf(lab: VmLab, name: string): Promise<readonly ConsoleLine[]> {
+  return readConsole(await readFile(`${lab.shared}/${name}.console`, 'utf8').catch(() => ''));
+}
+
+/** Resolves with the count of a tick that began after the call. */
+export async function nextTick(lab: VmLab, name: string): Promise<number> {
+  const { length } = await consoleOf(lab, name);
+  const tick = async () =>
+    (await consoleOf(lab, name)).slice(length).find(({ word }) => word === 'TICK')?.count;
+  return until(`a tick of ${name}`, tick, WAIT_MS, () => lastConsoles(lab), 500);
+}
