@@ -75,6 +75,19 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/drivers/',
     'cluster/fence-devices/',
   ],
+  // Only the CLI imports the storage commands, so they cannot affect a failover.
+  'apps/storage/': [
+    ...BASE,
+    'host/remote-port.ts',
+    'agents/drbd/status-text.ts',
+    'api/client.ts',
+    'api/types/',
+    'config/',
+    'libvirt/',
+    'preflight/drbd/',
+    'wire/checksum.ts',
+    'apps/setup/remove-service.ts',
+  ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
   'apps/cli/': [
     ...BASE,
@@ -89,6 +102,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'sim/whatif/',
     'apps/report/',
     'apps/setup/',
+    'apps/storage/',
   ],
   'apps/web/': [...BASE, 'host/', 'api/', 'config/', 'wire/version.ts', 'views/', 'apps/cli/'],
 };
@@ -114,6 +128,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Exceptions: imports that the table above would allow. */
 const MUST_NOT_IMPORT: readonly (readonly [from: string, to: string])[] = [
+  ['apps/daemon/', 'apps/storage/'],
   ['resources/node/', 'resources/rules/'],
   ['resources/rules/', 'resources/node/'],
 ];

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
-import { removeService } from '#src/apps/cli/setup/service-remove.ts';
 import { parseOffers } from '#src/apps/setup/offers.ts';
+import { removeService } from '#src/apps/setup/remove-service.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
 import { addToRm } from '#src/config/add-guest.ts';
 import { loadConfig } from '#src/config/load.ts';

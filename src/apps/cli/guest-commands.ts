@@ -28,7 +28,7 @@ export interface GuestAddOptions {
 export function declareGuest(program: Command, end: End): void {
   const guest = program
     .command('guest')
-    .description('list libvirt guests, or add one to the cluster')
+    .description('list, create, add or remove libvirt guests')
     .addHelpText('after', '\nExample:\n  picket guest add web0');
 
   subcommand(
@@ -141,13 +141,10 @@ export async function guestAddCommand(
   name: string,
   options: GuestAddOptions,
 ): Promise<number> {
-  const { json, domain, alive, diskDrbd = [], dryRun = false, force = false, yes = false } = options;
+  const { json, domain, diskDrbd = [], dryRun = false, force = false, yes = false } = options;
   const { node } = await client.status();
   const who = `${user()} on ${node}`;
-  const attributes = {
-    ...Object.fromEntries((options.set ?? []).map(pair)),
-    ...(alive !== undefined && { alive }),
-  };
+  const attributes = guestAttributes(options);
   const wanted = { name, drbd: diskDrbd, attributes, force, who, ...(domain !== undefined && { domain }) };
   const plan = await client.guests.add({ ...wanted, dryRun: true });
   // Failed checks are printed only once, below.
@@ -167,6 +164,10 @@ export async function guestAddCommand(
   if (!shouldApply && !dryRun) throw new CliError('canceled; nothing was changed');
   print(result.message);
   return 0;
+}
+
+export function guestAttributes({ set = [], alive }: GuestAddOptions): Record<string, string> {
+  return { ...Object.fromEntries(set.map(pair)), ...(alive !== undefined && { alive }) };
 }
 
 function pair(text: string): readonly [string, string] {

@@ -55,7 +55,11 @@ export function askToContinue(plan: string, prompt: string): Promise<void> {
   return confirm(plan, `${prompt} [y/N] `, (answer) => /^y(?:es)?$/i.test(answer));
 }
 
-async function confirm(text: string, prompt: string, accepts: (answer: string) => boolean): Promise<void> {
+export async function confirm(
+  text: string,
+  prompt: string,
+  accepts: (answer: string) => boolean,
+): Promise<void> {
   printError(text);
   if (!process.stdin.isTTY)
     throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);

@@ -20,6 +20,7 @@ import { declareInit, declareNode, declareService } from './setup/declare.ts';
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
+import { declareStorage } from './storage/declare.ts';
 import { subcommand } from './subcommand.ts';
 import { print } from './terminal.ts';
 import { declareTest } from './test-command.ts';
@@ -100,6 +101,7 @@ function build(): Command {
   declareNode(program, end);
   declareGuest(program, end);
   declareDrbd(program, end);
+  declareStorage(program, end);
   declareMetrics(program, end);
   declareForPackages(program, end);
   declareReport(program, setExitCode);

@@ -34,6 +34,7 @@ export interface DrbdVolume {
   readonly minor: number;
   /** Path of the backing disk; `none` for a diskless node. */
   readonly disk: string;
+  readonly hasExternalMetadata?: true;
 }
 
 export type DrbdOptions = ReadonlyMap<string, string>;
@@ -42,7 +43,7 @@ interface HostDraft {
   readonly names: readonly string[];
   readonly ips: string[];
   port?: number;
-  readonly volumes: { readonly minor: number; disk: string }[];
+  readonly volumes: { readonly minor: number; disk: string; hasExternalMetadata?: true }[];
 }
 
 interface Draft {
@@ -123,6 +124,8 @@ function parseDump(xml: string): { readonly common: DrbdOptions; readonly found:
     const tag = open.at(-1);
     const volume = host?.volumes.at(-1);
     if (tag === 'disk' && volume !== undefined) volume.disk += text.trim();
+    if (tag?.endsWith('meta-disk') && volume !== undefined && text.trim() !== 'internal')
+      volume.hasExternalMetadata = true;
     const ip = tag === 'address' ? canonicalIp(text.trim()) : undefined;
     if (ip !== undefined && host?.ips.includes(ip) === false) host.ips.push(ip);
   });

@@ -21,6 +21,11 @@ const DEFAULT_TIMEOUT: Millis = 60_000;
 /** The expected duration of a fence, which is the default power timeout of fence agents. */
 const FENCE_TIME: Millis = 20_000;
 
+/** A timeout for the fence-peer handler that covers the detection and the fence of a lost peer. */
+export function suggestedTimeout(deadtime: Millis): Millis {
+  return Math.max(peerGrace(deadtime) + FENCE_TIME, DEFAULT_TIMEOUT);
+}
+
 export function fencingComplaints(definition: DrbdDefinition, use: DrbdUse): readonly Complaint[] {
   return [
     ...policyComplaints(definition, use),
@@ -76,7 +81,7 @@ function handlerComplaints(
     return [
       warning(
         `DRBD's fence-peer handler times out after ${formatDuration(handlerTimeout)}, but with this deadtime, fencing a peer may take ${formatDuration(least)}`,
-        line(Math.max(least, DEFAULT_TIMEOUT)),
+        line(suggestedTimeout(deadtime)),
       ),
     ];
   if (handlerTimeout >= startTimeout)

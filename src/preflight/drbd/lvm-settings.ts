@@ -14,7 +14,7 @@ export interface LvmSettings {
 }
 
 /** The settings to query with `lvmconfig --type full`. */
-const LVM_SETTINGS = [
+export const LVM_SETTINGS = [
   'devices/global_filter',
   'devices/filter',
   'devices/use_devicesfile',

@@ -132,7 +132,7 @@ export function declareService(program: Command, end: End): void {
 export function declareNode(program: Command, end: End): void {
   const node = program
     .command('node')
-    .description('add or remove cluster nodes')
+    .description('add, remove or rebuild cluster nodes')
     .addHelpText('after', '\nExample:\n  picket node add 10.20.0.3');
   node
     .command('add <host>')

@@ -4,11 +4,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import { diffLines } from '#src/apps/cli/config-diff-text.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
-import type { Problem } from '#src/apps/setup/answers.ts';
-import { nameOf } from '#src/apps/setup/edit-nodes.ts';
+import { removeService } from '#src/apps/setup/remove-service.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { noSuchService } from '#src/config/no-service.ts';
-import { type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from './change.ts';
 import { withShells } from './hosts.ts';
 import { createSetupPorts } from './ports.ts';
@@ -36,18 +34,4 @@ export async function serviceRemoveCommand(
       ? applyConfigText(standing, edited, `${id} was removed`, options, ports)
       : 0,
   );
-}
-
-/** Removes a service or guest from the text. `id` includes the prefix, as in `service:web` or `vm:web0`. */
-export function removeService(text: string, id: string): EditedText | Problem {
-  const [type = '', ...rest] = id.split(':');
-  const name = rest.join(':');
-  return editCluster(text, (body, places) => {
-    const found = places.find(
-      (place) => place.name === type && place.path.at(-2) === 'rm' && nameOf(body, place) === name,
-    );
-    return found === undefined
-      ? { problem: `${id} is not defined directly under <rm>` }
-      : [removal(body, found)];
-  });
 }

@@ -1,0 +1,92 @@
+/** Opens the connections to the nodes for a storage command. */
+import type { ControlClient } from '#src/api/client.ts';
+import { type Cluster, createNode, type Node } from '#src/apps/storage/node.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { createClock } from '#src/host/clock.ts';
+import { commandFile } from '#src/host/installation.ts';
+import { HostError } from '#src/host/ports.ts';
+import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
+import { CliError } from '../run.ts';
+import { good } from '../setup/change.ts';
+import { asRoot } from '../setup/ports.ts';
+import { printError } from '../terminal.ts';
+import { user } from '../user.ts';
+
+/** `list` skips offline nodes. `change` excludes other storage commands on all nodes. */
+export type Access = 'list' | 'read' | 'change';
+
+const BUSY = '75';
+/** The wait allows the last program of an interrupted command to finish. */
+const LOCK = ['flock', '--wait', '20', '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
+
+/** `current` returns the cluster with its active configuration, and throws if a required node is offline. */
+export async function withCluster<T>(
+  client: ControlClient,
+  access: Access,
+  work: (current: () => Promise<Cluster>) => Promise<T>,
+): Promise<T> {
+  if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
+  const connections = new Map<string, RemoteConnection>();
+
+  async function current(): Promise<Cluster> {
+    const status = await client.status();
+    const readConfig = async () => good((await client.config.show()).text);
+    const members = status.nodes.filter(({ standing }) => standing === 'member').map(({ name }) => name);
+    const configured = (await readConfig()).nodes;
+    for (const { name } of configured.filter((node) => !members.includes(node.name))) {
+      if (access !== 'list')
+        throw new CliError(`${name} is offline, and this command requires all nodes; see picket why ${name}`);
+      printError(`${name} is offline, so its disks are not shown`);
+    }
+    const nodes: Node[] = [];
+    // All commands lock the nodes in the same order.
+    for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
+      const connection =
+        connections.get(node.name) ?? (await connect(node, node.name === status.node, access === 'change'));
+      connections.set(node.name, connection);
+      nodes.push(createNode(node, connection));
+    }
+    const local = nodes.find(({ name }) => name === status.node);
+    if (local === undefined)
+      throw new CliError('this node is not a member of the cluster; see picket status');
+    // The command that held the lock may have changed cluster.xml.
+    return {
+      config: await readConfig(),
+      nodes,
+      local,
+      client,
+      clock: createClock(),
+      who: `${user()} on ${local.name}`,
+    };
+  }
+
+  try {
+    return await work(current);
+  } finally {
+    for (const connection of connections.values()) connection.close();
+  }
+}
+
+async function connect(
+  { name, addresses }: NodeConfig,
+  isLocal: boolean,
+  locks: boolean,
+): Promise<RemoteConnection> {
+  const address = isLocal ? undefined : (addresses[0]?.ip ?? name);
+  const command = [...(locks ? LOCK : []), isLocal ? commandFile('picket') : 'picket', 'storage-helper'];
+  try {
+    return await openRemoteHost(asRoot(address, command, process.stdin.isTTY));
+  } catch (error) {
+    if (!(error instanceof HostError)) throw error;
+    if (error.code === BUSY)
+      throw new CliError(`another storage command is running on ${name}. Try again when it has finished`);
+    const reason = error.message.replace(/\.$/, '');
+    if (error.code === '255')
+      throw new CliError(
+        `cannot log in to ${name} as root: ${reason}. To test the login, run: ssh root@${address} true`,
+      );
+    throw new CliError(
+      `cannot start picket storage-helper on ${name}: ${reason}. Install the same version of Picket on all nodes`,
+    );
+  }
+}

@@ -1,0 +1,260 @@
+/** Declares `picket disk`, `picket guest create|remove`, `picket node rebuild` and `picket drbd resolve`. */
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Placement } from '#src/apps/storage/disk-create.ts';
+import type { NewSize } from '#src/apps/storage/disk-grow.ts';
+import type { InitRequest } from '#src/apps/storage/disk-init.ts';
+import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
+import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
+import { parseName, parseSize } from '#src/apps/storage/values.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import { type GuestAddOptions, guestAttributes } from '../guest-commands.ts';
+import { CliError } from '../run.ts';
+import { type End, subcommand } from '../subcommand.ts';
+import type { Access } from './connect.ts';
+import type { ResolveOptions } from './resolve-command.ts';
+import type { Planner } from './run-plan.ts';
+
+type Run = (command: Command, planner: Planner, access?: Access) => Promise<void>;
+
+function checked<T>(parse: (text: string) => T): (text: string) => T {
+  return (text) => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw new InvalidArgumentError(errorMessage(error));
+    }
+  };
+}
+
+const newName = checked(parseName);
+const size = checked(parseSize);
+const file = (path: string): string => resolve(path);
+const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
+const LINK = 'heartbeat link that DRBD replicates over (default: that of the other disks, or the last link)';
+const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
+
+function planned(parent: Command, usage: string, summary: string, example: string): Command {
+  return subcommand(parent, usage, summary, example)
+    .option('--dry-run', 'show the plan, and change nothing')
+    .option('-y, --yes', 'do not ask for confirmation');
+}
+
+function withPlacement(command: Command): Command {
+  return command
+    .option('--pool <name>', 'volume group or GFS2 mount point for the disk; see picket disk list')
+    .option(
+      '--domain <name>',
+      'failover domain; with more than two nodes, it selects the two that store a DRBD disk',
+    )
+    .option('--link <name>', LINK);
+}
+
+/** `guest`, `node` and `drbd` must already be declared. */
+export function declareStorage(program: Command, end: End): void {
+  const parent = (name: string): Command => program.commands.find((one) => one.name() === name) ?? program;
+  const run: Run = async (command, planner, access) => {
+    const { storageCommand } = await import('./run-plan.ts');
+    await end(command, (client) => storageCommand(client, command.opts(), planner, access));
+  };
+  declareDisk(
+    program
+      .command('disk')
+      .description('set up storage, and create, grow, verify or remove disks')
+      .addHelpText('after', '\nExample:\n  picket disk list'),
+    run,
+    end,
+  );
+  declareGuest(parent('guest'), run);
+
+  planned(
+    parent('node'),
+    'rebuild <node>',
+    'recreate and resync the DRBD volumes of a replaced server or disk',
+    'node rebuild node2 --device /dev/sdb',
+  )
+    .option(
+      '--device <path>',
+      'new, empty disk of the node (GROUP=PATH for each of several volume groups)',
+      repeated,
+    )
+    .option('--no-ssh-keys', NO_SSH_KEYS)
+    .action(async (node: string, options: RebuildRequest, command: Command) => {
+      const { planNodeRebuild } = await import('#src/apps/storage/node-rebuild.ts');
+      await run(command, (cluster) => planNodeRebuild(cluster, node, options));
+    });
+
+  planned(
+    parent('drbd'),
+    'resolve <resource>',
+    'compare the two sides of a split brain, and discard one',
+    'drbd resolve web0',
+  )
+    .option('--discard <node>', 'node whose changes are discarded')
+    .option('--no-snapshot', 'do not keep an LVM snapshot of the discarded copy')
+    .action(async (name: string, options: ResolveOptions, command: Command) => {
+      const [{ withCluster }, { resolveSplitBrain }] = await Promise.all([
+        import('./connect.ts'),
+        import('./resolve-command.ts'),
+      ]);
+      await end(command, (client) =>
+        withCluster(client, 'change', (current) => resolveSplitBrain(current, name, options)),
+      );
+    });
+
+  program
+    .command('storage-helper', { hidden: true })
+    .description('execute the requests of a storage command from standard input')
+    .action(async () => {
+      if (process.stdin.isTTY) throw new CliError('this command is internal; see picket disk --help', 2);
+      await (await import('#src/host/remote-server.ts')).serveRemoteHost();
+    });
+}
+
+function declareDisk(disk: Command, run: Run, end: End): void {
+  planned(disk, 'init', 'set up an empty disk of each node as storage for guests', 'disk init /dev/sdb')
+    .argument(
+      '[device...]',
+      'empty disk or partition (NODE=PATH for a single node); omit it if the volume group exists',
+    )
+    .addOption(
+      new Option('--design <name>', 'a DRBD device for each guest, files on GFS2, or a shared volume group')
+        .choices(['drbd', 'gfs2', 'clvm'])
+        .default('drbd'),
+    )
+    .option('--vg <name>', 'name of the local volume group on each node', newName, 'vg0')
+    .option(
+      '--size <size>',
+      'size of the shared device for gfs2 and clvm (default: 90% of the free space)',
+      size,
+    )
+    .option('--link <name>', LINK)
+    .option('--no-ssh-keys', NO_SSH_KEYS)
+    .action(async (devices: readonly string[], options: InitRequest, command: Command) => {
+      if (options.design === 'drbd' && (options.size ?? options.link) !== undefined)
+        throw new CliError('--size and --link require --design gfs2 or clvm', 2);
+      const { planDiskInit } = await import('#src/apps/storage/disk-init.ts');
+      await run(command, (cluster) => planDiskInit(cluster, devices, options));
+    });
+
+  subcommand(disk, 'list', 'list the disks, their users and the free space', 'disk list').action(
+    async ({ json = false }: { readonly json?: boolean }, command: Command) => {
+      const [{ withCluster }, { listDisks }] = await Promise.all([
+        import('./connect.ts'),
+        import('./list-command.ts'),
+      ]);
+      await end(command, (client) =>
+        withCluster(client, 'list', async (current) => listDisks(await current(), json)),
+      );
+    },
+  );
+
+  withPlacement(planned(disk, 'create', 'create an empty replicated disk', 'disk create data0 --size 100G'))
+    .argument('<name>', 'name of the new disk', newName)
+    .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
+    .action(async (name: string, options: Placement & { readonly size: number }, command: Command) => {
+      const { planDiskCreate } = await import('#src/apps/storage/disk-create.ts');
+      await run(command, (cluster) => planDiskCreate(cluster, name, options));
+    });
+
+  planned(disk, 'grow <disk>', 'grow a disk, even while its guest is running', 'disk grow web0 +10G')
+    .argument(
+      '<size>',
+      'new size, such as 30G, or the amount to add, such as +10G',
+      (text): NewSize => ({ bytes: size(text.replace(/^\+/, '')), isRelative: text.startsWith('+') }),
+    )
+    .action(async (name: string, wanted: NewSize, _options: unknown, command: Command) => {
+      const { planDiskGrow } = await import('#src/apps/storage/disk-grow.ts');
+      await run(command, (cluster) => planDiskGrow(cluster, name, wanted));
+    });
+
+  planned(
+    disk,
+    'verify [disk...]',
+    'compare the DRBD copies, and report blocks that differ',
+    'disk verify web0',
+  ).action(async (names: readonly string[], _options: unknown, command: Command) => {
+    const { planDiskVerify } = await import('#src/apps/storage/disk-verify.ts');
+    await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
+  });
+
+  planned(disk, 'remove <disk>', 'delete an unused disk and its data', 'disk remove data0').action(
+    async (name: string, _options: unknown, command: Command) => {
+      const { planDiskRemove } = await import('#src/apps/storage/disk-remove.ts');
+      await run(command, (cluster) => planDiskRemove(cluster, name));
+    },
+  );
+}
+
+type CreateOptions = Omit<GuestRequest, 'disk'> &
+  GuestAddOptions & { readonly disk?: number; readonly useDisk?: string };
+
+function declareGuest(guest: Command, run: Run): void {
+  const create = planned(
+    guest,
+    'create',
+    'create a guest with a replicated disk, and start it',
+    'guest create web0 --memory 4G --disk 20G --image debian.qcow2',
+  )
+    .argument('<name>', 'name of the new guest and its disk', newName)
+    .argument('[extra...]', 'further options for virt-install, after --')
+    .requiredOption('--memory <size>', 'memory of the guest, such as 4G', size)
+    .option('--disk <size>', 'size of the new disk, such as 20G', size)
+    .option('--image <file>', 'disk image to copy, in any format that qemu-img reads', file)
+    .option('--cdrom <file>', 'ISO image of an installer', file)
+    .addOption(
+      new Option('--use-disk <name>', 'use an existing disk and its data').conflicts([
+        'disk',
+        'image',
+        'pool',
+        'link',
+      ]),
+    )
+    .option('--user-data <file>', 'cloud-init user data', file)
+    .option(
+      '--meta-data <file>',
+      'cloud-init metadata (default: the name of the guest as its host name)',
+      file,
+    )
+    .option('--network-config <file>', 'cloud-init network configuration', file)
+    .option('--vcpus <count>', 'number of virtual CPUs (default: 2)')
+    .option('--cpu <model>', 'CPU model, as for virt-install (default: the best that all nodes support)')
+    .option(
+      '--network <options>',
+      "network interface, as for virt-install; repeatable (default: the nodes' bridge)",
+      repeated,
+    )
+    .option('--osinfo <name>', 'operating system, as for virt-install (default: linux2022)')
+    .addOption(new Option('--bus <name>', 'disk bus (default: virtio)').choices(['virtio', 'sata']));
+  withPlacement(create)
+    .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
+    .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
+    .option('--force', 'create the guest even if a node lacks the memory or fails another check')
+    .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
+      const disk =
+        options.useDisk ?? ((options.image ?? options.cdrom) === undefined ? undefined : options.disk);
+      if (disk === undefined)
+        throw new CliError('specify --disk together with --image or --cdrom, or specify --use-disk', 2);
+      const request = { ...options, disk, extra, attributes: guestAttributes(options) };
+      const { planGuestCreate } = await import('#src/apps/storage/guest-create.ts');
+      await run(command, (cluster) => planGuestCreate(cluster, name, request));
+    });
+
+  planned(
+    guest,
+    'remove <name>',
+    'shut down and undefine a guest, and keep its disks',
+    'guest remove web0 --delete-disk web0',
+  )
+    .option('--delete-disk <name>', 'also delete this disk of the guest; repeatable', repeated)
+    .action(
+      async (
+        name: string,
+        { deleteDisk = [] }: { readonly deleteDisk?: readonly string[] },
+        command: Command,
+      ) => {
+        const { planGuestRemove } = await import('#src/apps/storage/guest-remove.ts');
+        await run(command, (cluster) => planGuestRemove(cluster, name, deleteDisk));
+      },
+    );
+}

@@ -1,0 +1,67 @@
+/** The dialog of `picket drbd resolve`. */
+import type { Cluster } from '#src/apps/storage/node.ts';
+import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
+import { sizeText } from '#src/apps/storage/values.ts';
+import { CliError } from '../run.ts';
+import { agrees, askFor, terminalAsker } from '../setup/ask.ts';
+import type { ChangeOptions } from '../setup/change.ts';
+import { print } from '../terminal.ts';
+import { table } from './list-command.ts';
+import { runPlan } from './run-plan.ts';
+
+export interface ResolveOptions extends ChangeOptions {
+  readonly discard?: string;
+  readonly snapshot: boolean;
+}
+
+export async function resolveSplitBrain(
+  current: () => Promise<Cluster>,
+  name: string,
+  options: ResolveOptions,
+): Promise<number> {
+  const json = options.json === true;
+  const found = await inspectSplitBrain(await current(), name);
+  const connected = `DRBD ${name} is connected and has no split brain`;
+  if (found === undefined) {
+    print(json ? JSON.stringify({ ok: true, message: connected }) : connected);
+    return 0;
+  }
+  const { sides, history } = found;
+  const rows = sides.map(({ node, role, disk, changedBytes, services }) => [
+    node,
+    role,
+    disk,
+    sizeText(changedBytes),
+    services.join(', '),
+  ]);
+  if (!json)
+    print(
+      `DRBD ${name} has a split brain${history === undefined ? '' : `: ${history}`}.\n\n${table(['Node', 'Role', 'Disk', 'Changed since the split', 'Running'], rows)}\n`,
+    );
+  const asker = json || options.yes === true || options.discard !== undefined ? undefined : terminalAsker();
+  const names = sides.map(({ node }) => node);
+  const discard = asker
+    ? await askFor(
+        asker,
+        `Node whose changes are to be DISCARDED (${names.join(' or ')})`,
+        undefined,
+        (answer) =>
+          names.includes(answer)
+            ? answer
+            : { problem: `enter ${names.join(' or ')}, or press Ctrl-C to cancel` },
+      )
+    : options.discard;
+  if (discard === undefined) {
+    const message = `To discard the changes of one node, run: picket drbd resolve ${name} --discard NODE`;
+    print(json ? JSON.stringify({ ok: false, message, sides, history }) : message);
+    return 1;
+  }
+  const snapshot =
+    options.snapshot &&
+    (asker === undefined || (await agrees(asker, `Keep a snapshot of the copy on ${discard}`, true)));
+  return runPlan(async () => {
+    const now = await inspectSplitBrain(await current(), name);
+    if (now === undefined) throw new CliError(connected);
+    return now.plan(discard, snapshot);
+  }, options);
+}

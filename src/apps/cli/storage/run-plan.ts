@@ -1,0 +1,64 @@
+/** Shows the plan of a storage command, asks for confirmation, and executes it. */
+import type { ControlClient } from '#src/api/client.ts';
+import type { Cluster } from '#src/apps/storage/node.ts';
+import { execute, type Plan } from '#src/apps/storage/plan.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { sameJson } from '#src/host/json.ts';
+import { askToContinue, confirm } from '../node-commands.ts';
+import { CliError } from '../run.ts';
+import type { ChangeOptions } from '../setup/change.ts';
+import { print, printError } from '../terminal.ts';
+import { type Access, withCluster } from './connect.ts';
+
+export type Planner = (cluster: Cluster) => Promise<Plan>;
+
+export function storageCommand(
+  client: ControlClient,
+  options: ChangeOptions,
+  planner: Planner,
+  access: Access = 'change',
+): Promise<number> {
+  return withCluster(client, options.dryRun === true ? 'read' : access, (current) =>
+    runPlan(async () => planner(await current()), options),
+  );
+}
+
+export async function runPlan(
+  makePlan: () => Promise<Plan>,
+  { json, dryRun = false, yes }: ChangeOptions,
+): Promise<number> {
+  let plan = await makePlan();
+  const { warnings = [], destroys } = plan;
+  const steps = textsOf(plan);
+  const shown = [
+    'Plan:',
+    ...steps.map((text, index) => `${String(index + 1).padStart(4)}. ${text}`),
+    ...warnings.map((text) => `Warning: ${oneLine(text)}`),
+  ].join('\n');
+  if (steps.length > 0) {
+    if (dryRun) {
+      print(json === true ? JSON.stringify({ ok: true, dryRun, steps, warnings }) : shown);
+      return 0;
+    }
+    if (yes === true) printError(shown);
+    else {
+      await (destroys === undefined
+        ? askToContinue(shown, 'Continue?')
+        : confirm(shown, `Type ${destroys} to continue: `, (answer) => answer === destroys));
+      // The prompt may have been open for hours.
+      plan = await makePlan();
+      if (!sameJson(textsOf(plan), steps))
+        throw new CliError(
+          'the cluster has changed since the plan was shown, so nothing was done. Run the command again',
+        );
+    }
+    await execute(plan, (line) => printError(line));
+  }
+  const result = plan.result();
+  print(json === true ? JSON.stringify({ ...result, dryRun, steps, warnings }) : result.message);
+  return result.ok ? 0 : 1;
+}
+
+function textsOf({ steps }: Plan): readonly string[] {
+  return steps.map(({ text }) => oneLine(text));
+}

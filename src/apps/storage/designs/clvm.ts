@@ -1,0 +1,130 @@
+/** Disks that are logical volumes in a shared volume group. */
+import type { ResourceConfig } from '#src/config/model.ts';
+import type { Node } from '../node.ts';
+import { onEach } from '../plan.ts';
+import {
+  createVolume,
+  type Group,
+  groupOn,
+  readVolumes,
+  requireNoSnapshots,
+  requireSpace,
+  tagVolume,
+  type Volume,
+  zeroVolume,
+} from '../tools/lvm.ts';
+import { sizeText } from '../values.ts';
+import {
+  type Disk,
+  type DiskHandle,
+  type Pool,
+  type Storage,
+  type Survey,
+  sharedResources,
+} from './design.ts';
+
+interface SharedGroup extends Group {
+  /** The service that starts the group on all nodes. */
+  readonly depend: string;
+}
+
+const groupOf = ({ name, attributes }: ResourceConfig): string => attributes['vg_name'] ?? name;
+
+export function clvmStorage(survey: Survey): Storage {
+  const resources = sharedResources(survey).filter(({ type }) => type === 'clvm');
+  const groups = [...Map.groupBy(resources, groupOf)].flatMap(([name, uses]) => {
+    const group = groupOn(survey.local, name);
+    // If a service activates the whole group on all nodes, no guest can lock a volume exclusively.
+    const hasRoomForGuests = uses.every(({ attributes }) => attributes['lv_name'] !== undefined);
+    return group?.isShared === true ? [{ ...group, depend: uses[0]?.depend ?? '', hasRoomForGuests }] : [];
+  });
+  return {
+    pools: groups.filter(({ hasRoomForGuests }) => hasRoomForGuests).map((group) => poolOf(survey, group)),
+    disks: groups.flatMap((group) =>
+      survey.local.volumes
+        .filter((volume) => volume.group === group.name)
+        .map((volume) => diskOf(survey, group, volume)),
+    ),
+  };
+}
+
+function handleOf(node: Node, { depend }: SharedGroup, id: string): DiskHandle {
+  return {
+    path: `/dev/${id}`,
+    service: { volumes: [id], attributes: { depend } },
+    setTag: (tag, isSet) => tagVolume(node, id, tag, isSet),
+  };
+}
+
+function deactivation(nodes: readonly Node[], id: string): ReturnType<typeof onEach> {
+  return onEach(nodes, `Deactivate ${id}`, (node) => node.run(['lvm', 'lvchange', '--activate', 'n', id]));
+}
+
+function poolOf({ local }: Survey, group: SharedGroup): Pool {
+  return {
+    name: group.name,
+    design: 'clvm',
+    free: group.free,
+    isOwned: true,
+    async create({ name, size, tags, fill }) {
+      const id = `${group.name}/${name}`;
+      requireSpace(local, group, size - (local.volumes.find((one) => one.id === id)?.size ?? 0));
+      const steps = [
+        {
+          text: `Create the shared volume ${id} (${sizeText(size)})`,
+          run: () => createVolume(local, group.name, name, size, tags),
+        },
+        { text: `Zero ${id}`, run: () => zeroVolume(local, id) },
+        ...(fill?.(`/dev/${id}`) ?? []),
+        ...deactivation([local], id),
+      ];
+      return { ...handleOf(local, group, id), steps };
+    },
+  };
+}
+
+function diskOf({ nodes, local }: Survey, group: SharedGroup, volume: Volume): Disk {
+  const { id, name, size } = volume;
+  const volumeOn = (node: Node): Volume | undefined =>
+    nodes.find((one) => one.id === node.id)?.volumes.find((one) => one.id === id);
+  const active = nodes.filter((node) => volumeOn(node)?.isActive);
+  // Only the node that holds the volume's lock can change it.
+  const holder = active[0] ?? local;
+  return {
+    ...handleOf(holder, group, id),
+    name,
+    design: 'clvm',
+    pool: group.name,
+    size,
+    tags: [volume.tags],
+    openOn: nodes.find((node) => volumeOn(node)?.isOpen)?.name,
+    activation: [],
+    pathsOn: (node) => volumeOn(node)?.paths ?? [],
+    isUsedBy: (resource) =>
+      ['clvm', 'lvm'].includes(resource.type) &&
+      groupOf(resource) === group.name &&
+      resource.attributes['lv_name'] === name,
+    currentSize: async (node) => Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`])),
+    growth(wanted) {
+      requireNoSnapshots(local, volume);
+      requireSpace(local, group, wanted - size);
+      // After a migration, the lock is shared. LVM could refresh the other nodes only through dlm_controld.
+      const extend = ['lvm', 'lvextend', '--lockopt', 'shupdate,norefresh', '--size', `${wanted}b`, id];
+      return [
+        ...onEach(wanted > size ? [holder] : [], `Extend ${id}`, () => holder.run(extend)),
+        // The target of a migration may have activated the volume since the plan was made.
+        ...onEach(nodes, `Refresh the size of ${id}`, async (node) => {
+          if ((await readVolumes(node)).some((one) => one.id === id && one.isActive))
+            await node.run(['lvm', 'lvchange', '--refresh', id]);
+        }),
+      ];
+    },
+    async removal() {
+      requireNoSnapshots(local, volume);
+      return [
+        ...deactivation(active, id),
+        { text: `Delete the shared volume ${id}`, run: () => local.run(['lvm', 'lvremove', '--yes', id]) },
+      ];
+    },
+  };
+}

@@ -1,0 +1,106 @@
+/** Chooses the minor, port and addresses of a new DRBD resource, and formats its file. */
+import { listed } from '#src/conditions/format.ts';
+import { suggestedTimeout } from '#src/preflight/drbd/fencing-check.ts';
+import { fail, type Node } from '../node.ts';
+import { DRBD_DIRECTORY, hostOf } from '../tools/drbd.ts';
+import type { NewDisk, Survey, SurveyedNode } from './design.ts';
+
+/** Picket removes only resource files that begin with this line. */
+export const HEADER = '# Created by Picket. Keep this line, and keep the file identical on both nodes.\n';
+const FIRST_PORT = 7789;
+
+export const resourceFile = (name: string): string => `${DRBD_DIRECTORY}/${name}.res`;
+
+export interface ResourceFile {
+  readonly minor: number;
+  readonly port: number;
+  readonly ips: readonly string[];
+  text(version: 8 | 9): string;
+}
+
+export async function planResourceFile(survey: Survey, group: string, disk: NewDisk): Promise<ResourceFile> {
+  const { name, nodes, isShared } = disk;
+  const { minor, port } = await freeNumbers(survey, name);
+  const ips = replicationAddresses(survey, disk);
+  const sections = await Promise.all(
+    nodes.map(async (node, index) => {
+      const ip = ips[index] ?? '';
+      return `\ton "${await hostnameOf(node)}" { address ${ip.includes(':') ? `ipv6 [${ip}]` : ip}:${port}; }`;
+    }),
+  );
+  const fencing = 'fencing resource-and-stonith;';
+  const net = `protocol C; ping-int 2; verify-alg crc32c;${isShared === true ? ' allow-two-primaries yes;' : ''}`;
+  const text = (version: 8 | 9): string => `${HEADER}resource "${name}" {
+\tdevice /dev/drbd${minor} minor ${minor};
+\tdisk "/dev/${group}/${name}";
+\tmeta-disk internal;
+
+${sections.join('\n')}
+
+\t${version === 8 ? `disk { ${fencing} }` : 'options { auto-promote no; }'}
+\tnet { ${version === 8 ? net : `${net} ${fencing}`} }
+\thandlers {
+\t\tfence-peer          "/usr/bin/picket-drbd-fence-peer --timeout ${Math.ceil(suggestedTimeout(survey.config.heartbeat.deadtime) / 1_000)}";
+\t\tunfence-peer        "/usr/bin/picket-drbd-unfence-peer unfence-peer";
+\t\tafter-resync-target "/usr/bin/picket-drbd-unfence-peer after-resync-target";
+\t}
+}
+`;
+  return { minor, port, ips, text };
+}
+
+async function hostnameOf(node: Node): Promise<string> {
+  const hostname = (await node.text('/proc/sys/kernel/hostname'))?.trim() ?? '';
+  return /^[\w.-]+$/.test(hostname)
+    ? hostname
+    : fail(`the host name of ${node.name} is not valid for DRBD; see uname -n`);
+}
+
+/** The numbers of an incomplete resource with the same name are reused. */
+async function freeNumbers(
+  { nodes, guests }: Survey,
+  name: string,
+): Promise<Pick<ResourceFile, 'minor' | 'port'>> {
+  // A guest that still refers to a removed device would otherwise write to the new disk.
+  const paths = guests.flatMap(({ disks }) => disks.flatMap((disk) => disk.paths));
+  const minors = new Set(numbersIn(paths.join('\n'), /^\/dev\/drbd(\d+)$/gm));
+  const ports = new Set<number>();
+  for (const node of nodes) {
+    const { own = [], other = [] } = Object.groupBy(node.definitions, (one) =>
+      one.name === name ? 'own' : 'other',
+    );
+    const reused = node.resources.some((one) => one.name === name) ? own[0]?.hosts[0] : undefined;
+    const devices = numbersIn(await node.run(['ls', '/sys/block']), /^drbd(\d+)$/gm);
+    const sockets = numbersIn(
+      await node.run(['ss', '-Htn', 'state', 'listening', 'state', 'established']),
+      /:(\d+)\s+\S+:\S+\s*$/gm,
+    );
+    for (const minor of devices) if (minor !== reused?.volumes[0]?.minor) minors.add(minor);
+    for (const port of sockets) if (port !== reused?.port) ports.add(port);
+    for (const { port = 0, volumes } of other.flatMap(({ hosts }) => hosts)) {
+      ports.add(port);
+      for (const { minor } of volumes) minors.add(minor);
+    }
+  }
+  const firstFree = (used: ReadonlySet<number>, from: number): number =>
+    used.has(from) ? firstFree(used, from + 1) : from;
+  return { minor: firstFree(minors, 0), port: firstFree(ports, FIRST_PORT) };
+}
+
+function numbersIn(text: string, pattern: RegExp): readonly number[] {
+  return [...text.matchAll(pattern)].map(([, number]) => Number(number));
+}
+
+/** By default, a resource uses the network of the existing ones, or else the last link, which is usually the direct cable. */
+function replicationAddresses({ config }: Survey, { name, nodes, link }: NewDisk): readonly string[] {
+  const { links } = config.heartbeat;
+  const existing = (nodes[0]?.definitions ?? [])
+    .filter((definition) => definition.name !== name)
+    .map((definition) => nodes.flatMap((node) => hostOf(definition, node)?.ips[0] ?? []))
+    .find((ips) => ips.length === nodes.length);
+  if (link === undefined && existing !== undefined) return existing;
+  const addressOf = ({ addresses }: SurveyedNode): string =>
+    addresses.find((address) => address.link === (link ?? links.at(-1)))?.ip ??
+    fail(`cluster.xml has no link ${link}; its links are ${listed(links)}`);
+  return nodes.map(addressOf);
+}

@@ -1,0 +1,95 @@
+/** Creates a DRBD resource on a logical volume of each of two nodes. */
+import { listed } from '#src/conditions/format.ts';
+import { fail, namesOf } from '../node.ts';
+import { onEach, type Step, settled, waitFor } from '../plan.ts';
+import { createMetadata, isConnected, requireDrbd, statusOf, withMetadata } from '../tools/drbd.ts';
+import { createVolume, groupOn, requireSpace, tagVolume, zeroVolume } from '../tools/lvm.ts';
+import { sizeText } from '../values.ts';
+import { INCOMPLETE, type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
+import { HEADER, planResourceFile, resourceFile } from './drbd-file.ts';
+import { bringUp, CONNECT_MS, demote, waitUntilInSync } from './replicas.ts';
+
+/** A pool consists of local volume groups that have the same name on at least two nodes. */
+export function drbdPools(survey: Survey): readonly Pool[] {
+  const local = survey.nodes.flatMap(({ groups }) => groups.filter(({ isShared }) => !isShared));
+  return [...Map.groupBy(local, ({ name }) => name)]
+    .filter(([, groups]) => new Set(groups.map(({ uuid }) => uuid)).size > 1)
+    .map(([name, groups]) => ({
+      name,
+      design: 'drbd',
+      free: Math.min(...groups.map(({ free }) => free)),
+      isOwned: groups.some(({ tags }) => tags.includes(OWNED)),
+      create: (disk) => create(survey, name, disk),
+    }));
+}
+
+async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<Pool['create']> {
+  const { local, clock } = survey;
+  const { name, size, tags, nodes, fill } = disk;
+  const id = `${group}/${name}`;
+  if (nodes.length !== 2)
+    fail(
+      'a DRBD disk has two copies. Add a restricted failover domain with two nodes (picket config edit), and select it with --domain',
+    );
+  if (!nodes.some((node) => node.id === local.id))
+    fail(`run this command on one of the disk's nodes: ${namesOf(nodes)}`);
+  for (const node of nodes) await requireRoom(node, group, disk);
+  const { minor, port, ips, text } = await planResourceFile(survey, group, disk);
+  const path = `/dev/drbd${minor}`;
+
+  async function connect(): Promise<void> {
+    await waitFor(clock, CONNECT_MS, async () =>
+      (await settled(nodes.map((node) => statusOf(node, name)))).every(isConnected)
+        ? undefined
+        : `DRBD ${name} did not connect. Allow TCP port ${port} between ${listed(ips)}, or select another network with --link`,
+    );
+    await local.run(['drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`]);
+    await waitUntilInSync(survey, nodes, name);
+  }
+
+  const steps: Step[] = [
+    ...onEach(nodes, `Create the volume ${id} (${sizeText(size)})`, (node) =>
+      createVolume(node, group, name, withMetadata(size), tags),
+    ),
+    ...onEach(nodes, `Zero ${id}`, (node) => zeroVolume(node, id)),
+    ...onEach(nodes, `Write ${resourceFile(name)} and the metadata of ${path}`, async (node) => {
+      const content = text(await requireDrbd(node));
+      // One invalid file would make drbdadm refuse every resource, and so prevent all failovers.
+      const draft = '/run/picket-storage.res';
+      await node.write(draft, content);
+      await node.run(['drbdadm', '--config-to-test', draft, 'sh-nop']);
+      await node.write(resourceFile(name), content);
+      await createMetadata(node, name, minor);
+    }),
+    ...bringUp(nodes, name),
+    { text: `Connect ${listed(ips)} on TCP port ${port}, and skip the initial sync`, run: connect },
+  ];
+  if (fill !== undefined)
+    steps.push(
+      ...onEach([local], `Promote DRBD ${name}`, () => local.run(['drbdadm', 'primary', name])),
+      ...fill(path),
+      ...onEach([local], `Demote DRBD ${name}`, async () => {
+        await demote(survey, local, name);
+        await waitUntilInSync(survey, nodes, name);
+      }),
+    );
+  return {
+    path,
+    steps,
+    service: { drbd: [name] },
+    setTag: (tag, isSet) => settled(nodes.map((node) => tagVolume(node, id, tag, isSet))),
+  };
+}
+
+async function requireRoom(node: SurveyedNode, group: string, { name, size }: NewDisk): Promise<void> {
+  await requireDrbd(node);
+  const taken = (what: string): never => fail(`${what} already exists on ${node.name}. Choose another name`);
+  const leftovers = node.volumes.filter(
+    (one) => one.name === name && one.tags.includes(OWNED) && one.tags.includes(INCOMPLETE),
+  );
+  const existing = node.volumes.find(({ id }) => id === `${group}/${name}`);
+  if (existing !== undefined && !leftovers.includes(existing)) taken(`the volume ${existing.id}`);
+  if (leftovers.length === 0 && node.resources.some((one) => one.name === name)) taken(`DRBD ${name}`);
+  if ((await node.text(resourceFile(name)))?.startsWith(HEADER) === false) taken(resourceFile(name));
+  requireSpace(node, groupOn(node, group), withMetadata(size) - (existing?.size ?? 0));
+}

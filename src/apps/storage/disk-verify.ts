@@ -1,0 +1,131 @@
+/** `picket disk verify`: compares the copies of DRBD resources block by block, while they are in use. */
+import { firstOf } from '#src/conditions/format.ts';
+import { pause } from '#src/host/ports.ts';
+import { servicesWith } from './designs/design.ts';
+import {
+  type Copy,
+  isDrbdResource,
+  minorsOf,
+  type Replicated,
+  replicatedResources,
+  replicationProblem,
+  requireResource,
+} from './designs/replicas.ts';
+import { surveyNodes } from './inventory.ts';
+import { type Cluster, fail, namesOf } from './node.ts';
+import type { Plan, Report, Step } from './plan.ts';
+import { progressMeter } from './progress.ts';
+import { deviceSize, readCounters } from './tools/drbd.ts';
+import { sizeText } from './values.ts';
+
+interface Verdict {
+  readonly name: string;
+  readonly state: 'identical' | 'different' | 'unverified';
+  readonly message: string;
+  readonly differingBytes?: number;
+  /** In bytes. The list is incomplete if the kernel's log has overflowed. */
+  readonly ranges?: readonly { readonly device: string; readonly offset: number; readonly length: number }[];
+}
+
+/** Without names, all resources that are up or in cluster.xml are verified. */
+export async function planDiskVerify(cluster: Cluster, names: readonly string[]): Promise<Plan> {
+  const nodes = await surveyNodes(cluster);
+  const isInUse = ({ name, copies }: Replicated): boolean =>
+    copies.some(({ status }) => status !== undefined) ||
+    servicesWith(cluster.config, isDrbdResource(name)).length > 0;
+  const resources =
+    names.length === 0
+      ? replicatedResources(nodes).filter(isInUse)
+      : [...new Set(names)].map((name) => requireResource(nodes, name));
+  if (resources.length === 0) fail('no DRBD resource is up; see picket disk list');
+  const disks: Verdict[] = [];
+  const steps: Step[] = [];
+  for (const resource of resources) {
+    const { name, copies } = resource;
+    const source =
+      copies.find(({ status }) => status?.role === 'Primary') ??
+      copies[0] ??
+      fail(`no node has a copy of DRBD ${name}`);
+    const obstacle = await obstacleOf(resource, source);
+    if (obstacle !== undefined) disks.push(unverified(name, obstacle));
+    else
+      steps.push({
+        text: `Compare the copies of ${name} on ${namesOf(copies)}`,
+        run: async (report) => disks.push(await verify(cluster, resource, source, report)),
+      });
+  }
+  return {
+    steps,
+    warnings:
+      steps.length === 0
+        ? []
+        : [
+            ...disks.map(({ message }) => message),
+            'The verification reads every block, which slows down the guests.',
+          ],
+    result: () => ({
+      ok: disks.every(({ state }) => state === 'identical'),
+      message: disks.map(({ message }) => message).join('\n'),
+      disks,
+    }),
+  };
+}
+
+function unverified(name: string, reason: string): Verdict {
+  return { name, state: 'unverified', message: `${name}: not verified, because ${reason}` };
+}
+
+async function obstacleOf(
+  { name, copies, definition }: Replicated,
+  source: Copy,
+): Promise<string | undefined> {
+  const problem = replicationProblem(copies);
+  if (problem !== undefined) return `it is ${problem}`;
+  if (/\bverify-alg\s+"?\w/.test(await source.run(['drbdsetup', 'show', name]))) return undefined;
+  return `it has no checksum algorithm. Add net { verify-alg crc32c; } to ${definition.file} on each node, and run there: drbdadm adjust ${name}`;
+}
+
+async function verify(
+  { clock }: Cluster,
+  { name, copies }: Replicated,
+  source: Copy,
+  report: Report,
+): Promise<Verdict> {
+  const minors = minorsOf(source);
+  const readLog = async (): Promise<readonly string[]> =>
+    (await source.run(['dmesg']))
+      .split('\n')
+      .filter((line) => minors.includes(Number(/ drbd(\d+)(?: \S+)?: /.exec(line)?.[1])));
+  const earlier = new Set(await readLog());
+  const size = (await Promise.all(minors.map((minor) => deviceSize(source, minor)))).reduce(
+    (sum, one) => sum + one,
+    0,
+  );
+  const meter = progressMeter(clock, report, size);
+  let counters = await readCounters(source, name, minors);
+  // Without --start, DRBD would resume where an aborted verification stopped.
+  if (counters.verified === undefined) await source.run(['drbdadm', 'verify', '--start=0', name]);
+  do {
+    await pause(clock, 2_000);
+    counters = await readCounters(source, name, minors);
+    if (counters.verified !== undefined) meter(size * (1 - counters.verified / 100));
+  } while (counters.verified !== undefined);
+  const log = (await readLog()).filter((line) => !earlier.has(line)).join('\n');
+  const { outOfSync: differingBytes } = counters;
+  // A lost connection also ends the verification, and only the log distinguishes that from success.
+  if ((log.match(/Online verify +done/g)?.length ?? 0) < minors.length * (copies.length - 1))
+    return unverified(name, `the verification was aborted; see journalctl -k on ${source.name}`);
+  const ranges = [...log.matchAll(/ (drbd\d+)(?: \S+)?: Out of sync: start=(\d+), size=(\d+)/g)].map(
+    ([, device, start, sectors]) => {
+      return { device: `/dev/${device}`, offset: Number(start) * 512, length: Number(sectors) * 512 };
+    },
+  );
+  if (differingBytes === 0)
+    return { name, state: 'identical', message: `${name}: the copies are identical`, differingBytes, ranges };
+  const places = firstOf(
+    ranges.map(({ offset, length }) => `${sizeText(length)} at byte ${offset}`),
+    10,
+  );
+  const message = `${name}: the copies differ in ${sizeText(differingBytes)}${places === '' ? '' : ` (${places})`}. See "Repair blocks that differ" in the manual`;
+  return { name, state: 'different', message, differingBytes, ranges };
+}

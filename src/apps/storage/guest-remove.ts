@@ -1,0 +1,119 @@
+/** `picket guest remove`. Disks are deleted last, and only those that the operator has named. */
+import { removeService } from '#src/apps/setup/remove-service.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { startOrder } from '#src/config/order.ts';
+import { deletion, deletionWarning, planDiskRemove } from './disk-remove.ts';
+import { MEDIA_DIRECTORY, mediaPaths } from './guest-media.ts';
+import { findDisk, type Inventory, requireDisk, requireUnused, takeInventory, usersOf } from './inventory.ts';
+import { type Cluster, fail, filesAt, namesOf } from './node.ts';
+import { onEach, type Plan, runAll, type Step, success } from './plan.ts';
+import { applyEdit, checkEdit } from './services.ts';
+
+export async function planGuestRemove(
+  cluster: Cluster,
+  name: string,
+  deleteDisks: readonly string[],
+): Promise<Plan> {
+  const inventory = await takeInventory(cluster);
+  const { config, guests, nodes } = inventory;
+  const service = guestsOf(config).get(name)?.service;
+  const defined = guests.filter((guest) => guest.name === name);
+  const exists = service !== undefined || defined.length > 0;
+  const directory = `${MEDIA_DIRECTORY}/${encodeURIComponent(name)}`;
+  const saved = `${directory}/definition.xml`;
+  // An interrupted removal may already have deleted the guest and some of its disks.
+  const doomed = [
+    ...new Set(
+      deleteDisks.flatMap((disk) =>
+        exists ? requireDisk(inventory, disk) : (findDisk(inventory, disk) ?? []),
+      ),
+    ),
+  ];
+  if (!exists && (doomed.length === 0 || (await filesAt(cluster.local, saved)).length === 0))
+    fail(`there is no guest ${name}; see picket guest list`);
+  const running = defined.find(({ isRunning }) => isRunning);
+  if (running !== undefined && service === undefined)
+    fail(`${name} is running on ${running.node.name}, and Picket does not manage it. Shut it down first`);
+  const own = inventory.disks.filter((disk) => {
+    const users = usersOf(inventory, disk);
+    return users.guests.includes(name) || users.services.some((id) => id === service);
+  });
+  for (const disk of doomed) {
+    if (exists && !own.includes(disk)) fail(`${disk.name} is not a disk of ${name}; see picket disk list`);
+    requireUnused(inventory, disk, { guest: name, service });
+    await deletion(disk);
+  }
+  const kept = own.filter((disk) => !doomed.includes(disk));
+  const inUse = guests.flatMap((guest) =>
+    guest.name === name ? [] : guest.disks.flatMap(({ paths }) => paths),
+  );
+  const cdroms = Object.values(mediaPaths(encodeURIComponent(name))).filter((path) => !inUse.includes(path));
+  // An encrypted disk may be unreadable without the TPM and the UEFI variables.
+  const firmware = doomed.length > 0 && kept.length === 0 ? ['--nvram'] : ['--keep-nvram', '--keep-tpm'];
+  const after = {
+    ...cluster,
+    config: { ...config, services: config.services.filter(({ id }) => id !== service) },
+  };
+  const steps = [
+    ...onEach(exists ? nodes : [], `Save the definition as ${saved}`, (node) =>
+      node.write(saved, (running ?? defined[0])?.xml ?? '', 0o600),
+    ),
+    ...(service === undefined ? [] : await serviceRemoval(inventory, service)),
+    ...onEach(
+      exists ? nodes : [],
+      `Undefine ${name}, and remove the CD images that Picket copied for it,`,
+      async (node) => {
+        await node.run(['rm', '-f', '--', ...cdroms]);
+        if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
+          await node.run([
+            'virsh',
+            'undefine',
+            '--domain',
+            name,
+            '--snapshots-metadata',
+            '--checkpoints-metadata',
+            ...firmware,
+          ]);
+      },
+    ),
+    ...doomed.map((disk) => ({
+      text: `Delete the disk ${disk.name}`,
+      run: async () => runAll((await planDiskRemove(after, `${disk.pool}/${disk.name}`)).steps),
+    })),
+  ];
+  return {
+    steps,
+    warnings: doomed.map(deletionWarning),
+    ...(doomed.length > 0 && { destroys: name }),
+    result: success(
+      `Guest ${name} was removed${kept.length === 0 ? '' : `. Its data remains on ${namesOf(kept)}; see picket disk list`}`,
+    ),
+  };
+}
+
+async function serviceRemoval(inventory: Inventory, id: string): Promise<readonly Step[]> {
+  const { config, client, who } = inventory;
+  const others = config.services
+    .filter((one) => one.id === id)
+    .flatMap(startOrder)
+    .filter(({ type }) => !['drbd', 'clvm', 'lvm'].includes(type));
+  if (others.length > 1)
+    fail(
+      `${id} contains more than one guest and its disks. Take the guest out of it with: picket config edit`,
+    );
+  const dependent = config.services.find(({ depend }) => depend.includes(id));
+  if (dependent !== undefined)
+    fail(`${dependent.id} depends on ${id}. Remove the dependency with: picket config edit`);
+  const edit = (text: string) => removeService(text, id);
+  await checkEdit(inventory, edit);
+  return [
+    {
+      text: `Shut down ${id}`,
+      async run() {
+        const { code, message } = await client.service({ verb: 'disable', service: id, who });
+        if (code !== 'SUCCESS') fail(message);
+      },
+    },
+    { text: `Remove ${id} from cluster.xml`, run: () => applyEdit(inventory, `${id} was removed`, edit) },
+  ];
+}

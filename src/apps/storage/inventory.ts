@@ -1,0 +1,129 @@
+/** Finds the pools, disks and guests of the cluster. */
+import { clvmStorage } from './designs/clvm.ts';
+import {
+  type Disk,
+  hasTag,
+  INCOMPLETE,
+  OWNED,
+  type Pool,
+  type Storage,
+  type Survey,
+  type SurveyedNode,
+  servicesWith,
+  sharedResources,
+} from './designs/design.ts';
+import { drbdStorage } from './designs/drbd.ts';
+import { gfs2Storage } from './designs/gfs2.ts';
+import { type Cluster, fail, namesOf } from './node.ts';
+import { settled } from './plan.ts';
+import { readDrbd } from './tools/drbd.ts';
+import { type Guest, readGuests } from './tools/libvirt.ts';
+import { readLvm } from './tools/lvm.ts';
+
+export interface Inventory extends Survey, Storage {}
+
+export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]> {
+  return settled(
+    nodes.map(async (node) => ({ ...node, ...(await readLvm(node)), ...(await readDrbd(node)) })),
+  );
+}
+
+export async function takeInventory(cluster: Cluster): Promise<Inventory> {
+  const nodes = await surveyNodes(cluster);
+  const guests = (await settled(nodes.map((node) => readGuests(node, cluster.config)))).flat();
+  const local = nodes.find(({ id }) => id === cluster.local.id) ?? fail('this node is not a member');
+  const survey = { ...cluster, nodes, local, guests };
+  const all = [clvmStorage(survey), await gfs2Storage(survey), await drbdStorage(survey)];
+  return { ...survey, pools: all.flatMap(({ pools }) => pools), disks: all.flatMap(({ disks }) => disks) };
+}
+
+/** `name` may be qualified with its pool, as in `vg0/web0`. */
+export function findDisk({ disks }: Inventory, name: string): Disk | undefined {
+  const found = disks.filter((disk) => disk.name === name || `${disk.pool}/${disk.name}` === name);
+  if (found.length > 1)
+    fail(`several disks are named ${name}: ${found.map(({ pool }) => `${pool}/${name}`).join(', ')}`);
+  return found[0];
+}
+
+export function requireDisk(inventory: Inventory, name: string): Disk {
+  return findDisk(inventory, name) ?? fail(`there is no disk ${name}; see picket disk list`);
+}
+
+/** Whether the disk is left over from an interrupted creation or removal. */
+export function isIncomplete(disk: Disk): boolean {
+  return hasTag(disk, OWNED) && hasTag(disk, INCOMPLETE);
+}
+
+export function attachmentsOf({ node, disks }: Guest, disk: Disk): Guest['disks'] {
+  return disks.filter(({ paths }) => disk.pathsOn(node).some((path) => paths.includes(path)));
+}
+
+/** The IDs of the services and the names of the guests that use a disk. */
+export function usersOf(
+  { config, guests, local }: Inventory,
+  disk: Disk,
+): { readonly services: readonly string[]; readonly guests: readonly string[] } {
+  const paths = disk.pathsOn(local);
+  const services = servicesWith(
+    config,
+    (resource) =>
+      disk.isUsedBy(resource) || Object.values(resource.attributes).some((value) => paths.includes(value)),
+  );
+  return {
+    services: [...new Set(services.map(({ id, instanceOf }) => instanceOf ?? id))],
+    guests: [
+      ...new Set(guests.filter((guest) => attachmentsOf(guest, disk).length > 0).map(({ name }) => name)),
+    ],
+  };
+}
+
+/** `except` is a guest that is being removed together with its service. */
+export function requireUnused(
+  inventory: Inventory,
+  disk: Disk,
+  except: { readonly guest?: string; readonly service?: string | undefined } = {},
+): void {
+  const { services, guests } = usersOf(inventory, disk);
+  const guest = guests.find((name) => name !== except.guest);
+  const service = services.find((id) => id !== except.service);
+  if (guest !== undefined)
+    fail(`disk ${disk.name} is used by the guest ${guest}. Detach it, or run: picket guest remove ${guest}`);
+  if (service !== undefined)
+    fail(`disk ${disk.name} is used by ${service}. Remove it from cluster.xml first`);
+}
+
+/** By default, a shared volume group is preferred to GFS2, and GFS2 to a DRBD resource for each disk. */
+export function choosePool(inventory: Inventory, wanted: string | undefined): Pool {
+  const { pools, local } = inventory;
+  const [first] = pools;
+  const shared = sharedResources(inventory).find(({ type }) => ['clvm', 'gfs2'].includes(type));
+  if (wanted === undefined && shared !== undefined && (first?.design ?? 'drbd') === 'drbd')
+    fail(
+      `${shared.depend} provides no pool on ${local.name}; see picket why ${shared.depend}. To use other storage, specify --pool`,
+    );
+  if (first === undefined)
+    fail(
+      'the cluster has no storage for disks yet. To set up an empty disk of each node, run: picket disk init DEVICE',
+    );
+  if (wanted !== undefined)
+    return (
+      pools.find(({ name }) => name === wanted) ??
+      fail(`there is no pool ${wanted}. Available pools: ${namesOf(pools)}`)
+    );
+  const preferred = pools.filter(({ design }) => design === first.design);
+  const [pool = first, other] = preferred.some(({ isOwned }) => isOwned)
+    ? preferred.filter(({ isOwned }) => isOwned)
+    : preferred;
+  return other === undefined
+    ? pool
+    : fail(`the cluster has several pools: ${namesOf(pools)}. Select one with --pool`);
+}
+
+/** The nodes that a failover domain allows. */
+export function nodesOfDomain({ config, nodes }: Survey, name: string | undefined): readonly SurveyedNode[] {
+  if (name === undefined) return nodes;
+  const domain =
+    config.domains.find((one) => one.name.toLowerCase() === name.toLowerCase()) ??
+    fail(`cluster.xml has no failover domain ${name}. Add it with: picket config edit`);
+  return nodes.filter(({ id }) => !domain.restricted || domain.members.some(({ node }) => node === id));
+}

@@ -1,0 +1,91 @@
+/**
+ * Every storage command first derives a plan from the state of the nodes, and changes nothing until that plan is executed.
+ * No progress is stored elsewhere, so the plan of a repeated command contains whatever remains to be done.
+ */
+import { type Clock, errorMessage, type Millis, pause } from '#src/host/ports.ts';
+import { fail, type Node, namesOf } from './node.ts';
+
+export type Report = (line: string) => void;
+
+export interface Step {
+  readonly text: string;
+  run(report: Report): Promise<unknown>;
+  /** Reverts this step if it or a later one fails. */
+  readonly undo?: () => Promise<unknown>;
+  /** Once this step has begun, the earlier ones are no longer reverted. */
+  readonly commits?: true;
+}
+
+export interface Plan {
+  readonly steps: readonly Step[];
+  readonly warnings?: readonly string[];
+  /** The name that the operator must type, because the plan destroys data. */
+  readonly destroys?: string;
+  /** Called after the last step. Further fields appear in the JSON output. */
+  result(): { readonly ok: boolean; readonly message: string };
+}
+
+export function success(message: string): Plan['result'] {
+  return () => ({ ok: true, message });
+}
+
+/** A step that runs on several nodes concurrently, or no step if there are no nodes. */
+export function onEach<N extends Node>(
+  nodes: readonly N[],
+  text: string,
+  run: (node: N) => Promise<unknown>,
+  more: Pick<Step, 'undo'> = {},
+): readonly Step[] {
+  return nodes.length === 0
+    ? []
+    : [{ text: `${text} on ${namesOf(nodes)}`, run: () => settled(nodes.map(run)), ...more }];
+}
+
+/** Unlike Promise.all, this waits for all operations, so that none is still running during a rollback. */
+export async function settled<T>(work: readonly Promise<T>[]): Promise<readonly T[]> {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}
+
+/** Runs steps as part of another step. */
+export async function runAll(steps: readonly Step[]): Promise<void> {
+  for (const step of steps) await step.run(() => {});
+}
+
+export async function execute({ steps }: Plan, report: Report): Promise<void> {
+  let undos: (() => Promise<unknown>)[] = [];
+  for (const [index, step] of steps.entries()) {
+    report(`[${index + 1}/${steps.length}] ${step.text}`);
+    if (step.commits) undos = [];
+    if (step.undo !== undefined) undos.unshift(step.undo);
+    try {
+      await step.run((line) => report(`  ${line}`));
+    } catch (error) {
+      fail(
+        `${errorMessage(error)}\n${await rollBack(undos)}Correct the cause, and run the same command again.`,
+      );
+    }
+  }
+}
+
+async function rollBack(undos: readonly (() => Promise<unknown>)[]): Promise<string> {
+  try {
+    for (const undo of undos) await undo();
+    return undos.length === 0 ? '' : 'The unfinished changes were rolled back. ';
+  } catch (error) {
+    return `The rollback also failed: ${errorMessage(error)}\n`;
+  }
+}
+
+/** Polls until `obstacle` returns undefined. Throws the last obstacle when the timeout expires. */
+export async function waitFor(
+  clock: Clock,
+  timeout: Millis,
+  obstacle: () => Promise<string | undefined>,
+): Promise<void> {
+  const end = clock.now() + timeout;
+  for (let found = await obstacle(); found !== undefined; found = await obstacle()) {
+    if (clock.now() >= end) fail(found);
+    await pause(clock, 1_000);
+  }
+}
