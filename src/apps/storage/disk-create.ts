@@ -2,17 +2,17 @@
 import {
   type Disk,
   type DiskHandle,
-  hasTag,
   INCOMPLETE,
+  isIncomplete,
   type NewDisk,
   OWNED,
   type Pool,
 } from './designs/design.ts';
+import { deletion } from './disk-remove.ts';
 import {
   choosePool,
   findDisk,
   type Inventory,
-  isIncomplete,
   nodesOfDomain,
   requireUnused,
   takeInventory,
@@ -34,17 +34,14 @@ export async function planDiskCreate(
   { size, pool, domain, link }: Placement & { readonly size: number },
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
-  const existing = findDisk(inventory, name);
-  const isHalfCommitted = existing !== undefined && !isIncomplete(existing) && isPartlyTagged(existing);
-  const { steps, path } = isHalfCommitted
-    ? existingDisk(existing)
-    : await newDisk(inventory, choosePool(inventory, pool), {
-        name,
-        size,
-        link,
-        tags: [],
-        nodes: nodesOfDomain(inventory, domain),
-      });
+  const nodes = nodesOfDomain(inventory, domain);
+  const { steps, path } = await newDisk(inventory, choosePool(inventory, pool), {
+    name,
+    size,
+    link,
+    nodes,
+    tags: [],
+  });
   return { steps, result: success(`Disk ${name} is available as ${path}`) };
 }
 
@@ -53,7 +50,7 @@ export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): 
   const cleanup = await leftoverRemoval(inventory, name);
   const created = await pool.create({ ...disk, tags: [OWNED, INCOMPLETE, ...disk.tags] });
   const undo = async (): Promise<void> => runAll(await leftoverRemoval(await takeInventory(inventory), name));
-  const steps = [
+  const steps: Step[] = [
     ...(cleanup.length === 0
       ? []
       : [
@@ -63,7 +60,11 @@ export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): 
           },
         ]),
     ...created.steps.map((step, index) => (index === 0 ? { ...step, undo } : step)),
-    commit(name, created),
+    {
+      text: `Mark the disk ${name} as complete`,
+      run: () => created.setTag(INCOMPLETE, false),
+      commits: true,
+    },
   ];
   return { ...created, steps };
 }
@@ -74,19 +75,7 @@ export function existingDisk(disk: Disk): PlannedDisk {
     fail(
       `disk ${disk.name} is incomplete. Repeat the interrupted command, or run: picket disk remove ${disk.name}`,
     );
-  return { ...disk, steps: [...(isPartlyTagged(disk) ? [commit(disk.name, disk)] : []), ...disk.activation] };
-}
-
-function isPartlyTagged(disk: Disk): boolean {
-  return hasTag(disk, OWNED) && disk.tags.flat().includes(INCOMPLETE);
-}
-
-function commit(name: string, disk: DiskHandle): Step {
-  return {
-    text: `Mark the disk ${name} as complete`,
-    run: () => disk.setTag(INCOMPLETE, false),
-    commits: true,
-  };
+  return { ...disk, steps: disk.activation };
 }
 
 async function leftoverRemoval(inventory: Inventory, name: string): Promise<readonly Step[]> {
@@ -94,5 +83,5 @@ async function leftoverRemoval(inventory: Inventory, name: string): Promise<read
   if (disk === undefined) return [];
   if (!isIncomplete(disk)) fail(`disk ${name} already exists. Choose another name; see picket disk list`);
   requireUnused(inventory, disk);
-  return disk.removal();
+  return deletion(disk);
 }

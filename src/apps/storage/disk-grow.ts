@@ -42,7 +42,7 @@ export async function planDiskGrow(
     disk.size,
     ...(await Promise.all(running.map(({ node, name: guest, target }) => capacity(node, guest, target)))),
   );
-  const size = isRelative ? Math.floor(current / MIB) * MIB + bytes : bytes;
+  const size = isRelative ? Math.round(current / MIB) * MIB + bytes : bytes;
   // A disk is slightly larger than requested, because volumes consist of whole extents.
   if (size < current * 0.999 - 8 * MIB)
     fail(`disk ${name} has ${sizeText(current)}, and cannot shrink. To add space, prefix the size with +`);
@@ -57,7 +57,7 @@ export async function planDiskGrow(
     },
   }));
   return {
-    steps: [...existingDisk(disk).steps, ...disk.growth(size), ...resizes],
+    steps: [...existingDisk(disk).steps, ...(await disk.growth(size)), ...resizes],
     warnings: [
       `Disk ${name} will grow from ${sizeText(current)} to ${sizeText(size)}. It cannot shrink again.`,
     ],

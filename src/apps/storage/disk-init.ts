@@ -2,10 +2,17 @@
 import { addToRm } from '#src/config/add-guest.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
-import { type DesignName, hasTag, OWNED, type SurveyedNode, servicesWith } from './designs/design.ts';
+import {
+  type DesignName,
+  hasTag,
+  isIncomplete,
+  OWNED,
+  type SurveyedNode,
+  servicesWith,
+} from './designs/design.ts';
 import { drbdPools } from './designs/drbd-pool.ts';
 import { existingDisk, newDisk } from './disk-create.ts';
-import { findDisk, type Inventory, isIncomplete, takeInventory, usersOf } from './inventory.ts';
+import { findDisk, type Inventory, takeInventory, usersOf } from './inventory.ts';
 import { type Cluster, fail, UNLIMITED } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
 import { disableUnits, enableLvmLocking, hideGuestDisks, lvmSettingsOf, planGroup } from './prepare-hosts.ts';

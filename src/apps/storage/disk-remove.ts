@@ -1,6 +1,6 @@
 /** `picket disk remove`. */
-import { type Disk, hasTag, INCOMPLETE, OWNED } from './designs/design.ts';
-import { isIncomplete, requireDisk, requireUnused, takeInventory } from './inventory.ts';
+import { type Disk, hasTag, INCOMPLETE, isIncomplete, OWNED } from './designs/design.ts';
+import { requireDisk, requireUnused, takeInventory } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
 import { sizeText } from './values.ts';
@@ -27,7 +27,7 @@ export async function deletion(disk: Disk): Promise<readonly Step[]> {
   if (!hasTag(disk, OWNED))
     fail(`Picket did not create the disk ${disk.name}, and therefore does not delete it. Remove it manually`);
   const mark = { text: `Mark the disk ${disk.name} for deletion`, run: () => disk.setTag(INCOMPLETE, true) };
-  return [...(isIncomplete(disk) ? [] : [mark]), ...(await disk.removal())];
+  return [...(hasTag(disk, INCOMPLETE) ? [] : [mark]), ...(await disk.removal())];
 }
 
 export function deletionWarning({ name, size }: Disk): string {

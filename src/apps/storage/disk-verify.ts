@@ -1,15 +1,14 @@
 /** `picket disk verify`: compares the copies of DRBD resources block by block, while they are in use. */
 import { firstOf } from '#src/conditions/format.ts';
 import { pause } from '#src/host/ports.ts';
-import { servicesWith } from './designs/design.ts';
 import {
   type Copy,
-  isDrbdResource,
   minorsOf,
   type Replicated,
   replicatedResources,
   replicationProblem,
   requireResource,
+  servicesOf,
 } from './designs/replicas.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail, namesOf } from './node.ts';
@@ -31,8 +30,7 @@ interface Verdict {
 export async function planDiskVerify(cluster: Cluster, names: readonly string[]): Promise<Plan> {
   const nodes = await surveyNodes(cluster);
   const isInUse = ({ name, copies }: Replicated): boolean =>
-    copies.some(({ status }) => status !== undefined) ||
-    servicesWith(cluster.config, isDrbdResource(name)).length > 0;
+    copies.some(({ status }) => status !== undefined) || servicesOf(cluster, name).length > 0;
   const resources =
     names.length === 0
       ? replicatedResources(nodes).filter(isInUse)
@@ -103,8 +101,13 @@ async function verify(
   );
   const meter = progressMeter(clock, report, size);
   let counters = await readCounters(source, name, minors);
-  // Without --start, DRBD would resume where an aborted verification stopped.
-  if (counters.verified === undefined) await source.run(['drbdadm', 'verify', '--start=0', name]);
+  // Without --start, DRBD would resume where an aborted verification stopped. drbdadm 8.4 lacks that option.
+  const commands =
+    source.drbdVersion === 8
+      ? minors.map((minor) => ['drbdsetup', 'verify', String(minor)])
+      : [['drbdadm', 'verify', name]];
+  if (counters.verified === undefined)
+    for (const command of commands) await source.run([...command, '--start=0']);
   do {
     await pause(clock, 2_000);
     counters = await readCounters(source, name, minors);
@@ -120,6 +123,9 @@ async function verify(
       return { device: `/dev/${device}`, offset: Number(start) * 512, length: Number(sectors) * 512 };
     },
   );
+  const skipped = /done but (\d+) \w+ blocks skipped/.exec(log)?.[1];
+  if (differingBytes === 0 && skipped !== undefined)
+    return unverified(name, `DRBD skipped ${skipped} blocks that were being written. Try again later`);
   if (differingBytes === 0)
     return { name, state: 'identical', message: `${name}: the copies are identical`, differingBytes, ranges };
   const places = firstOf(

@@ -7,7 +7,7 @@ import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { hasTag, RESERVED, type SurveyedNode } from './designs/design.ts';
+import { hasTag, isIncomplete, RESERVED, type SurveyedNode } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { completeDefinition, generateDefinition, type Hardware, isCreatedBy } from './guest-definition.ts';
 import { imageCopy, type Media, planCdroms } from './guest-media.ts';
@@ -15,7 +15,6 @@ import {
   choosePool,
   findDisk,
   type Inventory,
-  isIncomplete,
   nodesOfDomain,
   requireDisk,
   requireUnused,
@@ -46,7 +45,9 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
   const managed = guestsOf(cluster.config).get(name);
   const isOwn = defined.length > 0 && defined.every(({ xml }) => isCreatedBy(xml, marker));
   if (!isOwn && (managed !== undefined || defined.length > 0))
-    fail(`guest ${name} already exists. Choose another name; see picket guest list`);
+    fail(
+      `guest ${name} already exists. Choose another name${managed === undefined ? `, or remove it with: picket guest remove ${name}` : ''}`,
+    );
   if (managed !== undefined)
     return {
       steps: [],
@@ -157,43 +158,20 @@ async function planDisk(
     );
   requireUnused(inventory, existing);
   if (existing.openOn !== undefined) fail(`disk ${existing.name} is in use on ${existing.openOn}`);
+  if (existing.problem !== undefined && existing.activation.length === 0 && !isIncomplete(existing))
+    fail(`disk ${existing.name} is ${existing.problem}. Restore its replication first`);
   return existingDisk(existing);
 }
 
-function reservationOf({ disk, image }: GuestRequest): string {
-  return `${RESERVED}${checksum(JSON.stringify([disk, image])).slice(0, 16)}`;
+function reservationOf(request: GuestRequest): string {
+  return `${RESERVED}${digestOf(request, ['disk', 'image'])}`;
 }
 
-function markerOf({
-  memory,
-  disk,
-  image,
-  cdrom,
-  userData,
-  metaData,
-  networkConfig,
-  vcpus,
-  cpu,
-  network,
-  osinfo,
-  bus,
-  extra,
-}: GuestRequest): string {
-  return checksum(
-    JSON.stringify([
-      memory,
-      disk,
-      image,
-      cdrom,
-      userData,
-      metaData,
-      networkConfig,
-      vcpus,
-      cpu,
-      network,
-      osinfo,
-      bus,
-      extra,
-    ]),
-  ).slice(0, 16);
+function markerOf(request: GuestRequest): string {
+  const media = ['disk', 'image', 'cdrom', 'userData', 'metaData', 'networkConfig'] as const;
+  return digestOf(request, [...media, 'memory', 'vcpus', 'cpu', 'network', 'osinfo', 'bus', 'extra']);
+}
+
+function digestOf(request: GuestRequest, fields: readonly (keyof GuestRequest)[]): string {
+  return checksum(JSON.stringify(fields.map((field) => request[field]))).slice(0, 16);
 }

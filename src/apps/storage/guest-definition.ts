@@ -106,6 +106,8 @@ async function commonCpu(
     fail(`libvirt found no CPU model that all nodes support (${stderr.trim()}). ${remedy}`);
   return [
     textAt(cpu, 'model'),
+    // virt-install would otherwise add the security features of this host, which a peer may lack.
+    'secure=off',
     ...find(cpu, 'feature').map(({ attributes }) => `${attributes['policy']}=${attributes['name']}`),
   ].join(',');
 }

@@ -4,10 +4,21 @@ import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import { deletion, deletionWarning, planDiskRemove } from './disk-remove.ts';
 import { MEDIA_DIRECTORY, mediaPaths } from './guest-media.ts';
-import { findDisk, type Inventory, requireDisk, requireUnused, takeInventory, usersOf } from './inventory.ts';
+import {
+  findDisk,
+  type Inventory,
+  requireDefined,
+  requireDisk,
+  requireUnused,
+  takeInventory,
+  usersOf,
+} from './inventory.ts';
 import { type Cluster, fail, filesAt, namesOf } from './node.ts';
 import { onEach, type Plan, runAll, type Step, success } from './plan.ts';
 import { applyEdit, checkEdit } from './services.ts';
+
+/** An encrypted disk may be unreadable without the TPM and the UEFI variables. */
+const UNDEFINE = ['--snapshots-metadata', '--checkpoints-metadata', '--keep-nvram', '--keep-tpm'];
 
 export async function planGuestRemove(
   cluster: Cluster,
@@ -17,6 +28,7 @@ export async function planGuestRemove(
   const inventory = await takeInventory(cluster);
   const { config, guests, nodes } = inventory;
   const service = guestsOf(config).get(name)?.service;
+  requireDefined(inventory, name);
   const defined = guests.filter((guest) => guest.name === name);
   const exists = service !== undefined || defined.length > 0;
   const directory = `${MEDIA_DIRECTORY}/${encodeURIComponent(name)}`;
@@ -48,32 +60,28 @@ export async function planGuestRemove(
     guest.name === name ? [] : guest.disks.flatMap(({ paths }) => paths),
   );
   const cdroms = Object.values(mediaPaths(encodeURIComponent(name))).filter((path) => !inUse.includes(path));
-  // An encrypted disk may be unreadable without the TPM and the UEFI variables.
-  const firmware = doomed.length > 0 && kept.length === 0 ? ['--nvram'] : ['--keep-nvram', '--keep-tpm'];
+  const xml = (running ?? defined[0])?.xml ?? '';
+  const warnings = doomed.map(deletionWarning);
+  if (/<tpm\b/.test(xml))
+    warnings.push(
+      `The TPM of ${name} is kept only on the node that ran it last. To use it again, define the guest there from ${saved}.`,
+    );
   const after = {
     ...cluster,
     config: { ...config, services: config.services.filter(({ id }) => id !== service) },
   };
   const steps = [
     ...onEach(exists ? nodes : [], `Save the definition as ${saved}`, (node) =>
-      node.write(saved, (running ?? defined[0])?.xml ?? '', 0o600),
+      node.write(saved, xml, 0o600),
     ),
     ...(service === undefined ? [] : await serviceRemoval(inventory, service)),
     ...onEach(
       exists ? nodes : [],
-      `Undefine ${name}, and remove the CD images that Picket copied for it,`,
+      `Undefine ${name} and remove its CD images from ${directory}`,
       async (node) => {
         await node.run(['rm', '-f', '--', ...cdroms]);
         if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
-          await node.run([
-            'virsh',
-            'undefine',
-            '--domain',
-            name,
-            '--snapshots-metadata',
-            '--checkpoints-metadata',
-            ...firmware,
-          ]);
+          await node.run(['virsh', 'undefine', '--domain', name, ...UNDEFINE]);
       },
     ),
     ...doomed.map((disk) => ({
@@ -83,7 +91,7 @@ export async function planGuestRemove(
   ];
   return {
     steps,
-    warnings: doomed.map(deletionWarning),
+    warnings,
     ...(doomed.length > 0 && { destroys: name }),
     result: success(
       `Guest ${name} was removed${kept.length === 0 ? '' : `. Its data remains on ${namesOf(kept)}; see picket disk list`}`,

@@ -1,10 +1,9 @@
 /** Finds the pools, disks and guests of the cluster. */
+import { guestsOf } from '#src/config/guests.ts';
 import { clvmStorage } from './designs/clvm.ts';
 import {
   type Disk,
-  hasTag,
-  INCOMPLETE,
-  OWNED,
+  isIncomplete,
   type Pool,
   type Storage,
   type Survey,
@@ -49,11 +48,6 @@ export function requireDisk(inventory: Inventory, name: string): Disk {
   return findDisk(inventory, name) ?? fail(`there is no disk ${name}; see picket disk list`);
 }
 
-/** Whether the disk is left over from an interrupted creation or removal. */
-export function isIncomplete(disk: Disk): boolean {
-  return hasTag(disk, OWNED) && hasTag(disk, INCOMPLETE);
-}
-
 export function attachmentsOf({ node, disks }: Guest, disk: Disk): Guest['disks'] {
   return disks.filter(({ paths }) => disk.pathsOn(node).some((path) => paths.includes(path)));
 }
@@ -77,6 +71,14 @@ export function usersOf(
   };
 }
 
+export function requireDefined({ guests, config }: Inventory, name: string): void {
+  const service = guestsOf(config).get(name)?.service;
+  if (service !== undefined && !guests.some((guest) => guest.name === name))
+    fail(
+      `the disks of ${name} are unknown, because it is not defined in libvirt on any node. Start it once with picket enable ${service}, or run: picket service remove ${service}`,
+    );
+}
+
 /** `except` is a guest that is being removed together with its service. */
 export function requireUnused(
   inventory: Inventory,
@@ -84,6 +86,9 @@ export function requireUnused(
   except: { readonly guest?: string; readonly service?: string | undefined } = {},
 ): void {
   const { services, guests } = usersOf(inventory, disk);
+  // Only a guest's definition refers to a file, and picketd may have its only copy.
+  if (disk.design === 'gfs2' && !isIncomplete(disk))
+    for (const name of guestsOf(inventory.config).keys()) requireDefined(inventory, name);
   const guest = guests.find((name) => name !== except.guest);
   const service = services.find((id) => id !== except.service);
   if (guest !== undefined)

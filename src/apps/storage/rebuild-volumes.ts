@@ -1,12 +1,13 @@
 /** Plans the new backing volumes of one DRBD resource on a node that is being rebuilt. An existing volume is never written. */
 
+import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
 import type { Copy } from './designs/replicas.ts';
 import { fail } from './node.ts';
 import { onEach, type Step } from './plan.ts';
-import { requireEmptyDevice } from './prepare-hosts.ts';
+import { lvmSettingsOf, requireEmptyDevice } from './prepare-hosts.ts';
 import { createMetadata, forgetMetadata } from './tools/drbd.ts';
-import { createVolume, zeroVolume } from './tools/lvm.ts';
+import { createVolume, groupOn, requireSpace, zeroVolume } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
 
 /** The tag of a new volume until it has DRBD metadata. */
@@ -20,6 +21,12 @@ export interface VolumePlan {
   readonly size: number;
 }
 
+type Part = Copy['parts'][number];
+
+export function isUnfinished({ volume }: Part): boolean {
+  return volume?.tags.includes(REBUILDING) === true;
+}
+
 /** `devices` are the empty devices that the operator has named. */
 export async function planVolumes(
   name: string,
@@ -27,72 +34,82 @@ export async function planVolumes(
   target: Copy,
   devices: readonly string[],
 ): Promise<VolumePlan> {
-  const plans: VolumePlan[] = [];
+  const steps: Step[] = [];
+  const needs: VolumePlan['needs'][number][] = [];
+  let total = 0;
   for (const [index, part] of target.parts.entries()) {
-    const { disk, minor, volume, hasExternalMetadata } = part;
     const original =
-      source.parts[index] ??
-      fail(`the definitions of DRBD ${name} on ${source.name} and ${target.name} differ`);
+      source.parts[index] ?? fail(`its definitions on ${source.name} and ${target.name} differ`);
     const size =
       original.volume?.size ?? Number(await source.run(['blockdev', '--getsize64', original.disk]));
+    total += size;
     const isAttached = !['Diskless', 'Failed', undefined].includes(target.status?.disks[index]);
-    const isUnfinished = volume?.tags.includes(REBUILDING) === true;
-    const device = `minor-${minor}`;
-    // picketd attaches a volume as soon as it has metadata.
-    const hasMetadata = async (): Promise<boolean> =>
-      (await target.attempt(['drbdadm', 'get-gi', device])).code === 0;
-    const initialize = async (): Promise<unknown> =>
-      (await hasMetadata()) || createMetadata(target, device, minor);
-    const [, group, volumeName] = volumeOf(disk);
-    if (
-      !isUnfinished &&
-      (isAttached || volume !== undefined || (group === undefined && (await hasMetadata())))
-    ) {
-      plans.push({ steps: [], needs: [], size });
-    } else if (hasExternalMetadata) {
+    if (!isUnfinished(part) && (isAttached || (await isAttachable(name, target, part)))) continue;
+    if (part.hasExternalMetadata)
       fail(
-        `DRBD ${name} has external metadata. Create its volumes on ${target.name} manually, and run there: drbdadm create-md ${name}`,
+        `it has external metadata. Create its volumes on ${target.name} manually, and run there: drbdadm create-md ${name}`,
       );
-    } else if (group === undefined || volumeName === undefined) {
-      if (!devices.includes(disk))
-        fail(
-          `DRBD ${name} uses ${disk} directly. If that is the new disk of ${target.name}, specify --device ${disk}`,
-        );
-      if ((await requireEmptyDevice(target, disk)) < size)
-        fail(`${disk} on ${target.name} is smaller than the ${sizeText(size)} of ${source.name}`);
-      plans.push({
-        steps: onEach([target], `Write the DRBD metadata to ${disk}`, initialize),
-        needs: [],
-        size,
-      });
-    } else {
-      const id = `${group}/${volumeName}`;
-      const tags =
-        original.volume?.tags.filter(
-          (tag) => tag.startsWith(OWNED) && ![INCOMPLETE, REBUILDING].includes(tag),
-        ) ?? [];
-      const creation = isUnfinished
-        ? { steps: [], needs: [] }
-        : planVolume(target, group, volumeName, size, minor);
-      const finish = onEach([target], `Write the DRBD metadata to ${id}`, async () => {
-        await initialize();
-        await target.run([
-          'lvm',
-          'lvchange',
-          '--deltag',
-          REBUILDING,
-          ...tags.flatMap((tag) => ['--addtag', tag]),
-          id,
-        ]);
-      });
-      plans.push({ steps: [...creation.steps, ...finish], needs: creation.needs, size });
+    const [, group, volume] = volumeOf(part.disk);
+    if (group === undefined || volume === undefined) await requireRawDevice(target, part.disk, size, devices);
+    else if (!isUnfinished(part)) {
+      const creation = planVolume(target, group, volume, size, part.minor);
+      steps.push(...creation.steps);
+      needs.push(...creation.needs);
     }
+    const tags =
+      original.volume?.tags.filter(
+        (tag) => tag.startsWith(OWNED) && ![INCOMPLETE, REBUILDING].includes(tag),
+      ) ?? [];
+    const tagging = ['--deltag', REBUILDING, ...tags.flatMap((tag) => ['--addtag', tag])];
+    steps.push(
+      ...onEach([target], `Write the DRBD metadata to ${part.disk}`, async () => {
+        // picketd attaches a volume as soon as it has metadata.
+        if (!(await hasMetadata(target, part)))
+          await createMetadata(target, `minor-${part.minor}`, part.minor);
+        if (group !== undefined) await target.run(['lvm', 'lvchange', ...tagging, `${group}/${volume}`]);
+      }),
+    );
   }
-  return {
-    steps: plans.flatMap(({ steps }) => steps),
-    needs: plans.flatMap(({ needs }) => needs),
-    size: plans.reduce((sum, { size }) => sum + size, 0),
-  };
+  return { steps, needs, size: total };
+}
+
+async function hasMetadata(target: Copy, { minor }: Part): Promise<boolean> {
+  return (await target.attempt(['drbdadm', 'get-gi', `minor-${minor}`])).code === 0;
+}
+
+/** Returns false if the backing device must be created. Throws if a volume exists that DRBD cannot use. */
+async function isAttachable(name: string, target: Copy, part: Part): Promise<boolean> {
+  const { volume } = part;
+  const isDefined = target.definitions.some((one) => one.name === name);
+  if (volume === undefined) return isDefined && volumeOf(part.disk).length === 0 && hasMetadata(target, part);
+  if (!isDefined || (await hasMetadata(target, part))) return true;
+  requireSpace(target, groupOn(target, volume.group));
+  if (!volume.isActive)
+    fail(`${volume.id} is not active on ${target.name}. Run there: lvchange --activate y ${volume.id}`);
+  return fail(
+    `${volume.id} exists on ${target.name}, but has no readable DRBD metadata. Rename it there with lvrename, or remove it if its data is not needed`,
+  );
+}
+
+async function requireRawDevice(
+  target: Copy,
+  device: string,
+  size: number,
+  devices: readonly string[],
+): Promise<void> {
+  if (!devices.includes(device))
+    fail(`it uses ${device} directly. If that is the new disk of ${target.name}, specify --device ${device}`);
+  if ((await requireEmptyDevice(target, device)) < size)
+    fail(`${device} on ${target.name} is smaller than ${sizeText(size)}`);
+  if ((await target.runIfInstalled(['lvm', 'version'])) === undefined) return;
+  const settings = await lvmSettingsOf(target);
+  const [actual = device] = (await target.run(['realpath', '-mz', '--', device])).split('\0');
+  if (
+    settings.devicesFile === undefined ? isScanned([device, actual], settings) !== false : settings.searches
+  )
+    fail(
+      `LVM on ${target.name} would find the replicated data on ${device}, and bypass DRBD. Exclude the device first; see "LVM devices" in the manual`,
+    );
 }
 
 /** Returns the path, the group and the name of a logical volume, or nothing for any other device. */

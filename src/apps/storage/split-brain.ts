@@ -1,13 +1,12 @@
 /** `picket drbd resolve`: compares the two sides of a split brain, and discards the one that the operator names. */
 import { hasCode } from '#src/conditions/catalog.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { servicesWith } from './designs/design.ts';
-import { CONNECT_MS, type Copy, isDrbdResource, minorsOf, requireResource } from './designs/replicas.ts';
+import { CONNECT_MS, type Copy, minorsOf, requireResource, servicesOf } from './designs/replicas.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { onEach, type Plan, type Step, success, waitFor } from './plan.ts';
 import { followResync } from './resync.ts';
-import { isConnected, readCounters, readGenerations, statusOf } from './tools/drbd.ts';
+import { isConnected, isStandAlone, readCounters, readGenerations, statusOf } from './tools/drbd.ts';
 import { groupOn, requireSpace } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
 
@@ -35,7 +34,7 @@ export async function inspectSplitBrain(cluster: Cluster, name: string): Promise
   const { copies } = requireResource(await surveyNodes(cluster), name);
   if (copies.every(({ status }) => isConnected(status))) return undefined;
   const { services, conditions = [] } = await cluster.client.status();
-  const ids = servicesWith(cluster.config, isDrbdResource(name)).map(({ id }) => id);
+  const ids = servicesOf(cluster, name).map(({ id }) => id);
   const both = await Promise.all(
     copies.map(async (copy): Promise<SplitCopy> => {
       const { role, disks } =
@@ -64,6 +63,11 @@ export async function inspectSplitBrain(cluster: Cluster, name: string): Promise
   if (!isAhead(first, second) || !isAhead(second, first))
     fail(
       `DRBD ${name} is disconnected, but has no split brain. Check the replication link, and run on both nodes: drbdadm adjust ${name}`,
+    );
+  const ancestors = first.generations.flat().filter((id) => id > JUST_CREATED);
+  if (!second.generations.flat().some((id) => ancestors.includes(id)))
+    fail(
+      `the copies of DRBD ${name} have no common history, so DRBD cannot merge them. On the node with the wrong data, run drbdadm down ${name}, rename the volume with lvrename, and then run: picket node rebuild NODE`,
     );
   return {
     sides: both.map(({ side }) => side),
@@ -111,8 +115,8 @@ function planDiscard(
 
   async function discard(): Promise<void> {
     // Disconnecting cancels an earlier, interrupted request to discard the other copy. A Primary cannot have one.
-    if (kept.side.role !== 'Primary') await kept.run(['drbdadm', 'disconnect', name]);
-    await lost.run(['drbdadm', 'disconnect', name]);
+    if (kept.side.role !== 'Primary') await disconnect(kept, name);
+    await disconnect(lost, name);
     await lost.run(['drbdadm', 'connect', '--discard-my-data', name]);
     await kept.run(['drbdadm', 'adjust', name]);
     await waitFor(cluster.clock, CONNECT_MS, async () =>
@@ -132,7 +136,7 @@ function planDiscard(
       {
         text: `Discard the changes on ${lost.name}, and reconnect DRBD ${name}`,
         run: discard,
-        undo: () => lost.run(['drbdadm', 'disconnect', name]),
+        undo: () => disconnect(lost, name),
       },
       {
         text: `Resync ${name} from ${kept.name}`,
@@ -147,6 +151,13 @@ function planDiscard(
     destroys: lost.name,
     result: success(`DRBD ${name} is in sync again, with the data of ${kept.name}${saved}`),
   };
+}
+
+/** DRBD 8.4 refuses to disconnect a resource that is StandAlone. */
+async function disconnect(copy: Copy, name: string): Promise<void> {
+  const command = ['drbdadm', 'disconnect', name];
+  if ((await copy.attempt(command)).code !== 0 && !isStandAlone(await statusOf(copy, name)))
+    await copy.run(command);
 }
 
 /** A snapshot becomes unreadable when it is full. It gets the size of its volume if possible, and at least room for the resync. */

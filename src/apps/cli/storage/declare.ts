@@ -78,6 +78,10 @@ export function declareStorage(program: Command, end: End): void {
       'new, empty disk of the node (GROUP=PATH for each of several volume groups)',
       repeated,
     )
+    .option(
+      '--accept-outdated <resource...>',
+      "use the peer's copy of these resources even if it may lack the latest writes",
+    )
     .option('--no-ssh-keys', NO_SSH_KEYS)
     .action(async (node: string, options: RebuildRequest, command: Command) => {
       const { planNodeRebuild } = await import('#src/apps/storage/node-rebuild.ts');

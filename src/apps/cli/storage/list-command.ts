@@ -1,6 +1,6 @@
 /** `picket disk list`. */
-import { hasTag, OWNED } from '#src/apps/storage/designs/design.ts';
-import { isIncomplete, takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
+import { hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts';
+import { takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { oneLine } from '#src/config/harmless.ts';

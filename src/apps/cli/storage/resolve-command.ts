@@ -41,7 +41,7 @@ export async function resolveSplitBrain(
   const asker = json || options.yes === true || options.discard !== undefined ? undefined : terminalAsker();
   const names = sides.map(({ node }) => node);
   const discard = asker
-    ? await askFor(
+    ? await askFor<string>(
         asker,
         `Node whose changes are to be DISCARDED (${names.join(' or ')})`,
         undefined,

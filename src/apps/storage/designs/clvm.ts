@@ -105,7 +105,7 @@ function diskOf({ nodes, local }: Survey, group: SharedGroup, volume: Volume): D
       groupOf(resource) === group.name &&
       resource.attributes['lv_name'] === name,
     currentSize: async (node) => Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`])),
-    growth(wanted) {
+    async growth(wanted) {
       requireNoSnapshots(local, volume);
       requireSpace(local, group, wanted - size);
       // After a migration, the lock is shared. LVM could refresh the other nodes only through dlm_controld.

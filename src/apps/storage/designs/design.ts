@@ -12,7 +12,7 @@ export type DesignName = 'drbd' | 'clvm' | 'gfs2';
 
 /** The tag of everything that Picket has created. Nothing else is ever overwritten or removed. */
 export const OWNED = 'picket';
-/** The tag of a disk that is being created or removed. It has no data to keep if all of its parts have this tag. */
+/** The tag of a disk that is being created or removed. It has no data to keep while any of its parts has this tag. */
 export const INCOMPLETE = 'picket_incomplete';
 /** The prefix of the tag of a disk whose guest is not defined yet. The rest identifies the disk's size and image. */
 export const RESERVED = 'picket_reserved_';
@@ -53,7 +53,7 @@ export interface Disk extends DiskHandle {
   /** The size as a guest on that node would see it now. */
   currentSize(node: Node): Promise<number>;
   /** These methods throw if the operation is unsafe or impossible. */
-  growth(size: number): readonly Step[];
+  growth(size: number): Promise<readonly Step[]>;
   removal(): Promise<readonly Step[]>;
 }
 
@@ -88,6 +88,11 @@ export interface Storage {
 
 export function hasTag({ tags }: Pick<Disk, 'tags'>, tag: string): boolean {
   return tags.length > 0 && tags.every((part) => part.includes(tag));
+}
+
+/** Whether the disk is left over from an interrupted creation or removal. */
+export function isIncomplete(disk: Pick<Disk, 'tags'>): boolean {
+  return hasTag(disk, OWNED) && disk.tags.flat().includes(INCOMPLETE);
 }
 
 export function servicesWith(

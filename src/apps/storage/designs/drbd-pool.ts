@@ -2,10 +2,17 @@
 import { listed } from '#src/conditions/format.ts';
 import { fail, namesOf } from '../node.ts';
 import { onEach, type Step, settled, waitFor } from '../plan.ts';
-import { createMetadata, isConnected, requireDrbd, statusOf, withMetadata } from '../tools/drbd.ts';
+import {
+  createMetadata,
+  installResourceFile,
+  isConnected,
+  requireDrbd,
+  statusOf,
+  withMetadata,
+} from '../tools/drbd.ts';
 import { createVolume, groupOn, requireSpace, tagVolume, zeroVolume } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
-import { INCOMPLETE, type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
+import { type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
 import { HEADER, planResourceFile, resourceFile } from './drbd-file.ts';
 import { bringUp, CONNECT_MS, demote, waitUntilInSync } from './replicas.ts';
 
@@ -53,12 +60,7 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
     ),
     ...onEach(nodes, `Zero ${id}`, (node) => zeroVolume(node, id)),
     ...onEach(nodes, `Write ${resourceFile(name)} and the metadata of ${path}`, async (node) => {
-      const content = text(await requireDrbd(node));
-      // One invalid file would make drbdadm refuse every resource, and so prevent all failovers.
-      const draft = '/run/picket-storage.res';
-      await node.write(draft, content);
-      await node.run(['drbdadm', '--config-to-test', draft, 'sh-nop']);
-      await node.write(resourceFile(name), content);
+      await installResourceFile(node, resourceFile(name), text(await requireDrbd(node)));
       await createMetadata(node, name, minor);
     }),
     ...bringUp(nodes, name),
@@ -84,9 +86,8 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
 async function requireRoom(node: SurveyedNode, group: string, { name, size }: NewDisk): Promise<void> {
   await requireDrbd(node);
   const taken = (what: string): never => fail(`${what} already exists on ${node.name}. Choose another name`);
-  const leftovers = node.volumes.filter(
-    (one) => one.name === name && one.tags.includes(OWNED) && one.tags.includes(INCOMPLETE),
-  );
+  // The caller has verified that any disk of this name is incomplete.
+  const leftovers = node.volumes.filter((one) => one.name === name && one.tags.includes(OWNED));
   const existing = node.volumes.find(({ id }) => id === `${group}/${name}`);
   if (existing !== undefined && !leftovers.includes(existing)) taken(`the volume ${existing.id}`);
   if (leftovers.length === 0 && node.resources.some((one) => one.name === name)) taken(`DRBD ${name}`);

@@ -1,37 +1,28 @@
 /** Disks that have their own DRBD resource, whether Picket or an operator created them. */
 import { sameJson } from '#src/host/json.ts';
-import { hasCopy } from '#src/preflight/drbd/definitions.ts';
 import { fail, type Node } from '../node.ts';
-import { onEach, type Step, settled, waitFor } from '../plan.ts';
-import { deviceSize, readGenerations, withMetadata } from '../tools/drbd.ts';
-import { groupOn, requireNoSnapshots, requireSpace, tagVolume, type Volume } from '../tools/lvm.ts';
-import { type Disk, hasTag, INCOMPLETE, OWNED, type Storage, type Survey, servicesWith } from './design.ts';
+import { onEach, type Step, settled } from '../plan.ts';
+import { deviceSize, readGenerations } from '../tools/drbd.ts';
+import { groupOn, requireNoSnapshots, tagVolume } from '../tools/lvm.ts';
+import { type Disk, isIncomplete, OWNED, type Storage, type Survey } from './design.ts';
 import { HEADER, resourceFile } from './drbd-file.ts';
+import { planGrowth } from './drbd-grow.ts';
 import { drbdPools } from './drbd-pool.ts';
 import {
+  backed,
   bringUp,
-  CONNECT_MS,
   type Copy,
   demote,
   isDrbdResource,
-  minorsOf,
+  type Resource,
   replicatedResources,
   replicationProblem,
+  servicesOf,
   waitUntilInSync,
 } from './replicas.ts';
 
-interface Resource {
-  readonly name: string;
-  readonly copies: readonly Copy[];
-  /** The number of copies in the definition, or 0 if there is no definition. */
-  readonly expected: number;
-}
-
 export async function drbdStorage(survey: Survey): Promise<Storage> {
-  const defined = replicatedResources(survey.nodes).map((one) => ({
-    ...one,
-    expected: one.definition.hosts.filter(hasCopy).length,
-  }));
+  const defined = replicatedResources(survey.nodes);
   const backing = new Set(defined.flatMap(({ copies }) => backed(copies).map(({ volume }) => volume)));
   // The volumes are created before the definition, and removed after it.
   const orphans = survey.nodes.flatMap((node) =>
@@ -60,13 +51,6 @@ export async function drbdStorage(survey: Survey): Promise<Storage> {
   };
 }
 
-/** One entry for each node and logical volume. */
-function backed(copies: readonly Copy[]): readonly (Copy & { readonly volume: Volume })[] {
-  return copies.flatMap((copy) =>
-    copy.parts.flatMap(({ volume }) => (volume === undefined ? [] : [{ ...copy, volume }])),
-  );
-}
-
 async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
   const { name, copies, expected } = resource;
   const volumes = backed(copies);
@@ -75,7 +59,7 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
   const currentSize = (node: Node): Promise<number> => deviceSize(node, partsOn(node)[0]?.minor ?? -1);
   const size = Math.max(0, ...(await Promise.all(copies.map(currentSize)))) || (volumes[0]?.volume.size ?? 0);
   // picketd decides when the resources in cluster.xml are up.
-  const isManaged = servicesWith(survey.config, isDrbdResource(name)).length > 0;
+  const isManaged = servicesOf(survey, name).length > 0;
   const up = bringUp(
     copies.filter(({ status }) => status === undefined && !isManaged),
     name,
@@ -111,59 +95,12 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     isUsedBy: isDrbdResource(name),
     currentSize,
     setTag: (tag, isSet) => settled(volumes.map((copy) => tagVolume(copy, copy.volume.id, tag, isSet))),
-    growth: (wanted) =>
-      wanted <= size && up.length === 0 ? [] : growth(survey, resource, wanted, up.length > 0),
+    growth: async (wanted) => (wanted <= size && up.length === 0 ? [] : planGrowth(survey, resource, wanted)),
     async removal() {
-      if (!hasTag({ tags }, INCOMPLETE)) await requireIdentical(resource);
+      if (!isIncomplete({ tags })) await requireIdentical(resource);
       return removal(survey, resource);
     },
   };
-}
-
-function growth(
-  { clock }: Survey,
-  { name, copies, expected }: Resource,
-  size: number,
-  isActivated: boolean,
-): readonly Step[] {
-  const problem = replicationProblem(copies);
-  if (problem !== undefined && !isActivated)
-    fail(`DRBD ${name} is ${problem}. It can grow only while its copies are in sync; see picket status`);
-  const volumes = backed(copies);
-  if (
-    volumes.length !== expected ||
-    copies.some(({ parts }) => parts.length !== 1 || parts[0]?.hasExternalMetadata)
-  )
-    fail(
-      `DRBD ${name} does not consist of one logical volume with internal metadata on each node. Grow it manually with drbdadm resize`,
-    );
-  const needed = withMetadata(size, expected - 1);
-  const small = volumes.filter(({ volume }) => volume.size < needed);
-  for (const copy of small) {
-    requireNoSnapshots(copy, copy.volume);
-    requireSpace(copy, groupOn(copy, copy.volume.group), needed - copy.volume.size);
-  }
-  const source = copies.find(({ status }) => status?.role === 'Primary') ?? copies[0];
-  return [
-    ...onEach(small, `Extend the volume of ${name}`, async (copy) => {
-      // The metadata is at the end of the volume. DRBD needs the recorded position if the host crashes before the resize.
-      await copy.run(['drbdadm', 'check-resize', name]);
-      await copy.run(['sync', '--file-system', '/var/lib/drbd']);
-      await copy.run(['lvm', 'lvextend', '--size', `${needed}b`, copy.volume.id]);
-    }),
-    {
-      text: `Resize DRBD ${name}, which cannot migrate or fail over until the added space is resynced`,
-      async run() {
-        await source?.run(['drbdadm', 'resize', name]);
-        for (const copy of copies)
-          await waitFor(clock, CONNECT_MS, async () =>
-            (await deviceSize(copy, minorsOf(copy)[0] ?? -1)) >= size
-              ? undefined
-              : `DRBD ${name} has not grown on ${copy.name}; see journalctl -k there`,
-          );
-      },
-    },
-  ];
 }
 
 /** An operator who has checked one copy must not unknowingly delete another one with different data. */

@@ -124,7 +124,7 @@ async function diskOf(system: FileSystem, name: string): Promise<Disk> {
     pathsOn: () => [path],
     isUsedBy: () => false,
     currentSize: async (node) => sizeOf(await filesAt(node, path), path),
-    growth: (wanted) => (wanted > size ? [allocation(system, path, wanted)] : []),
+    growth: async (wanted) => (wanted > size ? [allocation(system, path, wanted)] : []),
     removal: async () => [
       {
         text: `Delete ${path}`,

@@ -1,12 +1,12 @@
 /** Matches each DRBD resource with its backing volumes on the nodes. */
-import type { ResourceConfig } from '#src/config/model.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { type DrbdDefinition, type DrbdVolume, hasCopy } from '#src/preflight/drbd/definitions.ts';
 import { type Cluster, fail, type Node } from '../node.ts';
 import { onEach, type Step, waitFor } from '../plan.ts';
 import { copyProblem, hostOf, statusOf } from '../tools/drbd.ts';
 import type { Volume } from '../tools/lvm.ts';
-import type { SurveyedNode } from './design.ts';
+import { type SurveyedNode, servicesWith } from './design.ts';
 
 /** A node that should have a copy of a resource. */
 export interface Copy extends SurveyedNode {
@@ -15,10 +15,15 @@ export interface Copy extends SurveyedNode {
   readonly parts: readonly (DrbdVolume & { readonly volume: Volume | undefined })[];
 }
 
-export interface Replicated {
+export interface Resource {
   readonly name: string;
-  readonly definition: DrbdDefinition;
   readonly copies: readonly Copy[];
+  /** The number of copies in the definition, or 0 if there is no definition. */
+  readonly expected: number;
+}
+
+export interface Replicated extends Resource {
+  readonly definition: DrbdDefinition;
 }
 
 export const CONNECT_MS = 90_000;
@@ -37,7 +42,7 @@ export function replicatedResources(nodes: readonly SurveyedNode[]): readonly Re
       }));
       return [{ ...node, parts, status: node.resources.find((one) => one.name === name) }];
     });
-    return { name, definition, copies };
+    return { name, definition, copies, expected: definition.hosts.filter(hasCopy).length };
   });
 }
 
@@ -51,6 +56,17 @@ export function requireResource(nodes: readonly SurveyedNode[], name: string): R
 export function isDrbdResource(name: string): (resource: ResourceConfig) => boolean {
   return ({ type, attributes }) =>
     (type === 'drbd' ? attributes['resource'] : attributes['drbd_resource']) === name;
+}
+
+/** One entry for each node and logical volume. */
+export function backed(copies: readonly Copy[]): readonly (Copy & { readonly volume: Volume })[] {
+  return copies.flatMap((copy) =>
+    copy.parts.flatMap(({ volume }) => (volume === undefined ? [] : [{ ...copy, volume }])),
+  );
+}
+
+export function servicesOf({ config }: Cluster, name: string): readonly ServiceConfig[] {
+  return servicesWith(config, isDrbdResource(name));
 }
 
 export function minorsOf({ parts }: Copy): readonly number[] {

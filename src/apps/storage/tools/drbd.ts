@@ -70,6 +70,10 @@ export function isConnected(status: DrbdResource | undefined): boolean {
   return connections.length > 0 && connections.every(({ state }) => state === 'Connected');
 }
 
+export function isStandAlone(status: DrbdResource | undefined): boolean {
+  return status?.connections.every(({ state }) => state === 'StandAlone') ?? true;
+}
+
 /** Describes a copy that is not both connected and up to date. */
 export function copyProblem(status: DrbdResource | undefined): string | undefined {
   if (status === undefined) return 'down';
@@ -132,4 +136,19 @@ export async function forgetMetadata(node: Node, minor: number): Promise<void> {
 export async function createMetadata(node: Node, target: string, minor: number): Promise<void> {
   await forgetMetadata(node, minor);
   await node.run(['drbdadm', 'create-md', '--force', target]);
+}
+
+/** The file is tested first, because one invalid file makes drbdadm refuse every resource, which prevents all failovers. */
+export async function installResourceFile(
+  node: Node,
+  path: string,
+  text: string,
+  mode?: number,
+): Promise<void> {
+  const draft = `${path}.partial`;
+  await node.write(draft, text, mode);
+  await node
+    .run(['drbdadm', '--config-to-test', draft, 'sh-nop'])
+    .finally(() => node.run(['rm', '-f', draft]));
+  await node.write(path, text, mode);
 }
