@@ -85,3 +85,21 @@ test('a file without a version is not changed', () => {
     problem: 'the <cluster> element has no config_version="NUMBER"',
   });
 });
+
+test('with shared volumes, adds a service that activates them exclusively', () => {
+  expect(added(FILE, { ...WEB, volumes: ['shared/root', 'san/data'] })).toContain(`
+    <service name="web1">
+      <clvm name="root" vg_name="shared" lv_name="root" activation_mode="exclusive"/>
+      <clvm name="data" vg_name="san" lv_name="data" activation_mode="exclusive"/>
+      <vm name="web1"/>
+    </service>`);
+});
+
+test('puts service attributes on the <service> if there is one, and otherwise on the <vm>', () => {
+  const guest = { ...WEB, attributes: { priority: '10', alive: 'agent', depend: 'service:a' } };
+  expect(added(FILE, guest)).toContain('<vm name="web1" priority="10" alive="agent" depend="service:a"/>');
+  expect(added(FILE, { ...guest, drbd: ['r0'] })).toContain(`
+    <service name="web1" priority="10" depend="service:a">
+      <drbd name="r0" resource="r0"/>
+      <vm name="web1" alive="agent"/>`);
+});

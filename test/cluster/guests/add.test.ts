@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
+import { createGuestCommands } from '#src/cluster/guests/commands.ts';
+import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
@@ -13,6 +15,17 @@ const config = {
 const ERROR: Finding = { severity: 'error', stops: 'start', text: 'there is no bridge br0', fix: 'make it' };
 const FILE = 'cluster.xml:3:1: error: there is no failoverdomain "x"';
 const WARNING = 'cluster.xml:2:1: warning: a password is stored in this file';
+
+/** `file` lists the errors in the edited cluster.xml. */
+function depsWith(file: readonly string[]) {
+  const current = { text: '<cluster config_version="1"><rm/></cluster>', digest: 'd' };
+  const configManager = {
+    localConfig: { current, reread: async () => ({ configuration: current }) },
+    diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], errors: file, objections: [] }),
+  };
+  const agents = { types: ['vm'], find: () => ({ attributes: [] }) };
+  return { config: () => config, configManager: () => configManager as never, agents: agents as never };
+}
 
 /** A dry run for a guest that runs on node1. */
 function add(
@@ -27,19 +40,8 @@ function add(
     on: on.map((node) => ({ node, state: 'running', autostart: false })),
     nodes: [],
   };
-  const current = { text: '<cluster config_version="1"><rm/></cluster>', digest: 'd' };
-  const configManager = {
-    localConfig: { current, reread: async () => ({ configuration: current }) },
-    diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], errors: file, objections: [] }),
-  };
-  const agents = { types: ['vm'], find: () => ({ attributes: [] }) };
   return addGuestToCluster(
-    {
-      config: () => config,
-      configManager: () => configManager as never,
-      agents: agents as never,
-      inspect: async () => report,
-    },
+    { ...depsWith(file), inspect: async () => report },
     { name: 'web', drbd: [], dryRun: true, who: 'me', ...command },
   );
 }
@@ -80,4 +82,68 @@ test('a guest that would be moved immediately is reported', async () => {
     'it is running on node1, which is outside its failover domain, so it would be moved immediately',
   ]);
   expect(await add({ domain: 'only2' }, { on: ['node2'] })).toMatchObject({ ok: true });
+});
+
+test('shared volumes are added to the service of the guest', async () => {
+  const { ok, diff } = await add({ volumes: ['shared/web'] });
+  expect(ok).toBe(true);
+  expect(diff.join('\n')).toContain('<clvm name="web" vg_name="shared" lv_name="web"');
+});
+
+test.each(['web', '/dev/shared/web', 'shared/', 'shared/a b'])(
+  'the volume "%s" is rejected',
+  async (volume) => {
+    expect(await add({ volumes: [volume], force: true })).toMatchObject({
+      ok: false,
+      message: `"${volume}" is not a logical volume; specify GROUP/VOLUME`,
+    });
+  },
+);
+
+const definitionWith = (gib: number): string =>
+  `<domain type="kvm"><name>web</name><uuid>00000000-0000-4000-8000-000000000001</uuid><memory unit="KiB">${gib * 2 ** 20}</memory></domain>`;
+
+/** A dry run with the real inspection. node1 has 8 GiB for guests and node2 has 4 GiB, and both report `guests`. */
+function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly object[] = []) {
+  const members = [1, 2].map((id) => ({ id, incarnation: { boot: 'boot' } }));
+  const ledger = new Map(
+    members.map(({ id }) => [memoryKey(id), { value: { capacityMiB: 8192 / id, needs: {} } }]),
+  );
+  const ask = async (_member: unknown, question: string) => ({
+    guests: question === 'guests-here' ? guests : [],
+  });
+  // Without `self`, both nodes are queried through `ask`.
+  const deps = {
+    ...depsWith([]),
+    membership: () => ({ agreement: { activeView: { members }, ledger } }),
+    rpc: () => ({ ask }),
+    ports: { clock: { now: () => 0, wall: () => 0 }, files: { read: async () => undefined } },
+  };
+  return createGuestCommands(deps as never).add({
+    name: 'web',
+    drbd: [],
+    dryRun: true,
+    who: 'me',
+    ...command,
+  });
+}
+
+test('a planned guest can be checked before libvirt has it, but cannot be added', async () => {
+  const definition = definitionWith(2);
+  expect(await inspectAndAdd({})).toMatchObject({ ok: false });
+  expect(await inspectAndAdd({ definition })).toMatchObject({ ok: true, problems: [] });
+  expect(await inspectAndAdd({ definition, dryRun: false })).toMatchObject({
+    ok: false,
+    message: 'a definition requires dryRun',
+  });
+});
+
+test('a memory shortage requires --force for a planned guest, and is a warning for an existing one', async () => {
+  const definition = definitionWith(6);
+  const text = expect.stringContaining('would not survive a failure of node1');
+  expect(await inspectAndAdd({ definition })).toMatchObject({ ok: false, problems: [text] });
+  expect(await inspectAndAdd({ definition, force: true })).toMatchObject({ ok: true, problems: [text] });
+  const { ok, report } = await inspectAndAdd({}, [{ name: 'web', uuid: 'u', state: 'off', definition }]);
+  expect(ok).toBe(true);
+  expect(report?.findings).toContainEqual(expect.objectContaining({ severity: 'warning', text }));
 });

@@ -1,0 +1,67 @@
+/** The storage commands with the arguments that most tests use. */
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import type { DesignName } from '#src/apps/storage/designs/design.ts';
+import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
+import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
+import { planDiskInit } from '#src/apps/storage/disk-init.ts';
+import { planDiskRemove } from '#src/apps/storage/disk-remove.ts';
+import { planDiskVerify } from '#src/apps/storage/disk-verify.ts';
+import { type GuestRequest, planGuestCreate } from '#src/apps/storage/guest-create.ts';
+import { planGuestRemove } from '#src/apps/storage/guest-remove.ts';
+import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
+import { success } from '#src/apps/storage/plan.ts';
+import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
+import { parseSize } from '#src/apps/storage/values.ts';
+import { GIB } from './model/state.ts';
+
+export const IMAGE = '/root/debian.qcow2';
+export const CDROMS = { cdrom: '/root/installer.iso', userData: '/root/user-data' } as const;
+
+export function diskInit(design: DesignName, device = '/dev/sdb'): Planner {
+  return (cluster) => planDiskInit(cluster, [device], { design, vg: 'vg0', sshKeys: true });
+}
+
+export function diskCreate(name: string, size = '2G'): Planner {
+  return (cluster) => planDiskCreate(cluster, name, { size: parseSize(size) });
+}
+
+export function diskGrow(name: string, size: string): Planner {
+  return (cluster) =>
+    planDiskGrow(cluster, name, {
+      bytes: parseSize(size.replace('+', '')),
+      isRelative: size.startsWith('+'),
+    });
+}
+
+export function diskRemove(name: string): Planner {
+  return (cluster) => planDiskRemove(cluster, name);
+}
+
+export function diskVerify(...names: string[]): Planner {
+  return (cluster) => planDiskVerify(cluster, names);
+}
+
+export function guestCreate(name: string, request: Partial<GuestRequest> = {}): Planner {
+  const image = typeof request.disk === 'string' ? {} : { image: IMAGE };
+  return (cluster) => planGuestCreate(cluster, name, { memory: GIB, disk: 2 * GIB, ...image, ...request });
+}
+
+export function guestRemove(name: string, ...disks: string[]): Planner {
+  return (cluster) => planGuestRemove(cluster, name, disks);
+}
+
+export function nodeRebuild(
+  node = 'node2',
+  device: readonly string[] = ['/dev/sdb'],
+  acceptOutdated: readonly string[] = [],
+): Planner {
+  return (cluster) => planNodeRebuild(cluster, node, { device, acceptOutdated, sshKeys: true });
+}
+
+export function drbdResolve(name: string, discard: string, snapshot = true): Planner {
+  return async (cluster) =>
+    (await inspectSplitBrain(cluster, name))?.plan(discard, snapshot) ?? {
+      steps: [],
+      result: success('connected'),
+    };
+}

@@ -1,0 +1,226 @@
+/** A storage command that is interrupted after any change finishes when it is repeated, and never damages other data. */
+import { isDeepStrictEqual } from 'node:util';
+import { describe, expect, test } from 'vitest';
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import type { DesignName } from '#src/apps/storage/designs/design.ts';
+import {
+  CDROMS,
+  diskCreate,
+  diskGrow,
+  diskInit,
+  diskRemove,
+  drbdResolve,
+  guestCreate,
+  guestRemove,
+  IMAGE,
+  nodeRebuild,
+} from './commands.ts';
+import { reboot, reconcile } from './model/daemon.ts';
+import { replicate } from './model/replication.ts';
+import { run } from './model/run.ts';
+import { GIB, type World } from './model/state.ts';
+import {
+  bareWorld,
+  contentsOf,
+  copiesOf,
+  DESIGNS,
+  populatedWorld,
+  replaceDisk,
+  replaceServer,
+  splitBrain,
+  stateOf,
+  succeed,
+} from './worlds.ts';
+
+interface Case {
+  readonly name: string;
+  /** The hosts are bare if there is no design. */
+  readonly design?: DesignName;
+  readonly prepare?: (world: World) => void;
+  readonly command: Planner;
+  /** The only existing disk whose data may change. */
+  readonly destroys?: string;
+  /** The final content of each copy of these disks. */
+  readonly contents: Readonly<Record<string, readonly string[]>>;
+  readonly running?: readonly string[];
+  readonly isFinished?: (world: World) => boolean;
+  /** The refusal of a repeated command that has nothing left to do. */
+  readonly refusal?: RegExp;
+}
+
+const hasGrown = ({ hosts }: World): boolean => Math.floor((hosts[0].running.get('web') ?? 0) / GIB) === 3;
+
+function casesOf(design: DesignName): readonly Case[] {
+  const copies = (content: string): readonly string[] => (design === 'drbd' ? [content, content] : [content]);
+  const storage = { drbd: [], gfs2: ['gfs2', 'gfs2'], clvm: ['LVM2_member', 'LVM2_member'] }[design];
+  const web = copies('data of web');
+  const cases: readonly Case[] = [
+    { name: 'disk init', command: diskInit(design), contents: { storage }, running: [] },
+    {
+      name: 'disk create',
+      design,
+      command: diskCreate('new'),
+      contents: { new: copies('zeros') },
+      refusal: /disk new already exists/,
+    },
+    // CD images are handled identically in all designs, and they double the number of changes.
+    {
+      name: 'guest create',
+      design,
+      command: guestCreate('new', design === 'drbd' ? CDROMS : {}),
+      contents: { new: copies(`copy of ${IMAGE}`) },
+      running: ['db', 'web', 'new'],
+    },
+    {
+      name: 'guest create --use-disk',
+      design,
+      command: guestCreate('new', { disk: 'spare' }),
+      contents: { spare: copies('data of spare') },
+      running: ['db', 'web', 'new'],
+    },
+    { name: 'disk grow 3G', design, command: diskGrow('web', '3G'), contents: { web } },
+    // Once the guest has the new size, another +1G is a new request.
+    {
+      name: 'disk grow +1G',
+      design,
+      command: diskGrow('web', '+1G'),
+      contents: { web },
+      isFinished: hasGrown,
+    },
+    {
+      name: 'disk remove',
+      design,
+      command: diskRemove('spare'),
+      destroys: 'spare',
+      contents: { spare: [] },
+      refusal: /there is no disk/,
+    },
+    {
+      name: 'guest remove',
+      design,
+      command: guestRemove('web'),
+      contents: { web },
+      running: ['db'],
+      refusal: /there is no guest/,
+    },
+    {
+      name: 'guest remove --delete-disk',
+      design,
+      command: guestRemove('web', 'web'),
+      destroys: 'web',
+      contents: { web: [] },
+      running: ['db'],
+      refusal: /there is no guest/,
+    },
+    {
+      name: 'node rebuild',
+      design,
+      prepare: design === 'gfs2' ? replaceDisk : replaceServer,
+      command: nodeRebuild(),
+      contents: { storage, web, spare: copies('data of spare') },
+    },
+  ];
+  return cases.map((one) => ({ ...one, name: `${one.name} (${design})` }));
+}
+
+const CASES: readonly Case[] = [
+  ...DESIGNS.flatMap(casesOf),
+  {
+    name: 'disk grow of an unused disk',
+    design: 'drbd',
+    command: diskGrow('spare', '3G'),
+    contents: { spare: ['data of spare', 'data of spare'] },
+  },
+  {
+    name: 'node rebuild of a disk',
+    design: 'drbd',
+    prepare: replaceDisk,
+    command: nodeRebuild(),
+    contents: { web: ['data of web', 'data of web'] },
+  },
+  {
+    name: 'drbd resolve',
+    design: 'drbd',
+    prepare: splitBrain,
+    command: drbdResolve('web', 'node2'),
+    destroys: 'web',
+    contents: { web: ['changes of node1', 'changes of node1'], 'web.split1': ['changes of node2'] },
+  },
+];
+
+/** Collects the disks that were removed, replaced, shrunk or written at the time of any call to `observe`. */
+function watchData(world: World, except: string | undefined) {
+  const watched = ['root', 'backup', 'storage', 'db', 'web', 'spare']
+    .filter((name) => name !== except)
+    .flatMap((name) => copiesOf(world, name).map((medium) => ({ name, medium, ...medium })));
+  const damaged = new Set<string>();
+  function observe(): void {
+    for (const { name, medium, content, size } of watched)
+      if (medium.content !== content || medium.size < size || !copiesOf(world, name).includes(medium))
+        damaged.add(name);
+  }
+  return { damaged, observe };
+}
+
+function finalState(world: World, reboots: boolean): World {
+  replicate(world, 3_600_000);
+  reconcile(world);
+  // A reboot takes down the resources that are not in cluster.xml, so the uninterrupted run needs one too.
+  if (reboots) reboot(world);
+  // Each attempt to resolve a split brain deliberately takes its own snapshot.
+  world.hosts[1].groups.get('vg0')?.volumes.delete('web.split2');
+  return world;
+}
+
+describe.each(CASES.map((one) => [one.name, one] as const))(
+  '%s',
+  (_name, { design, prepare, command, destroys, contents, running = ['db', 'web'], isFinished, refusal }) => {
+    test.each([
+      ['a crash', false],
+      ['a crash and a reboot', true],
+    ])('finishes after %s at any point', async (_fault, reboots) => {
+      const initial = design === undefined ? bareWorld() : await populatedWorld(design);
+      prepare?.(initial);
+      const reference = structuredClone(initial);
+      const { changes } = await succeed(reference, command);
+      expect(changes).not.toEqual([]);
+      for (const [disk, wanted] of Object.entries(contents))
+        expect(contentsOf(reference, disk)).toEqual(wanted);
+      expect([...reference.hosts[0].running.keys()]).toEqual(running);
+      const expected = finalState(reference, reboots);
+
+      for (const { slow, crashAfter, label } of await crashPoints(initial, command)) {
+        const world = structuredClone(initial);
+        const { damaged, observe } = watchData(world, destroys);
+        await run(world, command, { slow, crashAfter, observe });
+        if (reboots) reboot(world);
+        if (isFinished?.(world) !== true) {
+          const { ok, message } = await run(world, command, { observe });
+          expect(ok || refusal?.test(message), `${label}: ${message}`).toBe(true);
+        }
+        observe();
+        expect([...damaged], label).toEqual([]);
+        // The strict comparison is much faster, and usually sufficient.
+        if (!isDeepStrictEqual(finalState(world, reboots), expected))
+          expect(stateOf(world), label).toEqual(stateOf(expected));
+      }
+    });
+  },
+);
+
+/** One point for each distinct set of executed changes, whichever node is ahead. */
+async function crashPoints(initial: World, command: Planner) {
+  const points = new Map<string, { slow: string; crashAfter: number; label: string }>();
+  for (const slow of ['node1', 'node2']) {
+    const { changes } = await run(structuredClone(initial), command, { slow });
+    for (const [index, change] of changes.entries()) {
+      const crashAfter = index + 1;
+      points.set(changes.slice(0, crashAfter).sort().join(), {
+        slow,
+        crashAfter,
+        label: `crash after change ${crashAfter} (${change}) with a slow ${slow}`,
+      });
+    }
+  }
+  return points.values();
+}

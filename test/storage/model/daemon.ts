@@ -1,0 +1,122 @@
+/** A stand-in for picketd and its API. Services start immediately, and guests run on the first node. */
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import { good } from '#src/apps/cli/setup/change.ts';
+import type { Cluster } from '#src/apps/storage/node.ts';
+import { addGuest } from '#src/config/add-guest.ts';
+import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { adjust, demote, promote } from './drbd.ts';
+import { volumeAt } from './lvm.ts';
+import { Refusal, refuse } from './program.ts';
+import { replicate } from './replication.ts';
+import { diskPathOf, GIB, type Host, peerOf, type World } from './state.ts';
+import { openDisk } from './system.ts';
+
+const OK = { ok: true, code: 'SUCCESS', message: '', problems: [], objections: [] };
+const HOST_MEMORY = 16 * GIB;
+const parsed = new Map<string, ClusterConfig>();
+
+export function configOf(text: string): ClusterConfig {
+  const config = parsed.get(text) ?? good(text);
+  parsed.set(text, config);
+  return config;
+}
+
+/** picketd retries a failed action later. */
+function attempt(action: () => void): void {
+  try {
+    action();
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+  }
+}
+
+function setActive(
+  world: World,
+  host: Host,
+  { type, name, attributes }: ResourceConfig,
+  isActive: boolean,
+): void {
+  if (type === 'drbd') {
+    for (const one of world.hosts) attempt(() => adjust(world, one, name));
+    replicate(world);
+    (isActive ? promote : demote)(world, host, name);
+  } else if (type === 'clvm') {
+    const volume = volumeAt(world, host, `${attributes['vg_name']}/${attributes['lv_name']}`);
+    volume.activeOn = isActive ? [...new Set([...volume.activeOn, host.name])] : [];
+  } else if (type === 'vm' && isActive) {
+    const xml = host.definitions.get(name) ?? refuse('failed to get domain');
+    host.running.set(name, openDisk(world, host, diskPathOf(xml)).size);
+    peerOf(world, host).definitions.set(name, xml);
+  } else if (type === 'vm') host.running.delete(name);
+}
+
+export function reconcile(world: World): void {
+  for (const service of configOf(world.clusterXml).services) {
+    const host = world.hosts[service.only === 2 ? 1 : 0];
+    const isEnabled = !world.disabled.includes(service.id);
+    if (isEnabled && world.owners.has(service.id)) continue;
+    attempt(() => {
+      for (const resource of isEnabled ? startOrder(service) : startOrder(service).toReversed())
+        setActive(world, host, resource, isEnabled);
+      if (isEnabled) world.owners.set(service.id, host.name);
+      else world.owners.delete(service.id);
+    });
+  }
+}
+
+export function reboot(world: World): void {
+  for (const { resources, running, files } of world.hosts) {
+    resources.clear();
+    running.clear();
+    for (const path of files.keys()) if (path.startsWith('/run/')) files.delete(path);
+  }
+  for (const volume of world.sharedGroup?.volumes.values() ?? []) volume.activeOn = [];
+  world.owners.clear();
+  reconcile(world);
+}
+
+/** `beforeChange` rejects if the request is to fail. */
+export function createClient(world: World, beforeChange: (text: string) => Promise<void>): Cluster['client'] {
+  async function change(text: string, update: Partial<World>): Promise<object> {
+    await beforeChange(text);
+    reconcile(Object.assign(world, update));
+    return OK;
+  }
+  const client = {
+    status: async () => ({
+      services: configOf(world.clusterXml).services.map(({ id }) => ({
+        id,
+        owner: world.owners.get(id),
+        state: world.owners.has(id) ? 'started' : 'stopped',
+      })),
+    }),
+    explain: async () => [
+      { nodes: world.hosts.map(({ name }) => ({ node: name, storageReady: !world.stale.includes(name) })) },
+    ],
+    service: ({ verb, service }: { verb: string; service: string }) =>
+      change(`picket ${verb}`, {
+        disabled: [
+          ...world.disabled.filter((id) => id !== service),
+          ...(verb === 'disable' ? [service] : []),
+        ],
+      }),
+    config: {
+      show: async () => ({ text: world.clusterXml }),
+      diff: async (text: string) => configOf(text) && OK,
+      push: ({ text }: { text: string }) => change('picket config push', { clusterXml: text }),
+    },
+    guests: {
+      async add(command: GuestAddCommand) {
+        const edited = addGuest(world.clusterXml, { domain: undefined, ...command });
+        if ('problem' in edited) throw new Error(edited.problem);
+        if (!command.force && (parseDomain(command.definition ?? '')?.memoryKiB ?? 0) * 1024 > HOST_MEMORY)
+          return { ...OK, ok: false, problems: ['not enough memory'] };
+        return command.dryRun ? OK : change('picket guest add', { clusterXml: edited.text });
+      },
+    },
+  };
+  // The replies contain only the fields that the storage commands read.
+  return client as unknown as Cluster['client'];
+}

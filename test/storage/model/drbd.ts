@@ -1,0 +1,134 @@
+/** Models drbdadm and drbdsetup for resource files in the format that Picket writes. */
+import { FIRST_GENERATION, volumeAt } from './lvm.ts';
+import { type Programs, refuse } from './program.ts';
+import { connectedReplicas, replicaOf, resize, usableSize } from './replication.ts';
+import { type Host, isOpen, peerOf, type World } from './state.ts';
+
+function parseResource(text: string) {
+  const field = (pattern: RegExp): string => pattern.exec(text)?.[1] ?? refuse('Parse error');
+  return {
+    text,
+    name: field(/^resource "?([\w.-]+)/m),
+    minor: Number(field(/minor (\d+)/)),
+    backing: field(/\sdisk "?(\/[^";]+)/),
+    port: field(/:(\d+);/),
+  };
+}
+
+const definitionsOf = ({ files }: Host) =>
+  [...files]
+    .filter(([path]) => /^\/etc\/drbd\.d\/.*\.res$/.test(path))
+    .map(([, { content }]) => parseResource(content));
+const definitionOf = (host: Host, target: string) =>
+  definitionsOf(host).find(({ name, minor }) => [name, `${name}/0`, `minor-${minor}`].includes(target)) ??
+  refuse(`'${target}' not defined in your config`);
+
+export function adjust(world: World, host: Host, name: string): void {
+  const { minor, backing } = definitionOf(host, name);
+  if (volumeAt(world, host, backing).metadata === undefined) refuse('No valid meta data found');
+  if ([...host.resources].some(([other, one]) => other !== name && one.minor === minor))
+    refuse('Minor is in use');
+  const resource = host.resources.get(name) ?? {
+    minor,
+    backing,
+    role: 'Secondary',
+    network: 'StandAlone',
+    discards: false,
+  };
+  if (resource.network === 'StandAlone') resource.network = 'Connecting';
+  host.resources.set(name, resource);
+}
+
+export function promote(world: World, host: Host, name: string): void {
+  const { resource, metadata } = replicaOf(world, host, name);
+  if (metadata.disk !== 'UpToDate') refuse('Need access to UpToDate data');
+  resource.role = 'Primary';
+}
+
+export function demote(world: World, host: Host, name: string): void {
+  const { resource } = replicaOf(world, host, name);
+  const path = `/dev/drbd${resource.minor}`;
+  const holdsVolumes =
+    world.sharedGroup?.device === path &&
+    [...world.sharedGroup.volumes.values()].some(({ activeOn }) => activeOn.includes(host.name));
+  if (holdsVolumes || isOpen(host, path)) refuse('Device is held open by someone');
+  resource.role = 'Secondary';
+}
+
+function status(world: World, host: Host, name: string): string {
+  const { resource, metadata } = replicaOf(world, host, name);
+  const local = `${name} role:${resource.role}\n  disk:${metadata.disk}\n`;
+  if (resource.network === 'StandAlone') return local;
+  if (resource.network === 'Connecting') return `${local}  peer connection:Connecting\n`;
+  const peer = replicaOf(world, peerOf(world, host), name);
+  const direction = metadata.disk === 'UpToDate' ? 'SyncSource' : 'SyncTarget';
+  return `${local}  peer role:${peer.resource.role}\n    replication:${metadata.disk === peer.metadata.disk ? 'Established' : direction} peer-disk:${peer.metadata.disk}\n`;
+}
+
+export const DRBD_QUERIES: Programs = {
+  'drbdsetup status': ({ world, host }) =>
+    [...host.resources.keys()].map((name) => status(world, host, name)).join('\n'),
+  'drbdsetup show': ({ host, last }) => definitionOf(host, last).text,
+  'drbdadm dump-xml'({ host }) {
+    const resources = definitionsOf(host).map(({ name, minor, backing, port, text }) => {
+      const hosts = [...text.matchAll(/on "?(\w+)"? \{ address ([\d.]+)/g)].map(
+        ([, node, ip]) =>
+          `<host name="${node}"><volume vnr="0"><device minor="${minor}"/><disk>${backing}</disk></volume><address port="${port}">${ip}</address></host>`,
+      );
+      return `<resource name="${name}">${hosts.join('')}</resource>`;
+    });
+    return `<config>${resources.join('') || refuse('no resources defined!')}</config>`;
+  },
+  'drbdadm sh-nop'({ host, value }) {
+    const draft = parseResource(host.files.get(value('--config-to-test'))?.content ?? '');
+    for (const key of ['name', 'minor', 'port'] as const)
+      if (definitionsOf(host).some((one) => one[key] === draft[key])) refuse(`conflicting use of ${key}`);
+  },
+  'drbdadm get-gi'({ world, host, last }) {
+    const { generations } =
+      volumeAt(world, host, definitionOf(host, last).backing).metadata ?? refuse('No valid meta data found');
+    const ids = [2, 0, 0, 0].map((initial, index) =>
+      ((generations[index] ?? initial) * 2).toString(16).padStart(16, '0'),
+    );
+    return `${ids.join(':').toUpperCase()}:1:1:0:0:0:0:0\n`;
+  },
+};
+
+export const DRBD_CHANGES: Programs = {
+  'drbdadm adjust': ({ world, host, last }) => adjust(world, host, last),
+  'drbdadm primary': ({ world, host, last }) => promote(world, host, last),
+  'drbdadm secondary': ({ world, host, last }) => demote(world, host, last),
+  'drbdsetup check-resize': ({ host, last }) => definitionOf(host, `minor-${last}`),
+  'drbdadm resize'({ world, last }) {
+    const both = connectedReplicas(world, last);
+    if (both.every(({ resource }) => resource.role !== 'Primary')) refuse('Need one Primary node to resize');
+    resize(both);
+  },
+  'drbdsetup verify'({ world, host, last }) {
+    replicaOf(world, host, definitionOf(host, `minor-${last}`).name).resource.verified = 0;
+  },
+  'drbdadm disconnect'({ world, host, last }) {
+    const { resource } = replicaOf(world, host, last);
+    if (resource.network === 'StandAlone') refuse('unknown connection');
+    Object.assign(resource, { network: 'StandAlone', discards: false });
+  },
+  'drbdadm connect'({ world, host, last, has }) {
+    const { resource } = replicaOf(world, host, last);
+    if (resource.network !== 'StandAlone') refuse('Device has a net-config (use disconnect first)');
+    Object.assign(resource, { network: 'Connecting', discards: has('--discard-my-data') });
+  },
+  'drbdadm create-md'({ world, host, last }) {
+    const { backing } = definitionOf(host, last);
+    if (isOpen(host, backing)) refuse('Device is configured!');
+    const volume = volumeAt(world, host, backing);
+    volume.metadata = { size: usableSize(volume), generations: [], disk: 'Inconsistent', outOfSync: 0 };
+  },
+  'drbdadm new-current-uuid'({ world, host, last }) {
+    for (const { metadata } of connectedReplicas(world, definitionOf(host, last).name))
+      Object.assign(metadata, { disk: 'UpToDate', generations: [FIRST_GENERATION] });
+  },
+  'drbdsetup down'({ world, host, last }) {
+    if (host.resources.has(last)) demote(world, host, last);
+    host.resources.delete(last);
+  },
+};

@@ -1,0 +1,54 @@
+/** Models virsh, virt-install and qemu-img. An image file contains its own `qemu-img info`. */
+import { type Programs, refuse } from './program.ts';
+import { fileAt, openDisk } from './system.ts';
+
+const featuresXml = (names: readonly string[]): string =>
+  names.map((name) => `<feature policy="require" name="${name}"/>`).join('');
+
+export const LIBVIRT_QUERIES: Programs = {
+  'virsh uri': () => 'qemu:///system\n',
+  'virsh list': ({ host, has }) => [...(has('--all') ? host.definitions : host.running).keys()].join('\n'),
+  'virsh dumpxml': ({ host, value }) =>
+    host.definitions.get(value('--domain')) ?? refuse('failed to get domain'),
+  'virsh domblkinfo': ({ host, value }) => `Capacity: ${host.running.get(value('--domain'))}\n`,
+  'virsh domcapabilities'({ host }) {
+    const { type, machine, features } = host.hypervisor;
+    return `<domainCapabilities><domain>${type}</domain><machine>${machine}</machine><cpu><mode name="host-model" supported="yes"><model>Nehalem</model>${featuresXml(features)}</mode></cpu></domainCapabilities>`;
+  },
+  'virsh hypervisor-cpu-baseline'(call) {
+    const cpus = fileAt(call, call.value('--file')).content.split('<cpu>').slice(1);
+    const common = call.host.hypervisor.features.filter((name) =>
+      cpus.every((cpu) => cpu.includes(`"${name}"`)),
+    );
+    return `<cpu><model>Nehalem</model>${featuresXml(common) || refuse('CPUs are incompatible')}</cpu>`;
+  },
+  'virt-install --print-xml'({ value }) {
+    const [model, ...features] = value('--cpu').replace(',secure=off', '').split(',require=');
+    return `<domain type="${value('--virt-type')}"><name>${value('--name')}</name><uuid>00000000-0000-4000-8000-000000000001</uuid>
+      <memory>${Number(value('--memory')) * 1024}</memory><vcpu>${value('--vcpus')}</vcpu>
+      <os><type arch="x86_64" machine="${value('--machine')}">hvm</type></os>
+      <cpu mode="custom"><model>${model}</model>${featuresXml(features)}</cpu>
+      <devices><interface type="bridge"><source bridge="${value('--network').replace('bridge=', '')}"/></interface></devices></domain>`;
+  },
+  'qemu-img info': (call) => fileAt(call, call.last).content,
+};
+
+export const LIBVIRT_CHANGES: Programs = {
+  'virsh define'(call) {
+    const { content } = fileAt(call, call.last);
+    const name = /<name>(.*?)</.exec(content)?.[1] ?? '';
+    if (call.host.definitions.has(name)) refuse(`domain '${name}' already exists`);
+    call.host.definitions.set(name, content);
+  },
+  'virsh undefine': ({ host, value }) =>
+    host.definitions.delete(value('--domain')) || refuse('failed to get domain'),
+  'virsh blockresize'({ host, value }) {
+    if (!host.running.has(value('--domain'))) refuse('domain is not running');
+    host.running.set(value('--domain'), Number.parseInt(value('--size'), 10));
+  },
+  'qemu-img convert'({ world, host, operands, last, has }) {
+    for (const medium of openDisk(world, host, last).media)
+      medium.content =
+        has('--target-is-zero') && medium.content !== 'zeros' ? 'corrupt' : `copy of ${operands.at(-2)}`;
+  },
+};

@@ -1,0 +1,110 @@
+/** Models the DRBD 8.4 kernel module: the handshake, the resync and the online verification. */
+import { volumeAt } from './lvm.ts';
+import { refuse } from './program.ts';
+import type { Host, Metadata, Resource, Volume, World } from './state.ts';
+
+const BYTES_PER_MS = (64 << 20) / 1_000;
+
+export interface Replica {
+  readonly host: Host;
+  readonly resource: Resource;
+  readonly volume: Volume;
+  readonly metadata: Metadata;
+}
+
+export function replicaOf(world: World, host: Host, name: string): Replica {
+  const resource = host.resources.get(name) ?? refuse(`${name}: Unknown resource`);
+  const volume = volumeAt(world, host, resource.backing);
+  return { host, resource, volume, metadata: volume.metadata ?? refuse('No valid meta data found') };
+}
+
+export function connectedReplicas(world: World, name: string): readonly Replica[] {
+  const both = world.hosts.map((host) => replicaOf(world, host, name));
+  return both.every(({ resource }) => resource.network === 'Connected') ? both : refuse('Need a connection');
+}
+
+/** The superblock and the activity log take 36 KiB, and the bitmap has a bit for every 4 KiB. */
+export function usableSize({ size }: Volume): number {
+  return size - (9 + Math.ceil(size / 2 ** 27)) * 4096;
+}
+
+export function resize(both: readonly Replica[]): void {
+  for (const { metadata } of both) metadata.size = Math.min(...both.map(({ volume }) => usableSize(volume)));
+}
+
+export function replicate(world: World, elapsed = 0): void {
+  for (const name of new Set(world.hosts.flatMap(({ resources }) => [...resources.keys()]))) {
+    const [a, b] = world.hosts
+      .filter(({ resources }) => (resources.get(name)?.network ?? 'StandAlone') !== 'StandAlone')
+      .map((host) => replicaOf(world, host, name));
+    if (a === undefined || b === undefined || !world.isLinkUp) {
+      for (const one of [a, b])
+        if (one) Object.assign(one.resource, { network: 'Connecting', verified: undefined });
+    } else if (a.resource.network !== 'Connected') handshake(a, b);
+    else if (elapsed > 0) {
+      advance(a, b, elapsed * BYTES_PER_MS);
+      advance(b, a, elapsed * BYTES_PER_MS);
+    }
+  }
+}
+
+function handshake(a: Replica, b: Replica): void {
+  const isAhead = (
+    {
+      metadata: {
+        generations: [current],
+      },
+    }: Replica,
+    peer: Replica,
+  ): boolean => current !== undefined && !peer.metadata.generations.includes(current);
+  const ahead = [a, b].filter((one) => isAhead(one, one === a ? b : a));
+  const sources = ahead.length === 2 ? ahead.filter(({ resource }) => !resource.discards) : ahead;
+  const isSplit = ahead.length === 2 && sources.length !== 1;
+  for (const { resource } of [a, b])
+    Object.assign(resource, { network: isSplit ? 'StandAlone' : 'Connected', discards: false });
+  if (isSplit) return;
+  resize([a, b]);
+  if (sources.length === 0) return;
+  const { metadata, volume } = sources[0] === a ? b : a;
+  Object.assign(metadata, {
+    disk: 'Inconsistent',
+    generations: [],
+    outOfSync: metadata.outOfSync || metadata.size,
+  });
+  volume.content = 'partly resynced';
+}
+
+function advance({ host, resource, volume, metadata }: Replica, peer: Replica, bytes: number): void {
+  if (metadata.disk === 'Inconsistent' && peer.metadata.disk === 'UpToDate') {
+    metadata.outOfSync -= Math.round(bytes);
+    if (metadata.outOfSync > 0) return;
+    peer.metadata.outOfSync = 0;
+    Object.assign(metadata, structuredClone(peer.metadata));
+    volume.content = peer.volume.content;
+  }
+  if (resource.verified === undefined) return;
+  resource.verified += (100 * bytes) / metadata.size;
+  if (resource.verified < 100) return;
+  resource.verified = undefined;
+  const log = (text: string): number =>
+    host.kernelLog.push(`[${host.kernelLog.length}.0] block drbd${resource.minor}: ${text}`);
+  if (volume.content !== peer.volume.content) {
+    metadata.outOfSync = 8192;
+    log('Out of sync: start=2048, size=16 (sectors)');
+  }
+  log('Online verify  done (total 32 sec; paused 0 sec; 65536 K/sec)');
+}
+
+/** The content of a file in /proc or /sys. */
+export function kernelFile(world: World, host: Host, path: string): string | undefined {
+  if (path === '/proc/sys/kernel/hostname') return `${host.name}\n`;
+  const replicas = [...host.resources.keys()].map((name) => replicaOf(world, host, name));
+  const device = replicas.find(({ resource }) => path === `/sys/block/drbd${resource.minor}/size`);
+  if (path !== '/proc/drbd') return device && `${device.metadata.size / 512}\n`;
+  const blocks = replicas.map(({ resource: { minor, network, verified }, metadata }) => {
+    const [state, progress] =
+      verified === undefined ? [network, ''] : ['VerifyS', `\tverified: ${verified.toFixed(1)}%\n`];
+    return ` ${minor}: cs:${state}\n    ns:0 oos:${metadata.outOfSync / 1024}\n${progress}`;
+  });
+  return `version: 8.4.11 (api:1/proto:86-101)\n${blocks.join('')}`;
+}

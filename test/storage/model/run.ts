@@ -1,0 +1,124 @@
+/** Runs a storage command against the model in virtual time, and injects faults. */
+import { setImmediate } from 'node:timers/promises';
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import { createNode, fail } from '#src/apps/storage/node.ts';
+import { execute } from '#src/apps/storage/plan.ts';
+import { type Clock, HostError } from '#src/host/ports.ts';
+import type { RemoteHost } from '#src/host/remote-port.ts';
+import { configOf, createClient } from './daemon.ts';
+import { DRBD_CHANGES, DRBD_QUERIES } from './drbd.ts';
+import { LIBVIRT_CHANGES, LIBVIRT_QUERIES } from './libvirt.ts';
+import { LVM_CHANGES, LVM_QUERIES } from './lvm.ts';
+import { parseCall, Refusal } from './program.ts';
+import { kernelFile, replicate } from './replication.ts';
+import { filesFor, type Host, putFile, type World } from './state.ts';
+import { SYSTEM_CHANGES, SYSTEM_QUERIES } from './system.ts';
+
+const CHANGES = { ...LVM_CHANGES, ...DRBD_CHANGES, ...LIBVIRT_CHANGES, ...SYSTEM_CHANGES };
+const PROGRAMS = new Map(
+  Object.entries({ ...CHANGES, ...LVM_QUERIES, ...DRBD_QUERIES, ...LIBVIRT_QUERIES, ...SYSTEM_QUERIES }),
+);
+
+export interface Faults {
+  /** Every call fails after this many changes. */
+  readonly crashAfter?: number;
+  /** Only the change with this index fails. */
+  readonly failAt?: number;
+  /** This node begins its part of a concurrent step after its peer has finished. */
+  readonly slow?: string;
+  /** Called before each change, and whenever time passes. */
+  readonly observe?: () => void;
+}
+
+export interface Outcome {
+  readonly ok: boolean;
+  readonly message: string;
+  /** The calls that could have changed something, as `NODE: COMMAND`. */
+  readonly changes: readonly string[];
+  readonly output: readonly string[];
+  readonly destroys?: string | undefined;
+}
+
+export async function run(world: World, planner: Planner, faults: Faults = {}): Promise<Outcome> {
+  const changes: string[] = [];
+  const output: string[] = [];
+  // The command would report these errors as ordinary failures, which many tests expect.
+  const gaps: unknown[] = [];
+
+  async function admit(node: string, change?: string): Promise<void> {
+    if (change !== undefined && node === faults.slow) await setImmediate();
+    if (changes.length === faults.crashAfter) fail('injected crash');
+    if (change === undefined) return;
+    faults.observe?.();
+    if (changes.push(`${node}: ${change}`) - 1 === faults.failAt) fail('injected failure');
+  }
+
+  const remote = (host: Host): RemoteHost => ({
+    async run([file = '', ...args]) {
+      const verb = args.find((one) => PROGRAMS.has(`${file} ${one}`));
+      const key = verb === undefined ? file : `${file} ${verb}`;
+      const text = [file, ...args].join(' ');
+      await admit(host.name, key in CHANGES ? text : undefined);
+      try {
+        const program = PROGRAMS.get(key) ?? fail(`the model does not implement: ${text}`);
+        const result = program(
+          parseCall(
+            world,
+            host,
+            args.filter((one) => one !== verb),
+          ),
+        );
+        if (key in CHANGES) replicate(world);
+        return { code: 0, stdout: typeof result === 'string' ? result : '', stderr: '' };
+      } catch (error) {
+        if (error instanceof Refusal) return { code: 1, stdout: '', stderr: error.message };
+        gaps.push(error);
+        throw error;
+      }
+    },
+    async read(path, offset) {
+      await admit(host.name);
+      const content = filesFor(world, host, path).get(path)?.content ?? kernelFile(world, host, path);
+      return content === undefined ? undefined : Buffer.from(content.slice(offset), 'latin1');
+    },
+    async write(path, data, mode) {
+      await admit(host.name, `write ${path}`);
+      putFile(filesFor(world, host, path), path, Buffer.from(data).toString('latin1'), mode);
+    },
+    async append(path, data) {
+      await admit(host.name, `append ${path}`);
+      const files = filesFor(world, host, path);
+      const { content = '', mode } = files.get(path) ?? {};
+      putFile(files, path, content + Buffer.from(data).toString('latin1'), mode);
+    },
+  });
+
+  let now = 0;
+  const clock: Clock = {
+    now: () => now,
+    wall: () => now,
+    after(delay, callback) {
+      now += delay;
+      if (now > 86_400_000) throw new Error('the command is still waiting after a day');
+      faults.observe?.();
+      replicate(world, delay);
+      queueMicrotask(callback);
+      return () => {};
+    },
+  };
+  const config = configOf(world.clusterXml);
+  const nodes = config.nodes.map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
+  const local = nodes[0] ?? fail('there are no nodes');
+  const client = createClient(world, (text) => admit(local.name, text));
+  const result = await planner({ config, nodes, local, client, clock, who: 'root' })
+    .then(async (plan) => {
+      await execute(plan, (line) => output.push(line));
+      return { ...plan.result(), destroys: plan.destroys };
+    })
+    .catch((error: unknown) => {
+      if (!(error instanceof HostError)) throw error;
+      return { ok: false, message: error.message };
+    });
+  if (gaps.length > 0) throw gaps[0];
+  return { ...result, changes, output };
+}

@@ -1,0 +1,112 @@
+/** The state of two modeled hosts. It is plain data, so tests can clone and compare it. */
+export const GIB: number = 2 ** 30;
+
+/** A label stands for the data of a volume or image. */
+export interface Medium {
+  size: number;
+  content: string;
+}
+
+export interface Volume extends Medium {
+  tags: string[];
+  activeOn: string[];
+  origin?: string;
+  metadata?: Metadata | undefined;
+}
+
+export interface Metadata {
+  size: number;
+  /** The current generation comes first. The list is empty until the copy has data. */
+  generations: number[];
+  disk: 'UpToDate' | 'Outdated' | 'Inconsistent';
+  outOfSync: number;
+}
+
+export interface Group {
+  device: string;
+  size: number;
+  tags: string[];
+  volumes: Map<string, Volume>;
+}
+
+export interface Resource {
+  minor: number;
+  backing: string;
+  role: 'Primary' | 'Secondary';
+  network: 'StandAlone' | 'Connecting' | 'Connected';
+  discards: boolean;
+  verified?: number | undefined;
+}
+
+export interface Host {
+  name: string;
+  /** The content of a device is its signature. */
+  devices: Map<string, Medium & { mountpoint?: string; children?: object[] }>;
+  groups: Map<string, Group>;
+  resources: Map<string, Resource>;
+  files: Map<string, Medium & { mode: number }>;
+  definitions: Map<string, string>;
+  /** The disk size that each running guest sees. */
+  running: Map<string, number>;
+  /** Devices that are open in a program other than a guest. */
+  open: string[];
+  enabledUnits: string[];
+  ports: number[];
+  kernelLog: string[];
+  hypervisor: { type: string; machine: string; features: string[] };
+}
+
+export interface World {
+  hosts: [Host, Host];
+  sharedGroup?: Group | undefined;
+  sharedFiles: Host['files'];
+  clusterXml: string;
+  disabled: string[];
+  owners: Map<string, string>;
+  /** The nodes whose data picketd does not consider current. */
+  stale: string[];
+  isLinkUp: boolean;
+}
+
+export function bareHost(name: string): Host {
+  return {
+    name,
+    devices: new Map([['/dev/sdb', { size: 100 * GIB, content: '' }]]),
+    groups: new Map(),
+    resources: new Map(),
+    files: new Map(),
+    definitions: new Map(),
+    running: new Map(),
+    open: [],
+    enabledUnits: ['libvirt-guests.service'],
+    ports: [22],
+    kernelLog: [],
+    hypervisor: { type: 'kvm', machine: 'pc-q35-10.0', features: ['aes'] },
+  };
+}
+
+export function peerOf({ hosts }: World, host: Host): Host {
+  return hosts[0] === host ? hosts[1] : hosts[0];
+}
+
+export function putFile(files: Host['files'], path: string, content: string, mode = 0o644): void {
+  files.set(path, { content, mode, size: content.length });
+}
+
+export function filesFor(world: World, host: Host, path: string): Host['files'] {
+  return path.startsWith('/images') && world.owners.has(`service:storage@${host.name}`)
+    ? world.sharedFiles
+    : host.files;
+}
+
+export function diskPathOf(xml = ''): string {
+  return /<source (?:dev|file)="([^"]+)"/.exec(xml)?.[1] ?? '';
+}
+
+export function isOpen({ open, running, definitions, resources }: Host, path: string): boolean {
+  return (
+    open.includes(path) ||
+    [...running.keys()].some((name) => diskPathOf(definitions.get(name)) === path) ||
+    [...resources.values()].some(({ backing }) => backing === path)
+  );
+}

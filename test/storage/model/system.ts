@@ -1,0 +1,112 @@
+/** Models the programs for files, block devices, systemd units and SSH keys. */
+import { volumeAt } from './lvm.ts';
+import { type Call, type Programs, refuse } from './program.ts';
+import { replicaOf } from './replication.ts';
+import { filesFor, GIB, type Host, type Medium, peerOf, putFile, type World } from './state.ts';
+
+/** Opens a file or device. `media` are the copies that a write reaches. */
+export function openDisk(
+  world: World,
+  host: Host,
+  path: string,
+): { readonly size: number; readonly media: readonly Medium[] } {
+  const [name] = [...host.resources].find(([, { minor }]) => path === `/dev/drbd${minor}`) ?? [];
+  if (name === undefined) {
+    const medium = filesFor(world, host, path).get(path) ?? volumeAt(world, host, path);
+    return { size: medium.size, media: [medium] };
+  }
+  const { resource, metadata } = replicaOf(world, host, name);
+  if (resource.role !== 'Primary') refuse(`${path}: Wrong medium type`);
+  const hosts = resource.network === 'Connected' ? world.hosts : [host];
+  return { size: metadata.size, media: hosts.map((one) => replicaOf(world, one, name).volume) };
+}
+
+const below = ({ world, host }: Call, root: string) =>
+  [...filesFor(world, host, root)].filter(([path]) => `${path}/`.startsWith(`${root}/`));
+const isMounted = ({ world, host, last }: Call): boolean => filesFor(world, host, last) === world.sharedFiles;
+
+export function fileAt({ world, host }: Call, path: string): Medium & { mode: number } {
+  return filesFor(world, host, path).get(path) ?? refuse(`${path}: No such file or directory`);
+}
+
+export const SYSTEM_QUERIES: Programs = {
+  ...Object.fromEntries(
+    ['sync', 'mkdir', 'udevadm', 'lvmlockd --version', 'mkfs.gfs2 -V', 'xorrisofs -version'].map((name) => [
+      name,
+      () => '',
+    ]),
+  ),
+  uname: () => 'x86_64\n',
+  ip: () => 'virbr0 DOWN\nbr0 UP\n',
+  dmesg: ({ host }) => host.kernelLog.join('\n'),
+  ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
+  realpath: ({ operands }) => `${operands.join('\0')}\0`,
+  test: (call) =>
+    (call.last === '/images' && isMounted(call)) || below(call, call.last).length > 0 || refuse(''),
+  find: (call) =>
+    below(call, call.last)
+      .map(([path, { size, mode }]) => `${size} ${mode.toString(8)} ${path}\0`)
+      .join(''),
+  'ls /sys/block': ({ host }) => [...host.resources.values()].map(({ minor }) => `drbd${minor}\n`).join(''),
+  ls: (call) =>
+    below(call, call.last)
+      .map(([path]) => `${path.slice(call.last.length + 1)}\n`)
+      .join(''),
+  df: (call) =>
+    `Type Avail\n${isMounted(call) ? 'gfs2' : 'ext4'} ${below(call, call.last).reduce((free, [, { size }]) => free - size, 50 * GIB)}\n`,
+  lsblk: ({ host, last }) =>
+    JSON.stringify({
+      blockdevices: [
+        { name: last, mountpoint: null, ...(host.devices.get(last) ?? refuse('not a block device')) },
+      ],
+    }),
+  'wipefs --no-act': ({ host, last }) => host.devices.get(last)?.content,
+  'blockdev --getsize64': ({ world, host, last }) => String(openDisk(world, host, last).size),
+  'systemctl is-enabled': ({ host, last }) => (host.enabledUnits.includes(last) ? 'enabled\n' : refuse('')),
+  'ssh-keygen -y': (call) => fileAt(call, call.value('-f')).content,
+  'ssh-keyscan': ({ operands }) =>
+    operands
+      .filter((one) => one.includes('.'))
+      .map((ip) => `${ip} host-key\n`)
+      .join(''),
+  ssh(call) {
+    const authorized = fileAt({ ...call, host: peerOf(call.world, call.host) }, '/root/.ssh/authorized_keys');
+    if (!fileAt(call, '/root/.ssh/known_hosts').content.includes(`${call.operands.at(-2)} `))
+      refuse('Host key verification failed');
+    if (!authorized.content.includes(fileAt(call, '/root/.ssh/id_ed25519').content))
+      refuse('Permission denied');
+  },
+};
+
+export const SYSTEM_CHANGES: Programs = {
+  'ssh-keygen': ({ host, value }) => putFile(host.files, value('-f'), `key of ${host.name}`, 0o600),
+  xorrisofs: (call) =>
+    putFile(
+      call.host.files,
+      call.value('-o'),
+      below(call, call.last)
+        .map(([, { content }]) => content)
+        .sort()
+        .join(''),
+    ),
+  'systemctl disable'({ host, last }) {
+    host.enabledUnits = host.enabledUnits.filter((unit) => unit !== last);
+  },
+  rm(call) {
+    for (const [path] of call.operands.flatMap((root) => below(call, root)))
+      filesFor(call.world, call.host, path).delete(path);
+  },
+  mv(call) {
+    const [from = '', to = ''] = call.operands;
+    filesFor(call.world, call.host, to).set(to, fileAt(call, from)).delete(from);
+  },
+  fallocate(call) {
+    const file = fileAt(call, call.last);
+    file.size = Math.max(file.size, Number(call.value('--length')));
+    file.content ||= 'zeros';
+  },
+  'mkfs.gfs2'({ world, host, last }) {
+    for (const medium of openDisk(world, host, last).media) medium.content = 'gfs2';
+    world.sharedFiles.clear();
+  },
+};

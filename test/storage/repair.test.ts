@@ -1,0 +1,157 @@
+/** The results of `picket node rebuild`, `picket disk verify` and `picket drbd resolve`. */
+import { describe, expect, test } from 'vitest';
+import { diskVerify, drbdResolve, guestCreate, nodeRebuild } from './commands.ts';
+import { volumeAt } from './model/lvm.ts';
+import { replicaOf, replicate } from './model/replication.ts';
+import { run } from './model/run.ts';
+import { GIB } from './model/state.ts';
+import {
+  addVolume,
+  contentsOf,
+  cutLink,
+  disable,
+  populatedWorld,
+  replaceDisk,
+  replaceServer,
+  splitBrain,
+  stateOf,
+  succeed,
+} from './worlds.ts';
+
+describe('node rebuild', () => {
+  test('resyncs one disk at a time by priority, and reports the remaining time', async () => {
+    const world = await populatedWorld();
+    await succeed(world, guestCreate('urgent', { attributes: { priority: '10' } }));
+    replaceServer(world);
+    const [, host] = world.hosts;
+    const resyncing = new Set<string>();
+    const observe = () =>
+      resyncing.add(
+        [...host.resources.keys()]
+          .filter((name) => replicaOf(world, host, name).metadata.outOfSync > 0)
+          .join(),
+      );
+    const { ok, output } = await run(world, nodeRebuild(), { observe });
+    expect(ok).toBe(true);
+    expect([...resyncing]).toEqual(['', 'urgent', 'db', 'web', 'spare']);
+    const progress = output.filter((line) => line.includes('%'));
+    expect(progress[0]).toMatch(/31 % of 2 GiB, 64 MiB\/s, 22 s remaining \(.* for all disks\)$/);
+    expect(progress.at(-1)).toMatch(/93 % of 2 GiB, 64 MiB\/s, 2.* s remaining$/);
+  });
+
+  test('restores the configuration, the CD images and the tags', async () => {
+    const world = await populatedWorld();
+    replaceServer(world);
+    await succeed(world, nodeRebuild());
+    const [source, target] = world.hosts;
+    for (const [path, file] of source.files)
+      if (/^\/(etc|var)\//.test(path)) expect(target.files.get(path), path).toEqual(file);
+    expect(volumeAt(world, target, 'vg0/web').tags).toEqual(['picket']);
+    expect((await succeed(world, nodeRebuild())).changes).toEqual([]);
+  });
+
+  test('does not copy from a stale source until the operator accepts its data', async () => {
+    const world = await populatedWorld();
+    disable(world, 'service:web');
+    replaceDisk(world);
+    world.stale = ['node1'];
+    expect(await run(world, nodeRebuild())).toMatchObject({
+      ok: false,
+      rebuilt: ['db', 'spare'],
+      message: expect.stringMatching(/on node1 may be outdated.*--accept-outdated web/),
+    });
+    expect(contentsOf(world, 'web')).toEqual(['data of web']);
+    await succeed(world, nodeRebuild('node2', [], ['web']));
+    expect(contentsOf(world, 'web')).toEqual(['data of web', 'data of web']);
+  });
+
+  test('copies the disk of a stopped guest if picketd reports it as current', async () => {
+    const world = await populatedWorld();
+    disable(world, 'service:web');
+    replaceDisk(world);
+    await succeed(world, nodeRebuild());
+    expect(contentsOf(world, 'web')).toEqual(['data of web', 'data of web']);
+  });
+
+  test.each(['web', 'web.rebuilding'])('does not write to a foreign volume named %s', async (name) => {
+    const world = await populatedWorld();
+    const [, host] = world.hosts;
+    host.resources.delete('web');
+    host.groups.get('vg0')?.volumes.delete('web');
+    addVolume(host, `vg0/${name}`, { size: 3 * GIB, content: 'foreign data' });
+    replicate(world);
+    const before = stateOf(world);
+    expect((await run(world, nodeRebuild())).ok).toBe(false);
+    expect(stateOf(world)).toEqual(before);
+  });
+
+  test('reports a stalled resync', async () => {
+    const world = await populatedWorld();
+    replaceDisk(world);
+    cutLink(world);
+    expect((await run(world, nodeRebuild())).message).toContain('the resync is making no progress');
+  });
+});
+
+describe('disk verify', () => {
+  test('reports identical copies', async () => {
+    const disks = ['db', 'web', 'spare'].map((name) => ({ name, state: 'identical' }));
+    expect(await run(await populatedWorld(), diskVerify())).toMatchObject({ ok: true, disks });
+  });
+
+  test('reports the blocks that differ, and leaves them unchanged', async () => {
+    const world = await populatedWorld();
+    volumeAt(world, world.hosts[1], 'vg0/web').content = 'damaged';
+    expect(await run(world, diskVerify('web', 'db'))).toMatchObject({
+      ok: false,
+      message: expect.stringContaining('web: the copies differ in 8 KiB (8 KiB at byte 1048576)'),
+      disks: [{ state: 'different', ranges: [{ device: '/dev/drbd1' }] }, { state: 'identical' }],
+    });
+    expect(contentsOf(world, 'web')).toEqual(['data of web', 'damaged']);
+  });
+
+  test('reports an aborted verification, even if the log shows an earlier success', async () => {
+    const world = await populatedWorld();
+    await succeed(world, diskVerify('web'));
+    const observe = () => (world.hosts[0].resources.get('web')?.verified ?? 0) > 50 && cutLink(world);
+    expect(await run(world, diskVerify('web'), { observe })).toMatchObject({
+      ok: false,
+      message: expect.stringContaining('the verification was aborted'),
+    });
+  });
+
+  test('skips disconnected copies', async () => {
+    const world = await populatedWorld();
+    cutLink(world);
+    expect(await run(world, diskVerify('web'))).toMatchObject({
+      ok: false,
+      changes: [],
+      disks: [{ state: 'unverified' }],
+    });
+  });
+});
+
+describe('drbd resolve', () => {
+  test('cancels an interrupted request to discard the other copy', async () => {
+    const world = await populatedWorld();
+    splitBrain(world, 'spare');
+    const first = drbdResolve('spare', 'node2', false);
+    const { changes } = await succeed(structuredClone(world), first);
+    await run(world, first, {
+      crashAfter: changes.findIndex((one) => one.includes('--discard-my-data')) + 1,
+    });
+    expect((await succeed(world, drbdResolve('spare', 'node1', false))).destroys).toBe('node1');
+    expect(contentsOf(world, 'spare')).toEqual(['changes of node2', 'changes of node2']);
+    expect(contentsOf(world, 'spare.split1')).toEqual([]);
+  });
+
+  test('discards nothing when the link recovers after the command has failed', async () => {
+    const world = await populatedWorld();
+    splitBrain(world);
+    cutLink(world);
+    expect((await run(world, drbdResolve('web', 'node2'))).message).toContain('did not connect');
+    world.isLinkUp = true;
+    replicate(world);
+    expect(contentsOf(world, 'web')).toEqual(['changes of node1', 'changes of node2']);
+  });
+});
