@@ -358,6 +358,11 @@ export const Explanation = object({
       owner: flag(),
       reasons: list(text()),
       summaries: optional(list(text(), 'The reasons in their short form, without commands')),
+      storageReady: optional(
+        flag(
+          "Whether the service's storage allows a start on the node; absent unless the node is a member and has reported since it booted",
+        ),
+      ),
     }),
     'The best node comes first, and ineligible nodes come last',
   ),

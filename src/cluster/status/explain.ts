@@ -4,6 +4,7 @@ import type { ExplainResult } from '#src/api/types/commands.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -61,6 +62,7 @@ export function explainService(deps: ExplainDeps, service: string): ExplainResul
           owner: node === owner,
           reasons: [...findings, ...reasons],
           summaries: [...findings, ...summaries(rank)],
+          ...storageField(deps.ledger, node, one.id),
         };
       }),
     };
@@ -76,6 +78,13 @@ function findingsOn(ledger: Ledger, node: NodeId, service: string): readonly str
   return findings.map(
     ({ prevents, cause }) => `a ${prevents === 'start' ? 'start' : 'live migration'} would fail (${cause})`,
   );
+}
+
+function storageField(ledger: Ledger, node: NodeId, service: string): { readonly storageReady?: boolean } {
+  const { standing, incarnation } = nodeRecord(ledger, node);
+  const record = readinessRecordOf(ledger, node);
+  if (standing !== 'member' || record === undefined || record.boot !== incarnation?.boot) return {};
+  return { storageReady: record.services[service]?.start === undefined };
 }
 
 function failoverField(id: string, readiness: Readiness | undefined): Pick<Explanation, 'failover'> {
