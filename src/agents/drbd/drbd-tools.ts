@@ -26,7 +26,7 @@ const MAX_MESSAGE_LENGTH = 300;
 /** The tools print this if the kernel module is not loaded, in which case no resources exist. */
 const NO_MODULE = /connect to 'drbd' generic netlink family/;
 const REFUSED = /State change failed: \((-\d+)\)/;
-const NOT_DEFINED = /not defined in your config/;
+const NOT_DEFINED = /not defined in your config|no resources defined!/;
 /** drbdadm has its own timeout for the drbdsetup that it runs, and leaves that process behind. */
 const TIMED_OUT = /did not terminate within/;
 

@@ -105,3 +105,8 @@ test('output that cannot be parsed is an error', async () => {
   const drbd = await drbdWith({ drbdsetup: 'echo rubbish' });
   expect(await drbd.query()).toEqual({ problem: 'cannot parse the output of drbdsetup status' });
 });
+
+test('a resource is not defined on a host that has no resources at all', async () => {
+  const drbd = await drbdWith({ drbdadm: 'echo "no resources defined!" >&2; exit 1' });
+  expect(await drbd.resumeIo('r0')).toMatchObject({ notDefined: true });
+});
