@@ -108,6 +108,10 @@ export interface ReplicaState {
   readonly connected: boolean;
   /** The copy is up to date compared with the disk of a connected peer. */
   readonly synchronized: boolean;
+  /** The copy is complete, but is known to lack writes. */
+  readonly outdated?: true;
+  /** The role of a connected peer that should have a copy, but whose disk is not attached. */
+  readonly disklessPeer?: 'Primary' | 'Secondary';
   /** The number of other copies. */
   readonly peers: number;
   /** Writes on this node are suspended until a lost peer is fenced. */

@@ -155,6 +155,8 @@ export type Action =
   | { readonly kind: 'unit'; readonly service: string; readonly node: At; readonly missing: boolean }
   /** A disk under DRBD fails and is detached, or an operator replaces and attaches it. Only an in-sync copy can fail. */
   | { readonly kind: 'drbd-disk'; readonly resource: string; readonly node: At; readonly dead: boolean }
+  /** The backing device of a disconnected Secondary becomes unavailable, or an operator reattaches it with its data. */
+  | { readonly kind: 'drbd-backing'; readonly resource: string; readonly node: At; readonly missing: boolean }
   /** The time that DRBD needs to detect a lost peer, which depends on its `ping-int`. */
   | { readonly kind: 'drbd-timeout'; readonly ms: Millis }
   /** Operator commands, sent to the daemon on `node`. */

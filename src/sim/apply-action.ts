@@ -121,6 +121,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return world.services.setUnitMissing(what.service, what.node, what.missing);
     case 'drbd-disk':
       return world.drbd.setDiskDead(what.resource, what.node, what.dead);
+    case 'drbd-backing':
+      return world.drbd.setDiskMissing(what.resource, what.node, what.missing);
     case 'drbd-timeout':
       world.drbd.setLossTime(what.ms);
       return true;

@@ -13,6 +13,8 @@ export interface Side {
   disk: Disk;
   /** The disk has failed, so DRBD reports Diskless. `disk` is Inconsistent, the state in which a new disk attaches. */
   dead: boolean;
+  /** The backing device is unavailable, so DRBD reports Diskless. Its data and metadata are intact. */
+  missing: boolean;
   frozen: boolean;
   /** Whether this side allows two Primaries. */
   twoPrimaries: boolean;
@@ -88,6 +90,7 @@ function newSide(): Side {
     role: 'Secondary',
     disk: 'Consistent',
     dead: false,
+    missing: false,
     frozen: false,
     twoPrimaries: false,
     standAlone: false,

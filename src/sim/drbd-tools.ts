@@ -114,6 +114,7 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
   const isAlone = !wasConnected || !(await world.ping(device));
   if (
     !mine.up ||
+    mine.missing ||
     mine.disk === 'Inconsistent' ||
     mine.disk === 'Outdated' ||
     (!isAlone && mine.disk !== 'UpToDate')
@@ -144,8 +145,8 @@ const HELD = refused('(-12) Device is held open by someone');
 const BOTH =
   'r0: Failure: (164) Can not clear allow_two_primaries while\nthere a both nodes primary in the cluster';
 
-function diskOf({ dead, disk }: Side): string {
-  return dead ? 'Diskless' : disk;
+function diskOf({ dead, missing, disk }: Side): string {
+  return dead || missing ? 'Diskless' : disk;
 }
 
 function statusText(world: DrbdWorld, device: Device, node: number): readonly string[] {

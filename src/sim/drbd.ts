@@ -55,6 +55,8 @@ export interface DrbdWorld {
   disconnect(device: Device, node: number): void;
   /** Fails or replaces the node's disk. Returns false if nothing has changed. */
   setDiskDead(resource: string, node: number, isDead: boolean): boolean;
+  /** Removes the backing device of a disconnected Secondary, or reattaches it. Returns false if nothing has changed. */
+  setDiskMissing(resource: string, node: number, isMissing: boolean): boolean;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
   /** Demotes the service's disks on that node, as an operator would manually. */
@@ -201,6 +203,42 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     detach(one);
   }
 
+  /** DRBD 8.4 compares nothing with a diskless peer, and makes any complete copy UpToDate (sanitize_state). */
+  function connectDiskless(device: Device): void {
+    device.era += 1;
+    device.connected = true;
+    for (const each of device.sides) {
+      each.frozen = false;
+      each.stayedUp = true;
+      if (each.missing || each.disk === 'Inconsistent') continue;
+      each.disk = 'UpToDate';
+      each.peerOutdated = false;
+    }
+  }
+
+  function connect(device: Device): void {
+    if (device.sides.some(({ missing }) => missing)) connectDiskless(device);
+    else handshake(device);
+  }
+
+  function reattach(device: Device, one: Side): void {
+    one.missing = false;
+    if (device.connected && !device.broken) {
+      unlink(device);
+      connect(device);
+    }
+    changed();
+  }
+
+  /** An operator gives up the data on a missing disk, as with `picket node rebuild --accept-outdated`. */
+  function replaceMissing(device: Device, node: number): true {
+    const one = side(device, node);
+    Object.assign(one, { disk: 'Inconsistent', diverged: false, peerOutdated: false, data: 0 });
+    device.written = side(device, 3 - node).data;
+    reattach(device, one);
+    return true;
+  }
+
   function handshake(device: Device): void {
     const { name, sides } = device;
     if (isSplit(device) && !device.excused && !device.decided)
@@ -261,7 +299,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       const peer = side(device, 3 - node);
       // A Primary that is being resynced reads and writes through its peer.
       const isReplicated = device.resync === undefined || one.disk === 'Inconsistent';
-      if (device.connected && isReplicated && !peer.dead) peer.data = device.written;
+      if (peer.missing) one.diverged = true;
+      else if (device.connected && isReplicated && !peer.dead) peer.data = device.written;
     }
   }
 
@@ -285,7 +324,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       device.handshaking = reaches && !device.handshaking && parts.handshakeMs > 0;
       device.noticesAt = device.handshaking ? timeline.now + parts.handshakeMs : undefined;
       if (!reaches) lose(device);
-      else if (!device.handshaking) handshake(device);
+      else if (!device.handshaking) connect(device);
       changed();
     }
     timeline.after(TICK_MS, tick);
@@ -326,9 +365,13 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     setDiskDead(resource, node, isDead) {
       const device = all.find(({ name }) => name === resource);
       const one = device?.sides[node - 1];
-      if (device === undefined || one === undefined || one.dead === isDead) return false;
+      if (device === undefined || one === undefined) return false;
+      if (one.missing) return !isDead && replaceMissing(device, node);
+      if (one.dead === isDead) return false;
       const isInSync =
-        device.connected && !device.broken && device.sides.every(({ disk }) => disk === 'UpToDate');
+        device.connected &&
+        !device.broken &&
+        device.sides.every(({ disk, missing }) => disk === 'UpToDate' && !missing);
       if (isDead && !isInSync) return false;
       one.dead = isDead;
       one.disk = 'Inconsistent';
@@ -336,6 +379,17 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       else if (device.connected) device.resync = 0;
       changed();
       return true;
+    },
+    setDiskMissing(resource, node, isMissing) {
+      const device = all.find(({ name }) => name === resource);
+      const one = device?.sides[node - 1];
+      if (device === undefined || one === undefined || one.missing === isMissing) return false;
+      if (!isMissing) reattach(device, one);
+      else if (!device.connected && one.role === 'Secondary') {
+        one.missing = true;
+        changed();
+      }
+      return one.missing === isMissing;
     },
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),

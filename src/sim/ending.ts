@@ -75,7 +75,10 @@ export function repair(world: World, invariants: Invariants): void {
       services.behave(id, host.id, {});
       services.setUnitMissing(id, host.id, false);
     }
-    for (const { name } of world.drbd.devices) world.drbd.setDiskDead(name, host.id, false);
+    for (const { name } of world.drbd.devices) {
+      world.drbd.setDiskMissing(name, host.id, false);
+      world.drbd.setDiskDead(name, host.id, false);
+    }
     host.copyKey();
     if (invariants.excused.has(host.id)) host.powerOff();
   }

@@ -55,6 +55,7 @@ describe('random scenarios', () => {
       | 'kernel'
       | 'unit'
       | 'drbd-timeout'
+      | 'drbd-backing'
       | 'drbd-disk';
     const all: { readonly [Kind in Exclude<Action['kind'], Never>]: true } = {
       'power-on': true,

@@ -54,6 +54,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   key: one('key', { node: NODE, file: fc.constantFrom('shared', 'own', 'other-cluster') }),
   kernel: one('kernel', { node: NODE, version: fc.constantFrom('6.1', '6.19') }),
   unit: one('unit', { service: SERVICE, node: NODE, missing: fc.boolean() }),
+  'drbd-backing': one('drbd-backing', { resource: fc.constant('r0'), node: NODE, missing: fc.boolean() }),
   'drbd-disk': one('drbd-disk', { resource: fc.constant('r0'), node: NODE, dead: fc.boolean() }),
   'drbd-timeout': one('drbd-timeout', { ms: MS }),
   reinstall: one('reinstall', { node: NODE }),

@@ -48,6 +48,17 @@ export const DISKS: readonly Sabotage[] = [
     scenario: 'discarded-copy-returns-alone',
   },
   {
+    name: 'diskless-peer-verifies-copy',
+    what: 'A stale copy is used because DRBD made it UpToDate when it connected to a peer without a disk.',
+    rules: ['S6'],
+    patches: [
+      { file: 'agents/drbd/condition.ts', find: 'connected.find(({ peerDisks }) => !isAttached(peerDisks))', replace: 'connected.find(() => false)' },
+    ],
+    seeds: 40,
+    nodes: 2,
+    scenario: 'drbd-stale-copy-meets-a-diskless-peer',
+  },
+  {
     name: 'old-disk-counts',
     what: 'A node that boots alone treats its copy as the most recent one.',
     rules: ['S6'],

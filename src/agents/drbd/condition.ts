@@ -113,6 +113,7 @@ export function replicaState({
   const connected = copies.filter(({ state }) => state === 'Connected');
   // DRBD 8.4 does not list a StandAlone connection.
   const peers = Math.max(1, copies.length);
+  const diskless = connected.find(({ peerDisks }) => !isAttached(peerDisks));
   return {
     upToDate,
     inconsistent: disks.every((disk) => disk === 'Inconsistent'),
@@ -120,6 +121,8 @@ export function replicaState({
     connected: connected.length === peers,
     synchronized: upToDate && connected.some(({ peerDisks }) => isAttached(peerDisks)),
     peers,
+    ...(disks.includes('Outdated') && { outdated: true }),
+    ...(diskless && { disklessPeer: diskless.peerRole === 'Primary' ? 'Primary' : 'Secondary' }),
     ...(role === 'Primary' && suspended.includes('fencing') && { frozen: true }),
     ...(connections.length > 1 && {
       connectedTo: connections.flatMap(({ name, state }) => (state === 'Connected' ? [name] : [])),

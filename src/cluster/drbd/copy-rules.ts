@@ -27,24 +27,63 @@ export interface Copies {
   readonly peers: readonly Copy[];
 }
 
-/** This node's record after it has observed the state of its copy. */
-export function observe(copies: Copies, state: ReplicaState, now: Millis): CopyRecord {
+/** This node's record after it has observed the state of its copy. `previous` is this daemon's preceding observation. */
+export function observe(
+  copies: Copies,
+  state: ReplicaState,
+  now: Millis,
+  previous?: ReplicaState,
+): CopyRecord {
   const { boot, own, peers } = copies;
   if (state.connected && state.synchronized)
     return { boot, verified: true, supersedes: marksOf(peers, () => true) };
   const wasVerified = isVerified(copies);
+  const needsComparison = isDoubtful(copies, state, previous);
+  const isOnlyCopy = state.connected && state.disklessPeer !== undefined;
   // A copy that is UpToDate right after a boot must have continued without its peer earlier. It is marked as diverged,
   // in case that mark was lost or never stored.
-  const isAhead = state.upToDate && !state.synchronized && (state.writable || !wasVerified);
+  const isAhead =
+    state.upToDate &&
+    !state.synchronized &&
+    !needsComparison &&
+    (state.writable || isOnlyCopy || !wasVerified);
   const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
-  const reporting = peers.filter(({ record, memberBoot }) => record && record.boot === memberBoot);
+  const isCompared = state.connected && state.disklessPeer !== 'Secondary';
   return {
     boot,
-    verified: wasVerified || state.connected || state.writable || reporting.length >= state.peers,
+    verified: wasVerified || isCompared || state.writable || havePeersReported(copies, state),
+    ...(needsComparison && { needsComparison }),
     diverged: kept ?? (isAhead ? mark : undefined),
     supersedes: own.record?.supersedes,
   };
+}
+
+/**
+ * DRBD 8.4 makes an Outdated or Consistent copy UpToDate when it connects to a diskless peer, whatever is on that peer's
+ * disk. The copy stays UpToDate after the connection has ended, so the doubt is kept in the record.
+ */
+function isDoubtful(copies: Copies, state: ReplicaState, previous: ReplicaState | undefined): boolean {
+  if (state.outdated) return true;
+  // A diskless Primary accepts only a peer with the data generation that it has been using.
+  if (state.synchronized || state.inconsistent || state.writable || state.disklessPeer === 'Primary')
+    return false;
+  const wasDoubtful = copies.own.record?.needsComparison === true;
+  if (state.disklessPeer === undefined) return wasDoubtful;
+  const stayedCurrent = previous?.upToDate === true && isVerified(copies) && !wasDoubtful;
+  const isRecordedAhead = divergenceOf(copies, copies.own) !== undefined && havePeersReported(copies, state);
+  return rivalOf(copies) !== undefined || !(stayedCurrent || isRecordedAhead);
+}
+
+function havePeersReported({ peers }: Copies, state: ReplicaState): boolean {
+  return peers.filter(({ record, memberBoot }) => record && record.boot === memberBoot).length >= state.peers;
+}
+
+/** A peer whose copy may have data that this node's copy lacks. */
+function rivalOf(copies: Copies): Copy | undefined {
+  return copies.peers.find(
+    (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, copies.own, peer),
+  );
 }
 
 /**
@@ -66,9 +105,15 @@ export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): st
     action === 'move'
       ? 'DRBD must connect first'
       : `if ${peer} does not come back, run: picket drbd use-data ${resource} ${own.node}`;
-  const rival = peers.find(
-    (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, own, peer),
-  );
+  if (own.record?.needsComparison) {
+    const [only, second] = peers.filter(({ record }) => record !== undefined || peers.length === 1);
+    const peer = second === undefined ? only?.node : undefined;
+    const name = peer ?? 'the peer';
+    const doubt = `the local copy of DRBD ${resource} may be outdated because it has not been compared with the disk of ${name}`;
+    if (action === 'move') return `${doubt}; ${remedy(name)}`;
+    return `${doubt}; ${missingDiskRemedy(resource, peer)}; if ${name} is off and stays off, run: picket drbd use-data ${resource} ${own.node}`;
+  }
+  const rival = rivalOf(copies);
   if (rival !== undefined) {
     const cause = isChosen(divergenceOf(copies, rival))
       ? `an operator chose the copy on ${rival.node}`
@@ -77,6 +122,11 @@ export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): st
   }
   if (isVerified(copies)) return undefined;
   return `the local copy of DRBD ${resource} may be outdated because its peer has not been seen since this node booted; ${remedy('the peer')}`;
+}
+
+/** `peer` is the node whose disk is not attached, if its name is known. */
+export function missingDiskRemedy(resource: string, peer: string | undefined): string {
+  return `to attach that disk, run drbdadm adjust ${resource} on ${peer ?? 'the peer'}; if its data is permanently lost, run: picket node rebuild ${peer ?? 'PEER'} --accept-outdated ${resource}`;
 }
 
 /** Describes a split brain between two members, and how to resolve it; undefined if there is none. */

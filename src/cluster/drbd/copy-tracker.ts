@@ -2,7 +2,7 @@
  * Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them.
  */
 
-import type { Unready } from '#src/agents/agent.ts';
+import type { ReplicaState, Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   type CopyRecord,
@@ -66,6 +66,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
    * release never stores them.
    */
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
+  const lastStates = new Map<string, ReplicaState | undefined>();
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   /** The precautionary marks from `prepareResume`, with the peers that were connected. */
   const precautions = new Map<string, { readonly mark: Divergence; readonly peers: Set<string> }>();
@@ -108,9 +109,11 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   }
 
   function follow(): void {
-    for (const { name, replica } of known())
+    for (const { name, replica } of known()) {
       if (replica !== undefined)
-        records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall())));
+        records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
+      lastStates.set(name, replica);
+    }
     publisher.follow();
     unusable.follow();
   }

@@ -11,7 +11,7 @@ import { nodeOfHost } from '#src/config/node-names.ts';
 import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { timeText } from './copy-rules.ts';
+import { missingDiskRemedy, timeText } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
 import type { MissedCalls } from './missed-calls.ts';
@@ -115,7 +115,10 @@ export function createUseData(deps: UseDataDeps): UseData {
       const found = await query(resource);
       if (typeof found === 'string') return result('FAIL', found);
       const isStale = copies.whyStale(resource) !== undefined;
-      const proofs = peerObjection(found) ?? localObjection(found, isStale) ?? (await provePeersOff(found));
+      const others = config().nodes.filter(({ id }) => id !== self.id);
+      const peer = others.length === 1 ? others[0]?.name : undefined;
+      const proofs =
+        peerObjection(found, peer) ?? localObjection(found, isStale) ?? (await provePeersOff(found));
       if (typeof proofs === 'string') return result('FAIL', proofs);
       const { quorate, reason } = deps.quorum();
       if (!quorate) return result('FAIL', `${self.name} has no quorum (${reason}); see picket status`);
@@ -152,16 +155,18 @@ function isCompared({ peerDisks }: DrbdConnection): boolean {
   return peerDisks.length > 0 && peerDisks.every((disk) => known.includes(disk));
 }
 
-function peerObjection({ name, connections }: DrbdResource): string | undefined {
+/** `peer` is the node name of the only peer, which DRBD 8.4 does not report. */
+function peerObjection({ name, connections }: DrbdResource, peer?: string): string | undefined {
   const copies = connections.filter(({ isClient }) => isClient !== true);
-  if (copies.length > 0 && copies.every(isConnected))
+  if (copies.length > 0 && copies.every((one) => isConnected(one) && isCompared(one)))
     return `${name} is connected to its peer, so DRBD has already determined which data is newer`;
   const primary = connections.find(({ peerRole }) => peerRole === 'Primary');
-  if (primary !== undefined) return `${name} is already Primary on ${primary.name}`;
+  if (primary !== undefined) return `${name} is already Primary on ${peer ?? primary.name}`;
   // DRBD would promote this copy regardless of the data on a detached disk.
   const detached = copies.find((one) => isConnected(one) && !isCompared(one));
   if (detached === undefined) return undefined;
-  return `the disk of ${detached.name} is not attached and may have newer data: run drbdadm adjust ${name} on ${detached.name}`;
+  const node = peer ?? (detached.name === 'peer' ? undefined : detached.name);
+  return `the disk of ${node ?? 'the peer'} is not attached and may have newer data; ${missingDiskRemedy(name, node)}`;
 }
 
 function localObjection(found: DrbdResource, isStale: boolean): string | undefined {

@@ -20,6 +20,8 @@ export interface CopyRecord {
   readonly boot: string;
   /** Whether the node has established, during that boot, that no operator chose another copy without its knowledge. */
   readonly verified: boolean;
+  /** The copy may be outdated even if DRBD reports UpToDate, until DRBD has compared it with the disk of a peer. */
+  readonly needsComparison?: true;
   readonly diverged?: Divergence | undefined;
   /**
    * The `since` values of other nodes' Divergence marks that no longer apply, because this copy has their data or was

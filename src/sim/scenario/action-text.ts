@@ -181,6 +181,13 @@ const FORMS: FormTable<Action['kind']> = {
     field('missing', either('missing', 'ok')),
   ],
   'drbd-timeout': [keyword('drbd-timeout'), field('ms', duration)],
+  'drbd-backing': [
+    keyword('drbd-backing'),
+    field('resource', resource),
+    keyword('on'),
+    AT,
+    field('missing', either('missing', 'ok')),
+  ],
   'drbd-disk': [
     keyword('drbd-disk'),
     field('resource', resource),

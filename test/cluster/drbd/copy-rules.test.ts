@@ -90,3 +90,29 @@ test('the commands for a split brain discard the copy that was not chosen', () =
   expect(discarding(copies(USED_ALONE, USED_ALONE))).toEqual([]);
   expect(discarding(copies(CHOSEN, CLEAN))).toBeUndefined();
 });
+
+const DISKLESS_PEER: ReplicaState = { ...DISCONNECTED, connected: true, disklessPeer: 'Secondary' };
+
+test('a copy that a diskless peer made UpToDate is not used or marked as diverged, even after they disconnect', () => {
+  for (const own of [undefined, CLEAN, { ...CLEAN, boot: 'earlier' }])
+    for (const peer of [undefined, CLEAN, USED_ALONE]) {
+      const record = observe(copies(own, peer), DISKLESS_PEER, 9, { ...DISCONNECTED, upToDate: false });
+      const connected = copies(observe(copies(record, peer), DISKLESS_PEER, 9, DISKLESS_PEER), peer);
+      for (const all of [connected, after(connected, DISCONNECTED)]) {
+        expect(whyStale(all)).toContain('picket node rebuild n2 --accept-outdated r0');
+        expect(all.own.record?.diverged).toBeUndefined();
+      }
+    }
+});
+
+test('an Outdated copy is not used if it became UpToDate during a connection that was not observed', () => {
+  const outdated = after(copies(CLEAN, CLEAN), { ...DISCONNECTED, upToDate: false, outdated: true });
+  expect(whyStale(after(outdated, DISCONNECTED))).toContain('may be outdated');
+  expect(whyStale(after(outdated, IN_SYNC))).toBeUndefined();
+});
+
+test('after a boot, a copy that was used alone needs the current record of its diskless peer', () => {
+  const booted = { ...USED_ALONE, boot: 'earlier' };
+  expect(whyStale(after(copies(booted, CLEAN, false), DISKLESS_PEER))).toContain('may be outdated');
+  expect(whyStale(after(copies(booted, CLEAN), DISKLESS_PEER))).toBeUndefined();
+});

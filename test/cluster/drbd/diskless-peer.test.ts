@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { asked } from '#test/cluster/support/cluster.ts';
+import { asked, statusOf } from '#test/cluster/support/cluster.ts';
 
 /** This service runs on node 2, and uses r1. */
 const MAIL = 'service:mail';
@@ -45,4 +45,80 @@ test('storageReady depends only on the storage, and is absent for a node that is
   world.power.setMode(2, 'fails');
   await play(world, { kind: 'power-off', node: 2 });
   expect(await storageReady(world)).toEqual([true, undefined]);
+});
+
+const DISABLE = { kind: 'operator', node: 2, verb: 'disable', service: MAIL } as const;
+const ENABLE = { kind: 'operator', node: 1, verb: 'enable', service: MAIL } as const;
+const DISK = { resource: 'r1', node: 2 } as const;
+
+/** Node 1 becomes Outdated while its daemon is stopped, so it never sees the record of node 2, which is then reinstalled. */
+async function outdatedWithoutReboot(): Promise<World> {
+  const world = await cluster();
+  const device = world.drbd.devices.find(({ name }) => name === 'r1');
+  if (device === undefined) throw new Error('there is no r1');
+  await play(world, { kind: 'leave', node: 1 });
+  world.drbd.disconnect(device, 1);
+  world.drbd.changed();
+  await world.run(10_000);
+  expect(world.drbd.side(device, 1).disk).toBe('Outdated');
+  world.host(2).powerOff();
+  world.apply({ kind: 'reinstall', node: 2 });
+  world.host(2).copyKey();
+  world.apply({ kind: 'drbd-backing', ...DISK, missing: true });
+  world.drbd.side(device, 1).standAlone = false;
+  world.host(2).powerOn();
+  await world.until('DRBD connects', () => device.connected);
+  await play(world, { kind: 'start-daemon', node: 1 });
+  expect(world.host(1).losses).toBe(0);
+  expect(world.drbd.side(device, 1).disk).toBe('UpToDate');
+  expect(world.where(MAIL)).toEqual([]);
+  return world;
+}
+
+const useData = (world: World) =>
+  asked(world, world.host(1).daemon?.drbd.useData({ resource: 'r1', node: 'node1', who: 'root' }));
+
+test.each([
+  ['reattached', { kind: 'drbd-backing', ...DISK, missing: false }],
+  ['replaced', { kind: 'drbd-disk', ...DISK, dead: false }],
+] as const)('an Outdated copy is not used until the disk of its peer is %s', async (_, repair) => {
+  const world = await outdatedWithoutReboot();
+  const rebuild = 'picket node rebuild node2 --accept-outdated r1';
+  expect(await storageReady(world)).toEqual([false, false]);
+  expect(JSON.stringify(statusOf(world, 1))).toContain(rebuild);
+  expect(await useData(world)).toMatchObject({ code: 'FAIL', message: expect.stringContaining(rebuild) });
+  await play(world, repair);
+  expect(world.where(MAIL)).toHaveLength(1);
+  expect(await storageReady(world)).toEqual([true, true]);
+});
+
+test('once the diskless peer is off, only an operator can choose the copy, even after a daemon restart', async () => {
+  const world = await outdatedWithoutReboot();
+  await play(
+    world,
+    { kind: 'leave', node: 2 },
+    { kind: 'power-off', node: 2 },
+    { kind: 'restart-daemon', node: 1 },
+  );
+  expect(world.where(MAIL)).toEqual([]);
+  await play(world, { kind: 'use-data', node: 1, resource: 'r1' });
+  expect(world.where(MAIL)).toEqual([1]);
+});
+
+const FAILS = { kind: 'drbd-disk', ...DISK, dead: true } as const;
+const DIES = { kind: 'power-off', node: 2 } as const;
+
+test.each([
+  ['the peer dies', [FAILS, DIES]],
+  ['the peer reboots', [DISABLE, FAILS, { kind: 'reset', node: 2 }, ENABLE]],
+  ['the daemon restarts', [DISABLE, FAILS, { kind: 'restart-daemon', node: 1 }, ENABLE]],
+  ['the node reboots', [DISABLE, FAILS, { kind: 'reset', node: 1 }, ENABLE]],
+  [
+    'the daemon missed the failure',
+    [{ kind: 'leave', node: 1 }, FAILS, { kind: 'start-daemon', node: 1 }, DIES],
+  ],
+] as const)('a copy that was in sync when its peer lost its disk is used after %s', async (_, actions) => {
+  const world = await cluster();
+  await play(world, ...actions);
+  expect(world.where(MAIL)).toEqual([1]);
 });
