@@ -223,7 +223,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   function reattach(device: Device, one: Side): void {
     one.missing = false;
-    if (device.connected && !device.broken) {
+    if (device.connected && (device.broken || !parts.reaches())) lose(device);
+    if (device.connected) {
       unlink(device);
       connect(device);
     }

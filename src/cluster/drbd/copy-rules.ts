@@ -75,6 +75,16 @@ function isDoubtful(copies: Copies, state: ReplicaState, previous: ReplicaState 
   return rivalOf(copies) !== undefined || !(stayedCurrent || isRecordedAhead);
 }
 
+/**
+ * This node's record when it returns to the cluster. DRBD keeps running after a node has left, so the copy may have been
+ * Outdated and then connected to a diskless peer while no daemon observed it.
+ */
+export function afterAbsence(record: CopyRecord, boot: string): CopyRecord {
+  return record.boot === boot && record.diverged === undefined
+    ? { ...record, needsComparison: true }
+    : record;
+}
+
 function havePeersReported({ peers }: Copies, state: ReplicaState): boolean {
   return peers.filter(({ record, memberBoot }) => record && record.boot === memberBoot).length >= state.peers;
 }

@@ -15,11 +15,11 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import type { DrbdResource, Millis } from '#src/host/ports.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite, ServicePrerequisites } from '#src/resources/node/local-types.ts';
-import { type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
+import { afterAbsence, type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
 import { createCopyWarnings } from './copy-warnings.ts';
 
 export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
@@ -66,6 +66,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
    * release never stores them.
    */
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
+  if (nodeRecord(agreement().ledger, self.id).standing === 'left')
+    for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
   const lastStates = new Map<string, ReplicaState | undefined>();
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   /** The precautionary marks from `prepareResume`, with the peers that were connected. */

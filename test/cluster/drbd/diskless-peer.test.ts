@@ -1,6 +1,7 @@
 /** Whether a copy is current while its peer has no disk. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { Action } from '#src/sim/action.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -18,7 +19,7 @@ async function cluster(): Promise<World> {
   return world;
 }
 
-async function play(world: World, ...actions: readonly Parameters<World['apply']>[0][]): Promise<void> {
+async function play(world: World, ...actions: readonly Action[]): Promise<void> {
   for (const action of actions) {
     world.apply(action);
     await world.run(60_000);
@@ -52,7 +53,7 @@ const ENABLE = { kind: 'operator', node: 1, verb: 'enable', service: MAIL } as c
 const DISK = { resource: 'r1', node: 2 } as const;
 
 /** Node 1 becomes Outdated while its daemon is stopped, so it never sees the record of node 2, which is then reinstalled. */
-async function outdatedWithoutReboot(): Promise<World> {
+async function outdatedWithoutReboot(...beforeStart: readonly Action[]): Promise<World> {
   const world = await cluster();
   const device = world.drbd.devices.find(({ name }) => name === 'r1');
   if (device === undefined) throw new Error('there is no r1');
@@ -68,7 +69,7 @@ async function outdatedWithoutReboot(): Promise<World> {
   world.drbd.side(device, 1).standAlone = false;
   world.host(2).powerOn();
   await world.until('DRBD connects', () => device.connected);
-  await play(world, { kind: 'start-daemon', node: 1 });
+  await play(world, ...beforeStart, { kind: 'start-daemon', node: 1 });
   expect(world.host(1).losses).toBe(0);
   expect(world.drbd.side(device, 1).disk).toBe('UpToDate');
   expect(world.where(MAIL)).toEqual([]);
@@ -103,6 +104,16 @@ test('once the diskless peer is off, only an operator can choose the copy, even 
   expect(world.where(MAIL)).toEqual([]);
   await play(world, { kind: 'use-data', node: 1, resource: 'r1' });
   expect(world.where(MAIL)).toEqual([1]);
+});
+
+test('a copy is not used if its whole connection to the diskless peer occurred after the node had left', async () => {
+  const world = await outdatedWithoutReboot(
+    { kind: 'kill-daemon', node: 2, restart: false },
+    { kind: 'power-off', node: 2 },
+  );
+  await play(world, { kind: 'confirm-down', node: 1, target: 2 });
+  expect(world.where(MAIL)).toEqual([]);
+  expect(await storageReady(world)).toEqual([false, undefined]);
 });
 
 const FAILS = { kind: 'drbd-disk', ...DISK, dead: true } as const;
