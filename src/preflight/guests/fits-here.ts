@@ -148,7 +148,7 @@ async function fitOf(
   { runningCpu, drbd, volumes = [] }: FitQuestion['guests'][number],
 ): Promise<Omit<GuestFit, 'peers'> & DisksHere> {
   const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes);
-  const capable = await virsh(capabilityArgs(domain));
+  const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
   const capabilities = capable.kind === 'done' ? readTree(capable.stdout) : undefined;
   const all = [
     ...(capable.kind === 'done'
@@ -175,12 +175,12 @@ async function fitOf(
   return { name: domain.name, findings: all, disks, cpu: hostCpu(capabilities), writable };
 }
 
-function capabilityArgs({ type, arch, machine, emulator }: DomainDefinition): readonly string[] {
-  const given = { virttype: type || undefined, arch, machine, emulatorbin: emulator };
-  const set = Object.entries(given).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, value],
-  );
-  return ['domcapabilities', ...set];
+function hypervisorArgs(
+  { type, arch, machine, emulator }: DomainDefinition,
+  emulatorOption: string,
+): readonly string[] {
+  const given = { virttype: type || undefined, arch, machine, [emulatorOption]: emulator };
+  return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
 }
 
 function machineFinding({ machine }: DomainDefinition, why: string): Finding {
@@ -210,7 +210,7 @@ function capabilityFindings(domain: DomainDefinition, capabilities: XmlNode | un
   if (mode === 'custom' && model !== '') {
     const known = find(supported, 'model').find(({ text }) => text === model);
     if (known === undefined) found.push(error(`CPU model ${model} is unknown on this host`, CPU_FIX));
-    else if (known.attributes['usable'] === 'no')
+    else if (known.attributes['usable'] === 'no' && !hasCustomFeatures(domain))
       found.push(error(`this host cannot provide CPU model ${model}`, CPU_FIX));
   }
   return found;
@@ -218,17 +218,29 @@ function capabilityFindings(domain: DomainDefinition, capabilities: XmlNode | un
 
 const CPU_FIX = 'choose a CPU model that all nodes support; virsh hypervisor-cpu-baseline computes one';
 
-/** Compares the host's CPU with the running guest's, which may have features not in its definition (`host-model`). */
+/** libvirt's `usable` attribute applies only to an unmodified CPU model. */
+function hasCustomFeatures({ cpu }: DomainDefinition): boolean {
+  return cpu.mode === 'custom' && find(readTree(cpu.xml), 'feature').length > 0;
+}
+
+/** A running guest may have CPU features that are not in its definition (`host-model`), so both are compared. */
 async function cpuFindings(
   virsh: Virsh,
   domain: DomainDefinition,
   runningCpu: string,
 ): Promise<readonly Finding[]> {
-  if (!runningCpu.includes('<model')) return [];
-  const { type, arch, machine } = domain;
-  const where = ['--virttype', type, '--arch', arch ?? '', '--machine', machine ?? ''];
-  const compared = await virsh(['hypervisor-cpu-compare', ...where, '/dev/stdin'], runningCpu);
-  if (compared.kind === 'done' || !/incompatible/.test(compared.message)) return [];
+  const isIncompatible = async (cpu: string): Promise<boolean> => {
+    const compared = await virsh(
+      ['hypervisor-cpu-compare', ...hypervisorArgs(domain, 'emulator'), '/dev/stdin'],
+      cpu,
+    );
+    return compared.kind !== 'done' && /incompatible/.test(compared.message);
+  };
+  if (hasCustomFeatures(domain) && (await isIncompatible(domain.cpu.xml)))
+    return [
+      error(`this host cannot provide CPU model ${domain.cpu.model} with the guest's features`, CPU_FIX),
+    ];
+  if (!runningCpu.includes('<model') || !(await isIncompatible(runningCpu))) return [];
   const text = 'the running guest uses CPU features that this host lacks';
   return [{ severity: 'error', stops: 'migration', text, fix: CPU_FIX }];
 }
