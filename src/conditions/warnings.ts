@@ -230,6 +230,7 @@ export const WARNINGS = {
       const remedies = {
         diskless: [
           advise`repair the disk of ${node}, then run there: ${whenRepaired('the disk works again', adjust)}`,
+          advise`replace the disk, then run: ${whenRepaired('the disk is replaced', picket('node', 'rebuild', node))}`,
         ],
         disconnected: [
           advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
@@ -261,16 +262,23 @@ export const WARNINGS = {
       // Unlike `connect`, `adjust` also succeeds on a node that is already trying to connect.
       const reconnect = advise`${drbdadm(kept, 'adjust')}`;
       const summary = `DRBD ${resource} has a split brain and is not replicated: ${cause}`;
+      const resolve = (...options: readonly string[]): Step =>
+        picket('drbd', 'resolve', resource, ...options);
       if (isDecided)
         return {
           summary,
           remedies: [
-            advise`to discard the copy on ${lost}, run on ${lost}: ${discard}. Then run on ${kept}: ${reconnect}`,
+            advise`to discard the copy on ${lost}, run: ${resolve('--discard', lost)}`,
+            advise`run on ${lost}: ${discard}. Then run on ${kept}: ${reconnect}`,
           ],
         };
-      // The commands are not offered as steps, because the operator must choose the nodes.
+      // The drbdadm commands are not offered as steps, because the operator must choose the nodes.
       return {
-        summary: `${summary}. No service starts on either copy. Decide which copy to keep, and run on the other node: ${discard.text}. Then run on the node that you keep: ${reconnect.text}`,
+        summary: `${summary}. No service starts on either copy`,
+        remedies: [
+          advise`to compare the copies and discard one, run: ${resolve()}`,
+          advise`decide which copy to keep, and run on the other node: ${discard.text}. Then run on the node that you keep: ${reconnect.text}`,
+        ],
       };
     },
   },

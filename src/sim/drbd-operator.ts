@@ -20,7 +20,7 @@ export function useData(world: World, node: number, resource: string): boolean {
 }
 
 /**
- * Resolves each split brain that the node's status reports, with the commands that it proposes. True if there was one.
+ * Resolves each split brain that the node's status reports, with the proposed drbdadm commands. True if there was one.
  */
 export function resolveSplitBrains(world: World, node: number): boolean {
   const { daemon, still } = world.host(node);
@@ -36,7 +36,7 @@ export function resolveSplitBrains(world: World, node: number): boolean {
     );
     // After a false fence result, Picket cannot determine which copies were written.
     if (!device.excused && warning === undefined) continue;
-    const proposed = warning?.steps ?? [];
+    const proposed = warning?.steps.filter(({ command }) => command[0] === 'drbdadm') ?? [];
     void run(world, device, proposed.length > 0 && !device.excused ? proposed : ownSteps(world, device));
     found = true;
   }

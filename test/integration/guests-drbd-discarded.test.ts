@@ -69,8 +69,8 @@ test.skipIf(missing)(
     await hosts.statusShows('n1', /DRBD g1 has a split brain/);
     const { advice = [] } = await hosts.status('n1');
     drbd.setResyncTime(2_000);
-    for (const { on = '', command } of advice.find(({ warning }) => warning.includes('split brain'))?.steps ??
-      [])
+    const steps = advice.find(({ warning }) => warning.includes('split brain'))?.steps ?? [];
+    for (const { on = '', command } of steps.filter((step) => step.command[0] === 'drbdadm'))
       expect((await lab.exec(on, command)).code).toBe(0);
     await drbd.when('n1', 'g1', 'overwritten', ({ resync }) => resync?.state === 'SyncTarget');
     await succeeds('n2', 'migrate', 'g1', 'n1');

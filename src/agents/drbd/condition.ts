@@ -216,14 +216,15 @@ function mayBeStale(name: string): string {
 }
 
 function attach(name: string): string {
-  return `repair the disk, then run drbdadm adjust ${name}`;
+  return `repair the disk, then run drbdadm adjust ${name}; for a replaced disk, use picket node rebuild`;
 }
 
 /** DRBD enters StandAlone only on command, or for a reason that an operator must resolve. */
 function standAlone(name: string): string {
   return (
     `disconnected from the peer (StandAlone). Run drbdadm connect ${name} on both nodes. ` +
-    `If the connection drops again, the copies have diverged (split brain). On the node whose changes you want to discard, run ` +
+    `If the connection drops again, the copies have diverged (split brain); run picket drbd resolve ${name}. ` +
+    `Alternatively, on the node whose changes you want to discard, run ` +
     `drbdadm secondary ${name}, drbdadm disconnect ${name} and drbdadm connect --discard-my-data ${name}. Then run drbdadm connect ${name} on the other node`
   );
 }

@@ -79,6 +79,8 @@ describe('a device in use', () => {
 
   test.each<[string, Partial<DrbdResource>, string]>([
     ['has lost its disk', { disks: ['Diskless'] }, 'then run drbdadm adjust r0'],
+    ['needs a new disk', { disks: ['Diskless'] }, 'picket node rebuild'],
+    ['may have a split brain', { connections: [] }, 'picket drbd resolve r0'],
     ['is StandAlone', { connections: [] }, 'drbdadm connect --discard-my-data r0'],
     ['is not replicated', { connections: [AWAY] }, 'the peer is not connected (Connecting)'],
     [

@@ -116,3 +116,9 @@ test('after a boot, a copy that was used alone needs the current record of its d
   expect(whyStale(after(copies(booted, CLEAN, false), DISKLESS_PEER))).toContain('may be outdated');
   expect(whyStale(after(copies(booted, CLEAN), DISKLESS_PEER))).toBeUndefined();
 });
+
+test('a split brain first suggests picket drbd resolve, which names a copy only after a decision', () => {
+  const first = (all: Copies): string | undefined => splitBrain(all)?.steps[0]?.command.join(' ');
+  expect(first(copies(USED_ALONE, CHOSEN))).toBe('picket drbd resolve r0 --discard n1');
+  expect(first(copies(USED_ALONE, USED_ALONE))).toBe('picket drbd resolve r0');
+});
