@@ -11,6 +11,8 @@ export const DEVICE = '/dev/vdc';
 /** The counting guest of test/lab. */
 export const IMAGE = '/shared/tick.qcow2';
 
+const DISK_MIB = 320;
+
 const FILES = {
   'lvmlocal.conf': '',
   // The emulated hosts would miss DRBD's default timeouts.
@@ -23,7 +25,7 @@ export async function createBareHosts(): Promise<VmLab> {
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
     memory: 2_048,
-    disks: [512],
+    disks: [DISK_MIB],
     files: () => FILES,
   });
   await writeFile(`${lab.shared}/tick.raw`, await GUEST_KINDS.qemu.disk(lab.shared));
@@ -60,6 +62,25 @@ export async function initCluster(lab: VmLab): Promise<void> {
     lab,
     `picket init --node ${nodes} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password --bmc-agent fence_ipmi --start --yes`,
   );
+  await together(lab);
+}
+
+/** Resets n2 to a new installation whose data disk contains garbage, and lets it join the cluster again. */
+export async function reinstall(lab: VmLab): Promise<void> {
+  const bootId = await lab.reach('n2');
+  await shell(
+    lab,
+    'n2',
+    `systemctl stop picket; drbdadm down all; cd /disk; : >lvmlocal.conf; echo 'global { usage-count no; }' >drbd.d/global_common.conf
+     rm -rf picket/* picket.conf/* drbd/* drbd.d/*.res .ssh/* /etc/libvirt/qemu/*.xml /var/lib/libvirt/images/*; sync`,
+  );
+  await lab.powerOff('n2');
+  await writeFile(`${lab.directory}/nodes/n2/drbd0`, Buffer.alloc(DISK_MIB << 20, 0x5a));
+  await lab.powerOn('n2');
+  await lab.reach('n2', bootId);
+  await shell(lab, 'n2', 'virsh domcapabilities');
+  // The command reports the missing DRBD resources as errors.
+  await asOperator(lab, 'picket init --start --yes || true');
   await together(lab);
 }
 

@@ -1,0 +1,135 @@
+/** The storage commands on real LVM, DRBD and libvirt. Each test continues from the state that the previous one left. */
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { brokenCounts } from '#test/lab/guest-hosts.ts';
+import { until } from '#test/lab/until.ts';
+import {
+  asOperator,
+  consoleOf,
+  createBareHosts,
+  DEVICE,
+  guestCreate,
+  initCluster,
+  nextTick,
+  reinstall,
+  shell,
+} from './bare-hosts.ts';
+import { lastConsoles, statusWhen, together, WAIT_MS } from './cluster.ts';
+import type { VmLab } from './lab.ts';
+import { peerOf } from './scenarios.ts';
+
+export const MIB: number = 2 ** 20;
+
+export interface StorageLab {
+  readonly lab: VmLab;
+  /** Runs a script on n1, or on the given node. */
+  run(script: string, node?: string): Promise<string>;
+  /** Resolves with the node on which the guest is started. */
+  ownerOf(guest: string, by?: string): Promise<string>;
+  capacityOf(guest: string): Promise<number>;
+  boots(guest: string): Promise<number>;
+  inSync(): Promise<void>;
+}
+
+/** Creates the hosts, and defines the first test, which leaves web0 running. */
+export function defineStorageLab(design: string): StorageLab {
+  let lab: VmLab;
+  let isBroken = false;
+  beforeAll(async () => {
+    lab = await createBareHosts();
+  });
+  beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail') {
+      isBroken = true;
+      console.error(await lastConsoles(lab));
+    }
+    expect(brokenCounts('web0', await consoleOf(lab, 'web0'))).toEqual([]);
+  });
+  afterAll(() => lab?.destroy());
+
+  const fixture: StorageLab = {
+    get lab() {
+      return lab;
+    },
+    run: (script, node = 'n1') => shell(lab, node, script),
+    async ownerOf(guest, by = 'n1') {
+      const isStarted = ({ id, state }: { id: string; state: string }) =>
+        id.endsWith(`:${guest}`) && state === 'started';
+      const { services } = await statusWhen(lab, by, guest, (status) => status.services.some(isStarted));
+      return services.find(isStarted)?.owner ?? '';
+    },
+    capacityOf: async (guest) =>
+      Number(/\d+/.exec(await fixture.run(`virsh domblkinfo ${guest} vda`, await fixture.ownerOf(guest)))),
+    boots: async (guest) => (await consoleOf(lab, guest)).filter(({ word }) => word === 'UP').length,
+    async inSync() {
+      const states = async () => (await fixture.run('cat /proc/drbd')).match(/ds:\S+/g) ?? [];
+      const isDone = async () =>
+        (await states()).every((state) => state === 'ds:UpToDate/UpToDate') || undefined;
+      await until('the resync', isDone, WAIT_MS, () => lastConsoles(lab), 2_000);
+    },
+  };
+
+  test('four commands take two bare hosts to a guest that migrates', async () => {
+    await initCluster(lab);
+    await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
+    await fixture.run(guestCreate('web0'));
+    await nextTick(lab, 'web0');
+    const source = await fixture.ownerOf('web0');
+    await fixture.run('picket migrate web0');
+    await nextTick(lab, 'web0');
+    expect(await fixture.ownerOf('web0')).toBe(peerOf(source));
+    expect(await fixture.boots('web0')).toBe(1);
+  });
+  return fixture;
+}
+
+export function defineStorageScenarios(design: string): StorageLab {
+  const fixture = defineStorageLab(design);
+  const { run, ownerOf, capacityOf, boots, inSync } = fixture;
+
+  test('the disk grows while the guest runs, and the guest migrates with its new size', async () => {
+    await run('picket disk grow web0 64M --yes');
+    const capacity = await capacityOf('web0');
+    expect(capacity).toBeGreaterThanOrEqual(64 * MIB);
+    await inSync();
+    await run('picket migrate web0');
+    await nextTick(fixture.lab, 'web0');
+    expect(await capacityOf('web0')).toBe(capacity);
+    expect(await boots('web0')).toBe(1);
+  });
+
+  test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
+    const { lab } = fixture;
+    if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
+    await reinstall(lab);
+    await asOperator(lab, `picket node rebuild n2 --device ${DEVICE} --yes`);
+    await statusWhen(lab, 'n2', 'the storage', ({ services }) =>
+      services.every(({ state }) => state === 'started'),
+    );
+    expect(await run('picket disk verify --yes')).toContain('the copies are identical');
+    const [count, bootId] = [await nextTick(lab, 'web0'), await lab.reach('n1')];
+    await lab.kill('n1');
+    expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
+    await lab.reach('n1', bootId);
+    await together(lab);
+    expect(await ownerOf('web0', 'n2')).toBe('n2');
+    expect(await boots('web0')).toBe(2);
+    await statusWhen(lab, 'n1', 'the storage', ({ services }) =>
+      services.every(({ state }) => state === 'started'),
+    );
+    await inSync();
+  });
+
+  test('a removed guest keeps its data until its disk is deleted by name', async () => {
+    const count = await nextTick(fixture.lab, 'web0');
+    await run('picket guest remove web0 --yes');
+    await run(guestCreate('web0', '--use-disk web0'));
+    expect(await nextTick(fixture.lab, 'web0')).toBeGreaterThan(count);
+    await run('picket guest remove web0 --delete-disk web0 --yes');
+    for (const node of fixture.lab.nodes)
+      expect(
+        await run('lvs; drbdsetup status; virsh list --all; ls -R /etc/drbd.d /images || true', node),
+      ).not.toContain('web0');
+  });
+  return fixture;
+}
