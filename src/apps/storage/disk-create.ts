@@ -71,11 +71,15 @@ export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): 
 
 /** Prepares a disk for use without changing its content. */
 export function existingDisk(disk: Disk): PlannedDisk {
+  requireComplete(disk);
+  return { ...disk, steps: disk.activation };
+}
+
+export function requireComplete(disk: Disk): void {
   if (isIncomplete(disk))
     fail(
       `disk ${disk.name} is incomplete. Repeat the interrupted command, or run: picket disk remove ${disk.name}`,
     );
-  return { ...disk, steps: disk.activation };
 }
 
 async function leftoverRemoval(inventory: Inventory, name: string): Promise<readonly Step[]> {

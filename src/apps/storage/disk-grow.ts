@@ -1,7 +1,7 @@
 /** `picket disk grow`. Nothing is ever shrunk, so a volume that was extended before a failure keeps its unused space. */
 import { guestsOf } from '#src/config/guests.ts';
 import { sharedResources } from './designs/design.ts';
-import { existingDisk } from './disk-create.ts';
+import { requireComplete } from './disk-create.ts';
 import { attachmentsOf, requireDisk, takeInventory } from './inventory.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import { type Plan, success } from './plan.ts';
@@ -19,6 +19,7 @@ export async function planDiskGrow(
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const disk = requireDisk(inventory, name);
+  requireComplete(disk);
   const shared = sharedResources(inventory).find(disk.isUsedBy);
   if (shared !== undefined)
     fail(
@@ -57,7 +58,7 @@ export async function planDiskGrow(
     },
   }));
   return {
-    steps: [...existingDisk(disk).steps, ...(await disk.growth(size)), ...resizes],
+    steps: [...(await disk.growth(size)), ...resizes],
     warnings: [
       `Disk ${name} will grow from ${sizeText(current)} to ${sizeText(size)}. It cannot shrink again.`,
     ],

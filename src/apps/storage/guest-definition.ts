@@ -1,8 +1,8 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
 import { listed } from '#src/conditions/format.ts';
 import { escaped } from '#src/config/add-guest.ts';
-import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
-import { fail, type Node, namesOf, USUAL } from './node.ts';
+import { find, readTree, textAt } from '#src/libvirt/xml-tree.ts';
+import { fail, type Node, namesOf } from './node.ts';
 import { settled } from './plan.ts';
 import { MIB } from './values.ts';
 
@@ -32,6 +32,8 @@ const RESERVED = [
   'autostart',
   'transient',
 ];
+
+const CPU_FILE = '/run/picket-storage.xml';
 
 /** The definition has no disks, so that the nodes can check it before they exist. */
 export async function generateDefinition(
@@ -69,7 +71,7 @@ export async function generateDefinition(
     osinfo,
     machine,
     'virt-type': types[0] ?? 'kvm',
-    cpu: hardware.cpu ?? (await commonCpu(local, reports, capabilities)),
+    cpu: hardware.cpu ?? (await commonCpu(local, reports)),
     disk: 'none',
     graphics: 'vnc,listen=127.0.0.1',
   };
@@ -90,14 +92,8 @@ export async function generateDefinition(
 }
 
 /** Returns the value of `--cpu` for the best model and features that all nodes support. */
-async function commonCpu(
-  local: Node,
-  reports: readonly string[],
-  capabilities: readonly (XmlNode | undefined)[],
-): Promise<string> {
+async function commonCpu(local: Node, reports: readonly string[]): Promise<string> {
   const remedy = 'Select a model with --cpu, such as qemu64';
-  // Emulated hosts have no CPU features in common with their hardware.
-  if (textAt(capabilities[0], 'domain') !== 'kvm') return 'qemu64';
   const baseline = ['virsh', 'hypervisor-cpu-baseline', '--migratable', '--file', CPU_FILE];
   await local.write(CPU_FILE, reports.join('\n'));
   const { code, stdout, stderr } = await local.attempt(baseline);
@@ -112,14 +108,12 @@ async function commonCpu(
   ].join(',');
 }
 
-const CPU_FILE = '/run/picket-storage.xml';
-
 /** The bridges of libvirt and of container runtimes are private to each host. */
 async function commonBridge(nodes: readonly Node[]): Promise<string> {
   const lists = await settled(
     nodes.map(
       async (node) =>
-        (await node.run(['ip', '-brief', 'link', 'show', 'type', 'bridge'], USUAL)).match(/^\S+/gm) ??
+        (await node.run(['ip', '-brief', 'link', 'show', 'type', 'bridge'])).match(/^\S+/gm) ??
         ([] as string[]),
     ),
   );

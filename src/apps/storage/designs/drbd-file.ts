@@ -28,6 +28,11 @@ export async function planResourceFile(survey: Survey, group: string, disk: NewD
       return `\ton "${await hostnameOf(node)}" { address ${ip.includes(':') ? `ipv6 [${ip}]` : ip}:${port}; }`;
     }),
   );
+  // With DRBD's defaults, a resync can drop to about 1 MiB/s. Settings in this file would override the operator's own.
+  const common = (await survey.local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
+  const tuning = /^[^#\n]*\bc-(plan-ahead|fill-target|min-rate)\b/m.test(common)
+    ? ''
+    : 'c-fill-target 1M; c-min-rate 10M; ';
   const fencing = 'fencing resource-and-stonith;';
   const net = `protocol C; ping-int 2; verify-alg crc32c;${isShared === true ? ' allow-two-primaries yes;' : ''}`;
   const text = (version: 8 | 9): string => `${HEADER}resource "${name}" {
@@ -37,7 +42,7 @@ export async function planResourceFile(survey: Survey, group: string, disk: NewD
 
 ${sections.join('\n')}
 
-\t${version === 8 ? `disk { ${fencing} }` : 'options { auto-promote no; }'}
+\t${version === 8 ? `disk { ${tuning}${fencing} }` : `options { auto-promote no; }\n\tdisk { ${tuning}}`}
 \tnet { ${version === 8 ? net : `${net} ${fencing}`} }
 \thandlers {
 \t\tfence-peer          "/usr/bin/picket-drbd-fence-peer --timeout ${Math.ceil(suggestedTimeout(survey.config.heartbeat.deadtime) / 1_000)}";

@@ -7,7 +7,6 @@ import {
   backed,
   CONNECT_MS,
   type Copy,
-  demote,
   minorsOf,
   type Resource,
   replicationProblem,
@@ -52,28 +51,20 @@ export async function planGrowth(
     }),
     {
       text: `Resize DRBD ${name}, which cannot migrate or fail over until the added space is resynced`,
-      async run() {
-        if (!needsPromotion(source)) return resize();
-        await source.run(['drbdadm', 'primary', name]);
-        await resize().finally(() => demote(cluster, source, name));
-      },
+      run: resize,
     },
   ];
-}
-
-/** DRBD 8.4 resizes a device only if one node is Primary. */
-function needsPromotion({ drbdVersion, status }: Copy): boolean {
-  return drbdVersion === 8 && status?.role !== 'Primary';
 }
 
 /** Returns the node that performs the resize, or throws if the resource cannot grow now. */
 async function findSource(cluster: Cluster, { name, copies, expected }: Resource): Promise<Copy> {
   const [service] = servicesOf(cluster, name);
   const source = copies.find(({ status }) => status?.role === 'Primary') ?? copies[0];
-  const isBroughtUp = service === undefined && copies.some(({ status }) => status === undefined);
   const problem = replicationProblem(copies);
-  if (problem !== undefined && !isBroughtUp)
-    fail(`DRBD ${name} is ${problem}. It can grow only while its copies are in sync; see picket status`);
+  if (problem !== undefined)
+    fail(
+      `DRBD ${name} is ${problem}. It can grow only while its copies are in sync; ${service === undefined ? `run drbdadm adjust ${name} on each node` : 'see picket status'}`,
+    );
   if (
     source === undefined ||
     backed(copies).length !== expected ||
@@ -82,10 +73,10 @@ async function findSource(cluster: Cluster, { name, copies, expected }: Resource
     fail(
       `DRBD ${name} does not consist of one logical volume with internal metadata on each node. Grow it manually with drbdadm resize`,
     );
-  if (!isBroughtUp && (await readCounters(source, name, minorsOf(source))).verified !== undefined)
+  if ((await readCounters(source, name, minorsOf(source))).verified !== undefined)
     fail(`DRBD ${name} is being verified. Try again afterward`);
-  // Only picketd may promote a resource that is in cluster.xml.
-  if (service !== undefined && needsPromotion(source))
-    fail(`DRBD 8.4 can grow only while it is Primary. First run: picket enable ${service.id}`);
+  const promotion = service === undefined ? `drbdadm primary ${name}` : `picket enable ${service.id}`;
+  if (source.drbdVersion === 8 && source.status?.role !== 'Primary')
+    fail(`DRBD 8.4 can grow only while it is Primary. First run: ${promotion}`);
   return source;
 }

@@ -57,7 +57,9 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
   const partsOn = (node: Node): Copy['parts'] =>
     (copies.find(({ id }) => id === node.id) ?? copies[0])?.parts ?? [];
   const currentSize = (node: Node): Promise<number> => deviceSize(node, partsOn(node)[0]?.minor ?? -1);
-  const size = Math.max(0, ...(await Promise.all(copies.map(currentSize)))) || (volumes[0]?.volume.size ?? 0);
+  const size =
+    Math.max(0, ...(await Promise.all(copies.map(currentSize)))) ||
+    (volumes.length === 0 ? 0 : Math.min(...volumes.map(({ volume }) => volume.size)));
   // picketd decides when the resources in cluster.xml are up.
   const isManaged = servicesOf(survey, name).length > 0;
   const up = bringUp(
@@ -95,7 +97,7 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     isUsedBy: isDrbdResource(name),
     currentSize,
     setTag: (tag, isSet) => settled(volumes.map((copy) => tagVolume(copy, copy.volume.id, tag, isSet))),
-    growth: async (wanted) => (wanted <= size && up.length === 0 ? [] : planGrowth(survey, resource, wanted)),
+    growth: async (wanted) => (wanted <= size ? [] : planGrowth(survey, resource, wanted)),
     async removal() {
       if (!isIncomplete({ tags })) await requireIdentical(resource);
       return removal(survey, resource);

@@ -146,9 +146,13 @@ export async function installResourceFile(
   mode?: number,
 ): Promise<void> {
   const draft = `${path}.partial`;
-  await node.write(draft, text, mode);
-  await node
-    .run(['drbdadm', '--config-to-test', draft, 'sh-nop'])
-    .finally(() => node.run(['rm', '-f', draft]));
-  await node.write(path, text, mode);
+  try {
+    await node.write(draft, text, mode);
+    await node.run(['drbdadm', '--config-to-test', draft, 'sh-nop']);
+    await node.run(['mv', '-T', draft, path]);
+  } catch (error) {
+    await node.run(['rm', '-f', draft]);
+    throw error;
+  }
+  await node.run(['sync', DRBD_DIRECTORY]);
 }
