@@ -41,7 +41,7 @@
 
     <!-- Add one service like this per guest. -->
     <service name="web0" domain="prefer-node1">
-      <drbd name="web0" resource="r0"/>
+      <drbd name="web0" resource="web0"/>
       <vm name="web0"/>
     </service>
   </rm>

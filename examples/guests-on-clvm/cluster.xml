@@ -41,7 +41,7 @@
 
     <!-- Runs on both servers at the same time. -->
     <service name="storage" instances="all">
-      <drbd name="r0" resource="r0" shared="yes"/>
+      <drbd name="storage" resource="storage" shared="yes"/>
       <clvm name="images" vg_name="shared" lv_name="images"/>
       <gfs2 name="images" device="/dev/shared/images" mountpoint="/images"/>
     </service>

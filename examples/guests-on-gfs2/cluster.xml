@@ -41,7 +41,7 @@
 
     <!-- Runs on both servers at the same time. -->
     <service name="storage" instances="all">
-      <drbd name="r0" resource="r0" shared="yes"/>
+      <drbd name="storage" resource="storage" shared="yes"/>
       <gfs2 name="images" device="/dev/drbd0" mountpoint="/images"/>
     </service>
 

@@ -113,7 +113,8 @@ test('the commands in status overwrite the discarded copy', async () => {
   const { advice = [] } = await statusWhen(lab, 'n1', 'advice', (status) =>
     (status.advice ?? []).some(isSplit),
   );
-  for (const step of advice.find(isSplit)?.steps ?? []) await shell(step.on ?? '', commandLine(step));
+  for (const step of advice.find(isSplit)?.steps ?? [])
+    if (step.command[0] === 'drbdadm') await shell(step.on ?? '', commandLine(step));
   await drbd.when('n1', 'a completed resync', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
   await statusWhen(lab, 'n1', 'no split brain', (status) => !(status.advice ?? []).some(isSplit));
   await until(

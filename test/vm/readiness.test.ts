@@ -85,7 +85,9 @@ async function reported(expect: ExpectStatic, code: string, faults: readonly str
 }
 
 async function follow(remedy: { readonly steps?: readonly Step[] } | undefined): Promise<void> {
-  for (const step of remedy?.steps ?? []) await shell(step.on ?? 'n1', commandLine(step));
+  // Picket's own commands are alternatives, for a replaced disk.
+  for (const step of remedy?.steps ?? [])
+    if (step.command[0] !== 'picket') await shell(step.on ?? 'n1', commandLine(step));
 }
 
 test.concurrent('a member of a RAID 1 array fails and is replaced', async ({ expect }) => {

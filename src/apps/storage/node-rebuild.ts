@@ -1,3 +1,4 @@
+/** `picket node rebuild`: restores the DRBD copies of a node from its peers, one resource at a time. */
 import { findNode } from '#src/config/node-names.ts';
 import { HostError } from '#src/host/ports.ts';
 import { isIncomplete, type SurveyedNode } from './designs/design.ts';
@@ -18,7 +19,7 @@ import { hostSettings, missingMedia } from './rebuild-settings.ts';
 import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts';
 import { followResync } from './resync.ts';
 import { planSshTrust } from './ssh-trust.ts';
-import { copyProblem, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
+import { copyProblem, hostOf, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
 import { groupOn, requireSpace } from './tools/lvm.ts';
 
 export interface RebuildRequest {
@@ -47,7 +48,7 @@ export async function planNodeRebuild(
 ): Promise<Plan> {
   const nodes = await surveyNodes(cluster);
   const node = findNode(nodes, wanted) ?? fail(`there is no node ${wanted}; see picket status`);
-  await requireDrbd(node);
+  if (nodes.some(({ definitions }) => definitions.some((one) => hostOf(one, node)))) await requireDrbd(node);
   for (const name of request.acceptOutdated ?? []) requireResource(nodes, name);
   const resources = replicatedResources(nodes).toSorted(
     (a, b) => priorityOf(cluster, b) - priorityOf(cluster, a) || a.name.localeCompare(b.name),

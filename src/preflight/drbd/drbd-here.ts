@@ -95,7 +95,9 @@ function undefinedResources(
   return names
     .filter((name) => !defined.includes(name))
     .map((name) => {
-      const hint = didYouMean(name, free) ?? `copy /etc/drbd.d/${name}.res from the node that has it`;
+      const hint =
+        didYouMean(name, free) ??
+        `copy /etc/drbd.d/${name}.res from the node that has it, or use picket node rebuild for a replaced host`;
       return { resource: name, complaint: error(unknown(name), hint) };
     });
 }

@@ -88,7 +88,7 @@ test.each<[string, PretendedHost, string]>([
   [
     'an undefined resource without a similar name',
     dump(GOOD_84.replace('"web1"', '"mail"')),
-    'error: drbd "web1": DRBD resource "web1" is not defined on this host (copy /etc/drbd.d/web1.res from the node that has it)',
+    'error: drbd "web1": DRBD resource "web1" is not defined on this host (copy /etc/drbd.d/web1.res from the node that has it, or use picket node rebuild for a replaced host)',
   ],
   [
     'a configuration that drbdadm refuses',

@@ -266,7 +266,7 @@ function nextSteps(
       .slice(0, MOST_GUESTS)
       .map((name) => [`picket guest add ${name}`, 'add this libvirt guest to the cluster'] as const),
     ...(resource === undefined
-      ? []
+      ? [['picket disk init DEVICE', 'set up replicated storage for new guests'] as const]
       : [
           [
             `picket guest add NAME --disk-drbd ${resource}`,
