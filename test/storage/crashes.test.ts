@@ -126,12 +126,6 @@ function casesOf(design: DesignName): readonly Case[] {
 const CASES: readonly Case[] = [
   ...DESIGNS.flatMap(casesOf),
   {
-    name: 'disk grow of an unused disk',
-    design: 'drbd',
-    command: diskGrow('spare', '3G'),
-    contents: { spare: ['data of spare', 'data of spare'] },
-  },
-  {
     name: 'node rebuild of a disk',
     design: 'drbd',
     prepare: replaceDisk,

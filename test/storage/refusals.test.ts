@@ -152,6 +152,7 @@ describe('disk create', () => {
 describe('disk grow', () => {
   refuses(populatedWorld, [
     ['a full group on one node', diskGrow('web', '+1G'), NO_SPACE, fullGroup],
+    ['a disk that is not Primary', diskGrow('spare', '+1G'), 'drbdadm primary spare'],
     ['disconnected copies', diskGrow('web', '+1G'), 'web is disconnected', cutLink],
     [
       'a stopped guest on DRBD 8.4',
