@@ -72,10 +72,9 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...['-chardev', `file,id=console,path=${own(place, 'console')},append=on`, '-serial', 'chardev:console'],
     ...['-qmp', `unix:${own(place, 'qmp')},server=on,wait=off`],
     ...drive('root', image.root, ',readonly=on,file.locking=off'),
-    ...drive('own', own(place, 'disk'), ',cache=writeback'),
-    ...disksOf(hardware).flatMap(({ name }) =>
-      drive(name, own(place, name), ',cache=writeback,discard=unmap'),
-    ),
+    // The test machine's page cache survives the crash of a virtual host, so flushing it would only cause stalls.
+    ...drive('own', own(place, 'disk'), ',cache=unsafe'),
+    ...disksOf(hardware).flatMap(({ name }) => drive(name, own(place, name), ',cache=unsafe,discard=unmap')),
     ...directory('picket', program),
     ...directory('shared', `${lab}/shared`),
     ...NETWORKS.flatMap((name) => [
