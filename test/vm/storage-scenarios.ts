@@ -17,7 +17,7 @@ import { lastConsoles, statusWhen, together, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 import { peerOf } from './scenarios.ts';
 
-export const MIB: number = 2 ** 20;
+const MIB = 2 ** 20;
 
 export interface StorageLab {
   readonly lab: VmLab;
@@ -30,8 +30,11 @@ export interface StorageLab {
   inSync(): Promise<void>;
 }
 
-/** Creates the hosts, and defines the first test, which leaves web0 running. */
-export function defineStorageLab(design: string): StorageLab {
+/** `execute` runs the commands that create, grow, rebuild and delete the guest's disk. */
+export function defineStorageScenarios(
+  design: string,
+  execute: (lab: VmLab, command: string) => Promise<unknown> = asOperator,
+): StorageLab {
   let lab: VmLab;
   let isBroken = false;
   beforeAll(async () => {
@@ -69,10 +72,12 @@ export function defineStorageLab(design: string): StorageLab {
     },
   };
 
+  const { run, ownerOf, capacityOf, boots, inSync } = fixture;
+
   test('four commands take two bare hosts to a guest that migrates', async () => {
     await initCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
-    await fixture.run(guestCreate('web0'));
+    await execute(lab, guestCreate('web0'));
     await nextTick(lab, 'web0');
     const source = await fixture.ownerOf('web0');
     await fixture.run('picket migrate web0');
@@ -80,29 +85,22 @@ export function defineStorageLab(design: string): StorageLab {
     expect(await fixture.ownerOf('web0')).toBe(peerOf(source));
     expect(await fixture.boots('web0')).toBe(1);
   });
-  return fixture;
-}
-
-export function defineStorageScenarios(design: string): StorageLab {
-  const fixture = defineStorageLab(design);
-  const { run, ownerOf, capacityOf, boots, inSync } = fixture;
 
   test('the disk grows while the guest runs, and the guest migrates with its new size', async () => {
-    await run('picket disk grow web0 64M --yes');
+    await execute(lab, 'picket disk grow web0 64M --yes');
     const capacity = await capacityOf('web0');
     expect(capacity).toBeGreaterThanOrEqual(64 * MIB);
     await inSync();
     await run('picket migrate web0');
-    await nextTick(fixture.lab, 'web0');
+    await nextTick(lab, 'web0');
     expect(await capacityOf('web0')).toBe(capacity);
     expect(await boots('web0')).toBe(1);
   });
 
   test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
-    const { lab } = fixture;
     if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
     await reinstall(lab);
-    await asOperator(lab, `picket node rebuild n2 --device ${DEVICE} --yes`);
+    await execute(lab, `picket node rebuild n2 --device ${DEVICE} --yes`);
     await statusWhen(lab, 'n2', 'the storage', ({ services }) =>
       services.every(({ state }) => state === 'started'),
     );
@@ -121,12 +119,12 @@ export function defineStorageScenarios(design: string): StorageLab {
   });
 
   test('a removed guest keeps its data until its disk is deleted by name', async () => {
-    const count = await nextTick(fixture.lab, 'web0');
+    const count = await nextTick(lab, 'web0');
     await run('picket guest remove web0 --yes');
     await run(guestCreate('web0', '--use-disk web0'));
-    expect(await nextTick(fixture.lab, 'web0')).toBeGreaterThan(count);
-    await run('picket guest remove web0 --delete-disk web0 --yes');
-    for (const node of fixture.lab.nodes)
+    expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
+    await execute(lab, 'picket guest remove web0 --delete-disk web0 --yes');
+    for (const node of lab.nodes)
       expect(
         await run('lvs; drbdsetup status; virsh list --all; ls -R /etc/drbd.d /images || true', node),
       ).not.toContain('web0');
