@@ -110,6 +110,8 @@ export interface ReplicaState {
   readonly synchronized: boolean;
   /** The copy is complete, but is known to lack writes. */
   readonly outdated?: true;
+  /** The copy was already disconnected when this daemon started, and may have become `upToDate` without a comparison. */
+  readonly unproven?: true;
   /** The role of a connected peer that should have a copy, but whose disk is not attached. */
   readonly disklessPeer?: 'Primary' | 'Secondary';
   /** The number of other copies. */

@@ -35,6 +35,8 @@ export interface Side {
   stayedUp: boolean;
   /** An operator has chosen this copy with `use-data`. It becomes the current data as soon as it is used. */
   chosen: boolean;
+  /** The state changes in the kernel log. Only those that involve a lost or diskless peer are simulated. */
+  log: string[];
 }
 
 /** How cluster.xml uses a device. */
@@ -100,6 +102,7 @@ function newSide(): Side {
     data: 0,
     stayedUp: false,
     chosen: false,
+    log: [],
   };
 }
 

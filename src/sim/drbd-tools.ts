@@ -6,6 +6,7 @@ import type { Dice } from './random.ts';
 
 /** Exit code of a change that the kernel refuses. */
 const REFUSED = 17;
+const DMESG_MS = 10;
 const CONFIGURED = '    disk {\n        fencing resource-and-stonith;\n    }\n';
 
 /** The host's programs, by name. */
@@ -13,11 +14,16 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice): Readon
   const find = (name: string | undefined): Device | undefined =>
     world.devices.find((device) => device.name === name);
   return new Map([
+    ['dmesg', (run) => run.after(DMESG_MS, () => run.exit(0, kernelLog(world, node)))],
     ['drbdsetup', (run) => run.after(dice.between(3, 15), () => setup(world, node, run))],
     [
       'drbdadm',
       (run) => {
         const device = find(run.command.args.at(-1));
+        if (run.command.args[0] === 'sh-minor' && device !== undefined) {
+          run.exit(0, `${world.devices.indexOf(device)}\n`);
+          return;
+        }
         if (run.command.args[0] === 'dump-xml') {
           run.after(dice.between(10, 60), () => run.exit(0, '<host name="node1">\n<host name="node2">'));
           return;
@@ -33,6 +39,14 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice): Readon
       },
     ],
   ]);
+}
+
+function kernelLog(world: DrbdWorld, node: number): string {
+  return world.devices
+    .flatMap((device, minor) =>
+      world.side(device, node).log.map((change) => `drbd ${device.name}/0 drbd${minor}: ${change}`),
+    )
+    .join('\n');
 }
 
 function setup(world: DrbdWorld, node: number, run: Run): void {

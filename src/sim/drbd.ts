@@ -160,6 +160,11 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   }
 
   function unlink(device: Device): void {
+    for (const node of [1, 2]) {
+      const [one, peer] = [side(device, node), side(device, 3 - node)];
+      const disk = peer.disk === 'Inconsistent' ? peer.disk : 'UpToDate';
+      if (one.stayedUp) one.log.push(`pdsk( ${peer.missing || peer.dead ? 'Diskless' : disk} -> DUnknown )`);
+    }
     device.connected = false;
     device.broken = false;
     device.resync = undefined;
@@ -211,6 +216,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       each.frozen = false;
       each.stayedUp = true;
       if (each.missing || each.disk === 'Inconsistent') continue;
+      if (each.disk !== 'UpToDate')
+        each.log.push(`disk( ${each.disk} -> UpToDate ) pdsk( DUnknown -> Diskless )`);
       each.disk = 'UpToDate';
       each.peerOutdated = false;
     }
@@ -222,12 +229,11 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   }
 
   function reattach(device: Device, one: Side): void {
-    one.missing = false;
     if (device.connected && (device.broken || !parts.reaches())) lose(device);
-    if (device.connected) {
-      unlink(device);
-      connect(device);
-    }
+    const wasConnected = device.connected;
+    if (wasConnected) unlink(device);
+    one.missing = false;
+    if (wasConnected) connect(device);
     changed();
   }
 
@@ -374,6 +380,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
         !device.broken &&
         device.sides.every(({ disk, missing }) => disk === 'UpToDate' && !missing);
       if (isDead && !isInSync) return false;
+      if (isDead) side(device, 3 - node).log.push('pdsk( UpToDate -> Failed )');
       one.dead = isDead;
       one.disk = 'Inconsistent';
       if (isDead) side(device, 3 - node).peerOutdated = true;
@@ -408,7 +415,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     changed,
     powerLost(node) {
       for (const listener of [...listeners]) if (listener.node === node) listeners.delete(listener);
-      for (const device of all) if (node <= device.sides.length) vanish(device, side(device, node));
+      for (const device of all.filter(({ sides }) => node <= sides.length)) {
+        vanish(device, side(device, node));
+        side(device, node).log = [];
+      }
     },
     wrong() {
       for (const { name, sides, connected, shared } of all) {

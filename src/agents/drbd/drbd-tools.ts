@@ -23,6 +23,8 @@ const ACT_LIMIT: Millis = 15_000;
 /** Deadline of `drbdadm adjust`, which reads the bitmap of a disk when it attaches it. */
 const ADJUST_LIMIT: Millis = 60_000;
 const MAX_MESSAGE_LENGTH = 300;
+/** This is less than half of OUTPUT_LIMIT, because longer output loses its middle. */
+const LOG_TAIL_LENGTH = 120_000;
 /** The tools print this if the kernel module is not loaded, in which case no resources exist. */
 const NO_MODULE = /connect to 'drbd' generic netlink family/;
 const REFUSED = /State change failed: \((-\d+)\)/;
@@ -42,6 +44,8 @@ export interface DrbdTools extends Drbd {
   asksHandler(resource: string): Promise<boolean | undefined>;
   /** Minor numbers of the resource's devices, such as 0 for /dev/drbd0. Empty if unknown. */
   minors(resource: string): Promise<readonly string[]>;
+  /** The latest kernel messages at the level of DRBD's state changes, without gaps. Empty if they cannot be read. */
+  kernelLog(): Promise<string>;
 }
 
 const REASONS = ['fencing', 'no-data', 'quorum', 'user'] as const;
@@ -123,6 +127,8 @@ export function createDrbd(
       return [...new Set(names)];
     },
     minors: async (resource) => (await query('drbdadm', ['sh-minor', resource]))?.match(/^\d+$/gm) ?? [],
+    kernelLog: async () =>
+      (await query('dmesg', ['--notime', '--level=info']))?.slice(-LOG_TAIL_LENGTH) ?? '',
   };
 }
 

@@ -8,6 +8,7 @@ import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unr
 import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
 import { copyFault, faultOf, replicaState, unready } from './condition.ts';
+import { createHistoryCheck } from './kernel-log.ts';
 import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
@@ -40,6 +41,7 @@ type Change = (operation: Operation) => Promise<OperationResult>;
 /** All resources share one DRBD event listener. */
 export function createDrbdAgent(): Agent {
   let watch: DrbdWatch | undefined;
+  const isUnproven = createHistoryCheck();
 
   /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
   function watching(operation: Operation): DrbdWatch {
@@ -94,7 +96,8 @@ export function createDrbdAgent(): Agent {
     const name = resourceOf(operation);
     const found = await watching(operation).query(name);
     if (found !== undefined && !('problem' in found)) {
-      const replica = replicaState(found);
+      let replica = replicaState(found);
+      if (replica && (await isUnproven(found, toolsFor(operation)))) replica = { ...replica, unproven: true };
       const copy = copyFault(found);
       return { ...unready(found, operation.nodeName), ...(replica && { replica }), ...(copy && { copy }) };
     }

@@ -35,7 +35,9 @@ export function observe(
   previous?: ReplicaState,
 ): CopyRecord {
   const { boot, own, peers } = copies;
-  if (state.connected && state.synchronized)
+  // With three copies, two stale ones can be in sync while the current data is on a disk that is not attached.
+  const isCompared = state.connected && state.disklessPeer !== 'Secondary';
+  if (isCompared && state.synchronized)
     return { boot, verified: true, supersedes: marksOf(peers, () => true) };
   const wasVerified = isVerified(copies);
   const needsComparison = isDoubtful(copies, state, previous);
@@ -49,7 +51,6 @@ export function observe(
     (state.writable || isOnlyCopy || !wasVerified);
   const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
-  const isCompared = state.connected && state.disklessPeer !== 'Secondary';
   return {
     boot,
     verified: wasVerified || isCompared || state.writable || havePeersReported(copies, state),
@@ -68,6 +69,8 @@ function isDoubtful(copies: Copies, state: ReplicaState, previous: ReplicaState 
   // A diskless Primary accepts only a peer with the data generation that it has been using.
   if (state.synchronized || state.inconsistent || state.writable || state.disklessPeer === 'Primary')
     return false;
+  // A copy that was used alone or chosen is UpToDate for a known reason.
+  if (state.unproven && isVerified(copies) && divergenceOf(copies, copies.own) === undefined) return true;
   const wasDoubtful = copies.own.record?.needsComparison === true;
   if (state.disklessPeer === undefined) return wasDoubtful;
   const stayedCurrent = previous?.upToDate === true && isVerified(copies) && !wasDoubtful;

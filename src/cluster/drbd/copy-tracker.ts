@@ -68,6 +68,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const records = new Map(Object.entries(copyRecordsOf(agreement().ledger, self.id)));
   if (nodeRecord(agreement().ledger, self.id).standing === 'left')
     for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
+  /** The copies that may have changed since an earlier daemon wrote their records. */
+  const unobserved = new Set(records.keys());
   const lastStates = new Map<string, ReplicaState | undefined>();
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   /** The precautionary marks from `prepareResume`, with the peers that were connected. */
@@ -112,8 +114,10 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
 
   function follow(): void {
     for (const { name, replica } of known()) {
-      if (replica !== undefined)
+      if (replica !== undefined) {
+        unobserved.delete(name);
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
+      }
       lastStates.set(name, replica);
     }
     publisher.follow();
@@ -122,8 +126,11 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
 
   return {
     follow,
-    whyStale: (resource) =>
-      known().some(({ name }) => name === resource) ? whyStale(copiesOf(resource)) : undefined,
+    whyStale(resource) {
+      if (!known().some(({ name }) => name === resource)) return undefined;
+      const unchecked = `the local copy of DRBD ${resource} is not attached or has not been checked yet`;
+      return whyStale(copiesOf(resource)) ?? (unobserved.has(resource) ? unchecked : undefined);
+    },
     unready() {
       const restricted = new Map(deps.unready());
       for (const { service, name } of known()) {

@@ -122,3 +122,15 @@ test('a split brain first suggests picket drbd resolve, which names a copy only 
   expect(first(copies(USED_ALONE, CHOSEN))).toBe('picket drbd resolve r0 --discard n1');
   expect(first(copies(USED_ALONE, USED_ALONE))).toBe('picket drbd resolve r0');
 });
+
+test('two copies that are in sync prove nothing about a third one whose disk is not attached', () => {
+  const three = (third: CopyRecord): Copies => {
+    const two = copies({ ...CLEAN, boot: 'earlier' }, CLEAN);
+    return { ...two, peers: [...two.peers, { node: 'n3', record: third, memberBoot: 'now' }] };
+  };
+  const state: ReplicaState = { ...IN_SYNC, peers: 2, disklessPeer: 'Secondary' };
+  expect(whyStale(after(three(CHOSEN), state))).toContain('an operator chose the copy on n3');
+  expect(whyStale(after(three({ ...CLEAN, boot: 'earlier' }), state))).toContain('may be outdated');
+  expect(whyStale(after(three(CLEAN), state))).toBeUndefined();
+  expect(whyStale(after(three(CHOSEN), { ...state, disklessPeer: 'Primary' }))).toBeUndefined();
+});

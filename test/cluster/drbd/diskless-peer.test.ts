@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
+import type { Program } from '#src/sim/processes.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -10,9 +11,13 @@ import { asked, statusOf } from '#test/cluster/support/cluster.ts';
 /** This service runs on node 2, and uses r1. */
 const MAIL = 'service:mail';
 
-async function cluster(): Promise<World> {
+async function cluster(programs: Readonly<Record<string, Program>> = {}): Promise<World> {
   const path = 'test/scenarios/clusters/two-node-drbd.xml';
-  const world = createWorldFrom(readSimulationConfig(readFileSync(path, 'utf8'), path).config, 1);
+  const world = createWorldFrom(
+    readSimulationConfig(readFileSync(path, 'utf8'), path).config,
+    1,
+    () => new Map(Object.entries(programs)),
+  );
   world.powerOnAll();
   await world.run(60_000);
   expect(world.where(MAIL)).toEqual([2]);
@@ -133,3 +138,59 @@ test.each([
   await play(world, ...actions);
   expect(world.where(MAIL)).toEqual([1]);
 });
+
+test.each<[string, Record<string, Program>]>([
+  ['is complete', {}],
+  ['has been overwritten', { dmesg: (run) => run.exit(0) }],
+  ['cannot be read in time', { dmesg: () => {} }],
+])(
+  'a copy that met a diskless peer after a daemon crash is not used if the kernel log %s',
+  async (_, programs) => {
+    const world = await cluster(programs);
+    const device = world.drbd.devices.find(({ name }) => name === 'r1');
+    if (device === undefined) throw new Error('there is no r1');
+    world.power.setMode(1, 'fails');
+    world.apply({ kind: 'kill-daemon', node: 1, restart: false });
+    world.drbd.disconnect(device, 1);
+    await world.run(1_000);
+    world.host(2).powerOff();
+    world.apply({ kind: 'drbd-backing', ...DISK, missing: true });
+    world.drbd.side(device, 1).standAlone = false;
+    world.host(2).powerOn();
+    await world.until('DRBD connects', () => device.connected);
+    await play(world, DIES, { kind: 'start-daemon', node: 1 });
+    expect(world.host(1).losses).toBe(0);
+    expect(world.drbd.side(device, 1).disk).toBe('UpToDate');
+    expect(world.where(MAIL)).toEqual([]);
+    // The fence has rebooted node 2.
+    expect(world.host(2).powered).toBe(true);
+    await play(world, { kind: 'leave', node: 2 }, DIES);
+    await play(world, { kind: 'use-data', node: 1, resource: 'r1' }, { ...DISABLE, node: 1 });
+    await play(world, { kind: 'restart-daemon', node: 1 }, ENABLE);
+    expect(world.where(MAIL)).toEqual([1]);
+  },
+);
+
+test.each([-2_000, -500, 0, 5_000, 10_500])(
+  'a failover is automatic if the daemon crashes %i ms after its peer dies',
+  async (delay) => {
+    const world = await cluster();
+    const crash = { kind: 'kill-daemon', node: 1, restart: false } as const;
+    // The fence reboots node 2, and a new connection would remove any doubt.
+    const withoutPeer = async (ms: number): Promise<void> => {
+      for (let elapsed = 0; elapsed < ms; elapsed += 500) {
+        world.apply(DIES);
+        await world.run(500);
+      }
+    };
+    world.apply({ kind: 'drbd-timeout', ms: 2_000 });
+    await withoutPeer(delay);
+    world.apply(crash);
+    if (delay < 0) await world.run(-delay);
+    await withoutPeer(5_000);
+    world.apply({ kind: 'start-daemon', node: 1 });
+    await withoutPeer(90_000);
+    expect(world.host(1).losses).toBe(0);
+    expect(world.where(MAIL)).toEqual([1]);
+  },
+);
