@@ -110,7 +110,7 @@ export interface ReplicaState {
   readonly synchronized: boolean;
   /** The copy is complete, but is known to lack writes. */
   readonly outdated?: true;
-  /** The copy was already disconnected when this daemon started, and may have become `upToDate` without a comparison. */
+  /** The copy may have become `upToDate` without a comparison, while this daemon was stalled or not running. */
   readonly unproven?: true;
   /** The role of a connected peer that should have a copy, but whose disk is not attached. */
   readonly disklessPeer?: 'Primary' | 'Secondary';

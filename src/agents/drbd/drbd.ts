@@ -97,7 +97,8 @@ export function createDrbdAgent(): Agent {
     const found = await watching(operation).query(name);
     if (found !== undefined && !('problem' in found)) {
       let replica = replicaState(found);
-      if (replica && (await isUnproven(found, toolsFor(operation)))) replica = { ...replica, unproven: true };
+      if (replica && (await isUnproven(found, watching(operation).timesStale(name), toolsFor(operation))))
+        replica = { ...replica, unproven: true };
       const copy = copyFault(found);
       return { ...unready(found, operation.nodeName), ...(replica && { replica }), ...(copy && { copy }) };
     }

@@ -12,18 +12,22 @@ type Tools = Pick<DrbdTools, 'kernelLog' | 'minors'>;
 
 /**
  * Returns a function that determines ReplicaState.unproven. It reads the log only for the first state of each resource,
- * so a failover without a daemon restart never depends on the log.
+ * or if the copy has been stale since the previous one, so an ordinary failover never depends on the log.
  */
-export function createHistoryCheck(): (resource: DrbdResource, tools: Tools) => Promise<boolean> {
-  const unproven = new Map<string, boolean>();
-  return async (resource, tools) => {
+export function createHistoryCheck(): (
+  resource: DrbdResource,
+  timesStale: number,
+  tools: Tools,
+) => Promise<boolean> {
+  const results = new Map<string, { readonly timesStale: number; readonly isUnproven: boolean }>();
+  return async (resource, timesStale, tools) => {
     const { name } = resource;
-    if (!isIdleAndAlone(resource)) unproven.set(name, false);
-    else if (!unproven.has(name)) {
+    if (!isIdleAndAlone(resource)) results.set(name, { timesStale, isUnproven: false });
+    else if (results.get(name)?.timesStale !== timesStale) {
       const [log, minors] = await Promise.all([tools.kernelLog(), tools.minors(name)]);
-      unproven.set(name, !wasCompared(log, name, minors));
+      results.set(name, { timesStale, isUnproven: !wasCompared(log, name, minors) });
     }
-    return unproven.get(name) === true;
+    return results.get(name)?.isUnproven === true;
   };
 }
 

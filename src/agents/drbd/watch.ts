@@ -21,6 +21,8 @@ export interface DrbdWatch {
   invalidate(name: string): void;
   /** Progress of the resource's resync; undefined without one. */
   pace(name: string): ResyncPace | undefined;
+  /** How often the local copy has become Outdated or Consistent. A stalled daemon sees only the events of such a state. */
+  timesStale(name: string): number;
   /** `changed` is called after each change of any resource, and when some may have been missed. */
   listen(changed: () => void): Cancel;
 }
@@ -61,6 +63,7 @@ export function createDrbdWatch(
 ): DrbdWatch {
   const listeners = new Set<() => void>();
   const progress = new Map<string, Progress>();
+  const timesStale = new Map<string, number>();
   let last: Query | undefined;
   /** Resources that have changed since the last query began. The cached result is still valid for the rest. */
   const changed = new Set<string>();
@@ -95,7 +98,10 @@ export function createDrbdWatch(
       { file: 'drbdsetup', args: ['events2'], env },
       (line) => {
         following = true;
-        notifyAll(/ name:(\S+)/.exec(line)?.[1]);
+        const name = / name:(\S+)/.exec(line)?.[1];
+        if (name !== undefined && / disk:(Outdated|Consistent)\b/.test(line))
+          timesStale.set(name, (timesStale.get(name) ?? 0) + 1);
+        notifyAll(name);
       },
       (how) => {
         following = false;
@@ -150,6 +156,7 @@ export function createDrbdWatch(
       return 'problem' in all ? all : all.find((resource) => resource.name === name);
     },
     invalidate,
+    timesStale: (name) => timesStale.get(name) ?? 0,
     pace(name) {
       const found = progress.get(name);
       if (found === undefined) return undefined;

@@ -1,5 +1,6 @@
 /** One program watches all devices, and idle devices need no further programs. */
 import { expect, test } from 'vitest';
+import { createHistoryCheck } from '#src/agents/drbd/kernel-log.ts';
 import { createDrbdWatch } from '#src/agents/drbd/watch.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
@@ -116,3 +117,19 @@ test('tracks the progress and remaining time of a resync, and detects a stall', 
   expect(watch.pace('r0')?.standsStill).toBe(80);
   expect(watch.pace('r1')).toBeUndefined();
 });
+
+test.each([
+  ['change device name:r0 volume:0 minor:0 disk:Outdated', true],
+  ['change peer-device name:r0 volume:0 peer-disk:Outdated', false],
+])(
+  'a disconnected copy needs proof only if it was stale between two observations: %s',
+  async (event, expected) => {
+    const { watch, report } = followed();
+    const isUnproven = createHistoryCheck();
+    const tools = { kernelLog: async () => '', minors: async () => ['0'] };
+    await isUnproven(resource('r0'), watch.timesStale('r0'), tools);
+    report(event);
+    const alone = { ...resource('r0'), role: 'Secondary', connections: [] };
+    expect(await isUnproven(alone, watch.timesStale('r0'), tools)).toBe(expected);
+  },
+);
