@@ -112,7 +112,12 @@ describe('shared storage', () => {
   refuses(
     () => populatedWorld('gfs2'),
     [
-      ['its removal', diskRemove('storage'), 'used by service:storage'],
+      ['its removal', diskRemove('storage'), 'holds the shared storage'],
+      [
+        "a copy of a running guest's disk",
+        guestCreate('new', { image: '/images/picket/web.raw' }),
+        'web is running on node1',
+      ],
       ['its growth', diskGrow('storage', '+1G'), 'holds the shared storage'],
       ['another design', diskInit('clvm'), 'was not created for the clvm design'],
       ['overwriting a foreign file', diskCreate('old'), 'already exists', foreignFile],

@@ -47,7 +47,11 @@ export async function planDiskGrow(
   // A disk is slightly larger than requested, because volumes consist of whole extents.
   if (size < current * 0.999 - 8 * MIB)
     fail(`disk ${name} has ${sizeText(current)}, and cannot shrink. To add space, prefix the size with +`);
-  if (size <= current) return { steps: [], result: success(`Disk ${name} already has ${sizeText(current)}`) };
+  if (size <= current)
+    return {
+      steps: [],
+      result: success(`Disk ${name} already has ${sizeText(current)}. To add space, prefix the size with +`),
+    };
   const resizes = running.map(({ node, name: guest, target }) => ({
     text: `Resize ${target} of the running guest ${guest} on ${node.name}`,
     async run() {

@@ -243,6 +243,8 @@ function format(
           'lvm',
           'lvcreate',
           ...WITHOUT_LOCKS,
+          '--addtag',
+          OWNED,
           '--name',
           'images',
           '--size',

@@ -80,7 +80,10 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     const cdroms = await planCdroms(local, nodes, name, request);
     const definition = await generateDefinition(local, nodes, name, request);
     const check = await client.guests.add({ ...addition, dryRun: true, definition });
-    requireOk(check);
+    if (!check.ok) {
+      const causes = check.problems.length > 0 ? check.problems : [check.message];
+      fail([`cannot create ${name}:`, ...causes].join('\n  '));
+    }
     const findings = [
       ...(check.report?.findings ?? []),
       ...(check.report?.nodes.flatMap((node) => node.findings) ?? []),
@@ -149,7 +152,7 @@ async function planDisk(
   const existing = typeof size === 'string' ? requireDisk(inventory, size) : findDisk(inventory, name);
   const tag = reservationOf(request);
   if (typeof size === 'number' && (existing === undefined || isIncomplete(existing))) {
-    const fill = image === undefined ? undefined : await imageCopy(inventory.local, image, size);
+    const fill = image === undefined ? undefined : await imageCopy(inventory, image, size);
     return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, link, fill, tags: [tag] });
   }
   if (existing === undefined || (typeof size === 'number' && !hasTag(existing, tag)))

@@ -1,5 +1,6 @@
 /** The image, installer and cloud-init data of a new guest. CD images are copied to every node, so that the guest can move. */
 import { parseJson } from '#src/host/json.ts';
+import type { Survey } from './designs/design.ts';
 import { copyFile, fail, fileSystemAt, filesAt, type Node, UNLIMITED } from './node.ts';
 import { onEach, type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
@@ -48,11 +49,20 @@ const COMPRESSED = /^(1f8b08|fd377a585a00|28b52ffd|425a68|504b0304)/;
 
 /** Checks the image, and returns a function that plans its copy to a zeroed disk. */
 export async function imageCopy(
-  local: Node,
+  { local, guests }: Survey,
   image: string,
   size: number,
 ): Promise<(path: string) => readonly Step[]> {
   if ((await sizeOfFile(local, image)) === 0) fail(`${image} is empty`);
+  // QEMU's locks do not protect a raw image from readers, or any image from other nodes.
+  const [actual = image] = (await local.run(['realpath', '-mz', '--', image])).split('\0');
+  const writer = guests.find(({ disks }) =>
+    disks.some(({ isAttached, image: used }) => isAttached && used === actual),
+  );
+  if (writer !== undefined)
+    fail(
+      `${writer.name} is running on ${writer.node.name} and uses ${image}, so a copy would be inconsistent. Shut it down first`,
+    );
   const start = Buffer.from((await local.read(image, 0)) ?? []).toString('hex', 0, 6);
   if (COMPRESSED.test(start)) fail(`${image} is compressed. Unpack it first`);
   const info = parseJson<ImageInfo>(await local.run(['qemu-img', 'info', '--output=json', image])) ?? {};

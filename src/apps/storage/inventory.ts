@@ -86,6 +86,9 @@ export function requireUnused(
   except: { readonly guest?: string; readonly service?: string | undefined } = {},
 ): void {
   const { services, guests } = usersOf(inventory, disk);
+  const shared = sharedResources(inventory).find(disk.isUsedBy);
+  if (shared !== undefined)
+    fail(`${disk.name} holds the shared storage of ${shared.depend}, and is not a guest's disk`);
   // Only a guest's definition refers to a file, and picketd may have its only copy.
   if (disk.design === 'gfs2' && !isIncomplete(disk))
     for (const name of guestsOf(inventory.config).keys()) requireDefined(inventory, name);
@@ -94,7 +97,9 @@ export function requireUnused(
   if (guest !== undefined)
     fail(`disk ${disk.name} is used by the guest ${guest}. Detach it, or run: picket guest remove ${guest}`);
   if (service !== undefined)
-    fail(`disk ${disk.name} is used by ${service}. Remove it from cluster.xml first`);
+    fail(
+      `disk ${disk.name} is used by ${service}. Remove the disk from that service with: picket config edit`,
+    );
 }
 
 /** By default, a shared volume group is preferred to GFS2, and GFS2 to a DRBD resource for each disk. */

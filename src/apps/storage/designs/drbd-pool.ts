@@ -55,7 +55,7 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
   }
 
   const steps: Step[] = [
-    ...onEach(nodes, `Create the volume ${id} (${sizeText(size)})`, (node) =>
+    ...onEach(nodes, `Create the volume ${id} (${sizeText(size)} plus metadata)`, (node) =>
       createVolume(node, group, name, withMetadata(size), tags),
     ),
     ...onEach(nodes, `Zero ${id}`, (node) => zeroVolume(node, id)),

@@ -118,7 +118,7 @@ async function requireIdentical({ name, copies, expected }: Resource): Promise<v
     if (current.every((ids) => sameJson(ids, current[0]))) return;
   }
   fail(
-    `the copies of ${name} are not in sync, so one node may have the only current data. Restore the replication first, with drbdadm adjust ${name} on both nodes, picket node rebuild or picket drbd resolve`,
+    `the copies of ${name} are not in sync, so one node may have the only current data. Run drbdadm adjust ${name} on both nodes, and wait for the resync. If they do not connect, run: picket drbd resolve ${name}`,
   );
 }
 

@@ -18,6 +18,8 @@ interface GuestDisk {
   readonly format: string;
   /** Whether the running guest has this disk. */
   readonly isAttached: boolean;
+  /** The resolved path that the guest writes to. */
+  readonly image: string;
   /** The paths of the image and its backing files, as written and with links resolved. */
   readonly paths: readonly string[];
 }
@@ -64,6 +66,7 @@ async function disksOf(node: Node, xml: string, isAttached: boolean): Promise<re
       target: find(disk, 'target')[0]?.attributes['dev'] ?? '',
       format: find(disk, 'driver')[0]?.attributes['type'] ?? 'raw',
       isAttached,
+      image: resolved[0] ?? '',
       paths: [...written, ...resolved],
     });
   }
