@@ -126,3 +126,28 @@ test('the commands in status overwrite the discarded copy', async () => {
   );
   expect(await readLabel('n1')).toBe('chosen\n');
 });
+
+test('a stale copy that becomes UpToDate by connecting to a diskless peer is not used', async () => {
+  await dies('n2');
+  await drbd.when('n1', 'I/O without the peer', /ro:Primary.* ds:UpToDate\/Outdated C r/);
+  await writeLabel('n1', 'newer');
+  // Without its ledger, n1 cannot report that it has written alone.
+  await shell(
+    'n1',
+    "sed -i 's|/dev/vdc|/dev/absent|' /etc/drbd.d/r0.res; systemctl kill -s STOP picket; rm -r /disk/picket/*; sync",
+  );
+  await dies('n1');
+  await Promise.all(lab.nodes.map(returns));
+  await together(lab);
+  await shell('n1', 'drbdadm new-minor r0; drbdadm connect r0; true');
+  await drbd.when('n2', 'the false UpToDate', /cs:Connected .* ds:UpToDate\/Diskless/);
+  const status = await statusWhen(lab, 'n2', 'the remedy', (one) =>
+    JSON.stringify(one).includes('picket node rebuild n1 --accept-outdated r0'),
+  );
+  expect(status.services).toMatchObject([{ state: 'stopped', owner: null }]);
+  expect(await drbd.state('n2')).toContain('ro:Secondary/Secondary');
+
+  await shell('n1', "sed -i 's|/dev/absent|/dev/vdc|' /etc/drbd.d/r0.res; drbdadm adjust r0");
+  await runsOn('n1');
+  expect(await readLabel('n1')).toBe('newer\n');
+});

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { until } from '#test/lab/until.ts';
 import { asOperator, guestCreate, IMAGE, nextTick } from './bare-hosts.ts';
+import { WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 import { defineStorageScenarios } from './storage-scenarios.ts';
 
@@ -47,6 +49,12 @@ test('a guest with a CD and cloud-init data migrates', async () => {
   await run('picket migrate db0');
   await nextTick(fixture.lab, 'db0');
   const node = await fixture.ownerOf('db0');
+  // The source is demoted shortly after the migration has been reported as complete.
+  await until(
+    'a single Primary',
+    async () => (await run('drbdadm role db0', node)).trim() === 'Primary/Secondary' || undefined,
+    WAIT_MS,
+  );
   const [installer, seed] = (await run('virsh domblklist db0', node)).match(/\S+\.iso/g) ?? [];
   expect(await run(`md5sum <${installer}`, node)).toBe(await run('md5sum </run/cd.iso'));
   expect(
