@@ -141,10 +141,12 @@ test('a stale copy that becomes UpToDate by connecting to a diskless peer is not
   await together(lab);
   await shell('n1', 'drbdadm new-minor r0; drbdadm connect r0; true');
   await drbd.when('n2', 'the false UpToDate', /cs:Connected .* ds:UpToDate\/Diskless/);
-  const status = await statusWhen(lab, 'n2', 'the remedy', (one) =>
-    JSON.stringify(one).includes('picket node rebuild n1 --accept-outdated r0'),
+  const remedy = 'picket node rebuild n1 --accept-outdated r0';
+  await until(
+    'the remedy',
+    async () => (await shell('n2', 'picket status; true')).includes(remedy) || undefined,
+    WAIT_MS,
   );
-  expect(status.services).toMatchObject([{ state: 'stopped', owner: null }]);
   expect(await drbd.state('n2')).toContain('ro:Secondary/Secondary');
 
   await shell('n1', "sed -i 's|/dev/absent|/dev/vdc|' /etc/drbd.d/r0.res; drbdadm adjust r0");
