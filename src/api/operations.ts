@@ -18,7 +18,7 @@ import {
   requireSuccess,
 } from './replies.ts';
 import * as commands from './types/commands.ts';
-import { DoctorResult } from './types/doctor.ts';
+import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
 import * as maintenance from './types/maintenance.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
@@ -342,6 +342,15 @@ const TABLE = {
       args: ['names'],
       reply: json(guests.GuestsResult),
     }),
+    devices: operation({
+      route: 'POST /v1/guests/{name}/devices',
+      access: 'operators',
+      summary: 'Show the disks and addresses of a managed guest',
+      request: { name: guests.guestName },
+      args: ['name'],
+      reply: json(guests.GuestDevicesResult),
+      timeout: () => 30_000,
+    }),
     // The handler must not query the local libvirt, which is waiting for the hook.
     mayStart: operation({
       route: 'GET /v1/guests/{name}/start',
@@ -429,6 +438,13 @@ const TABLE = {
       timeout: () => 150_000,
     }),
   },
+  replication: operation({
+    route: 'POST /v1/replication',
+    access: 'operators',
+    summary: 'Show the state of the DRBD resources on every member',
+    reply: json(ReplicationResult),
+    timeout: () => 20_000,
+  }),
   doctor: {
     look: operation({
       route: 'POST /v1/doctor',

@@ -39,6 +39,7 @@ export class Node implements ClusterControl {
   readonly drbd: DrbdController;
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
+  readonly replication: ClusterControl['replication'];
   readonly report: ReportExchange;
   #coordinator: Coordinator | undefined;
   #serviceCommands: CommandDispatcher | undefined;
@@ -75,6 +76,7 @@ export class Node implements ClusterControl {
     this.drbd = parts.drbd;
     this.guests = parts.guests;
     this.doctor = parts.doctor;
+    this.replication = parts.replication.collect;
     this.report = parts.report;
   }
 

@@ -13,6 +13,7 @@ import type { NodeCommands } from './commands/node-commands.ts';
 import type { ConfigManager } from './config/manager.ts';
 import type { Departure } from './departure.ts';
 import type { DrbdController } from './drbd/controller.ts';
+import type { Replication } from './drbd/replication.ts';
 import type { FenceAgentRuns } from './fencing/agent-runs.ts';
 import type { FenceTimes } from './fencing/fence-times.ts';
 import type { GuestManager } from './guests/manager.ts';
@@ -49,6 +50,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly lockspaces: NodeLockspaces;
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
+  readonly replication: Replication;
   readonly report: ReportExchange;
   readonly departure: Departure;
   readonly shutdown: ShutdownExecutor;

@@ -8,6 +8,7 @@ import {
   LOCKSPACES_QUESTION,
   type MemberQuestion,
   PORTS_QUESTION,
+  REPLICATION_QUESTION,
   REPORT_QUESTION,
   USE_DATA_QUESTION,
   YIELD_QUESTION,
@@ -48,6 +49,7 @@ import { whyBarred } from './admission-checks.ts';
 import { createChanges } from './changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from './cluster-rpc.ts';
 import { createDeparture } from './departure.ts';
+import { createReplication } from './drbd/replication.ts';
 import type { PortRequest } from './health/port-tests.ts';
 import { createPlannedReboots } from './maintenance/commands.ts';
 import { createWatches } from './monitors.ts';
@@ -241,6 +243,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     findStrays: strays.scan,
     refreshDevices: (limit) => watches.refreshDevices(limit),
   });
+  const replication = createReplication({ ...shared, self: id }, node.drbd);
   const report = createReportExchange(shared);
   const departure = createDeparture({
     ...shared,
@@ -314,6 +317,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
     if (question === YIELD_QUESTION) return drbd.yielded(argument);
+    if (question === REPLICATION_QUESTION) return replication.answer();
     if (question === REPORT_QUESTION) return report.answer(argument);
     // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
@@ -345,6 +349,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     lockspaces,
     guests,
     doctor,
+    replication,
     report,
     departure,
     shutdown,

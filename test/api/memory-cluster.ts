@@ -86,9 +86,11 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       digest: 'abc',
     },
     doctorResult: { nodes: [], guests: 1 },
+    replication: () => Promise.resolve({ nodes: [] }),
     doctor: { look: () => Promise.resolve(cluster.doctorResult) },
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },
     guests: {
+      devices: () => Promise.resolve({ nodes: [] }),
       mayStart: async (name, coming) => ({
         allowed: (name === 'mine') !== coming,
         message: `${name} is vm:${name}`,

@@ -77,6 +77,8 @@ test('every response matches its schema', async () => {
   await expect.poll(() => readFile(cluster.config, 'utf8')).toBe(next);
   await check(200, '/v1/reload', {});
   await check(200, '/v1/guests/look', {});
+  await check(200, '/v1/guests/g1/devices', {});
+  await check(200, '/v1/replication', {});
   await check(200, '/v1/guests/g1/start');
   await check(200, '/v1/guests/g1/add', { who, dryRun: true });
   await check(200, '/v1/nodes/n1/report', { part: 1, piece: 0 });

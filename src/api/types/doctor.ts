@@ -74,6 +74,19 @@ const drbdResource = schemaOf<DrbdResource>()(
   }),
 );
 
+export type ReplicationResult = Infer<typeof ReplicationResult>;
+export const ReplicationResult = object({
+  nodes: list(
+    object({
+      node: text(),
+      problem: text('Why the state is unknown; otherwise empty'),
+      absence: optional(absence),
+      resources: list(drbdResource),
+    }),
+    'Every node in cluster.xml',
+  ),
+});
+
 const drbdProblem = schemaOf<DrbdProblem>()(
   object({ problem: text(), missing: optional(onlyTrue()), silent: optional(onlyTrue()) }),
 );

@@ -67,6 +67,21 @@ export const GuestsResult = object({
   guests: list(GuestReport, 'Sorted by name'),
 });
 
+export type GuestDevicesResult = Infer<typeof GuestDevicesResult>;
+export const GuestDevicesResult = object({
+  nodes: list(
+    object({
+      node: text(),
+      problem: text('Why the node or its libvirt did not respond; otherwise empty'),
+      absence: optional(absence),
+      running: flag(),
+      disks: list(object({ target: text(), device: text('`disk` or `cdrom`, for example'), source: text() })),
+      addresses: list(text(), "From the guest agent, or otherwise from the host's ARP table"),
+    }),
+    'Every node in cluster.xml',
+  ),
+});
+
 export const guestName = text('Name of the guest in libvirt');
 
 // Valibot's record would also accept an array.

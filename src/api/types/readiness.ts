@@ -44,6 +44,12 @@ export const NodeReadiness = object({
   down: list(text(), 'Running services that would stay down, except those in `bound`'),
   bound: list(text(), 'Running services that cluster.xml binds to this node; they do not affect `state`'),
   causes: list(ReadinessCause),
+  moves: optional(
+    list(
+      object({ service: text(), node: text() }),
+      'The nodes on which placement would start the services, once the member has been fenced',
+    ),
+  ),
 });
 
 export type Readiness = Infer<typeof Readiness>;

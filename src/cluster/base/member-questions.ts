@@ -5,7 +5,8 @@
 /** See fence-tests.ts. */
 export type FenceQuestion = 'fence-test-from-here' | 'who-are-you';
 /** See guests/commands.ts. */
-export type GuestQuestion = 'guests-here' | 'guests-fit-here';
+const GUEST_QUESTIONS = ['guests-here', 'guests-fit-here', 'guest-devices'] as const;
+export type GuestQuestion = (typeof GUEST_QUESTIONS)[number];
 /** Asks whether a guest is running on that member, regardless of who started it. See guests/manager.ts. */
 export const RUNNING_QUESTION = 'guest-runs-here';
 /** Asks for the text of a guest's definition; see guests/text-store.ts. */
@@ -18,6 +19,8 @@ export const SYNC_QUESTION = 'guest-sync';
 export const USE_DATA_QUESTION = 'drbd-use-data';
 /** Asks a member to have the sender fenced, because it has lost most DRBD copies; see drbd/lost-majority.ts. */
 export const YIELD_QUESTION = 'drbd-yield';
+/** Asks for the kernel's state of the member's DRBD resources; see drbd/replication.ts. */
+export const REPLICATION_QUESTION = 'drbd-state';
 /** Asks a member to perform a lockspace operation; see lockspaces/orders.ts. */
 export const LOCKSPACES_QUESTION = 'lockspaces';
 /** Asks for the health of the member and its host; see node-doctor.ts. */
@@ -30,15 +33,16 @@ export const PORTS_QUESTION = 'ports';
 export const REPORT_QUESTION = 'report';
 
 const MEMBER_QUESTIONS = [
-  ...(['fence-test-from-here', 'who-are-you', 'guests-here', 'guests-fit-here'] as const),
+  ...(['fence-test-from-here', 'who-are-you', ...GUEST_QUESTIONS] as const),
   ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
   ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, DEVICES_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
   YIELD_QUESTION,
+  REPLICATION_QUESTION,
 ] as const;
 export type MemberQuestion = (typeof MEMBER_QUESTIONS)[number];
 
 export function isGuestQuestion(command: string): command is GuestQuestion {
-  return command === 'guests-here' || command === 'guests-fit-here';
+  return GUEST_QUESTIONS.some((question) => question === command);
 }
 
 export function isMemberQuestion(command: string): command is MemberQuestion {

@@ -6,7 +6,7 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
-import type { Absence } from '#src/api/types/status.ts';
+import { askMembers } from '#src/cluster/base/ask-members.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
@@ -28,6 +28,7 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { find, readTree } from '#src/libvirt/xml-tree.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices-here.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
 import type {
   Finding,
@@ -60,6 +61,7 @@ export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
 }
 
 const LIST_TIMEOUT: Millis = 60_000;
+const DEVICES_TIMEOUT: Millis = 20_000;
 const FIT_TIMEOUT: Millis = 180_000;
 
 export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
@@ -73,6 +75,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       case 'guests-fit-here': {
         const own = deps.config().nodes.find(({ id }) => id === deps.self)?.name;
         return fitsHere(deps.ports, argument as FitQuestion, own ?? '');
+      }
+      case 'guest-devices': {
+        const guest = guestsOf(deps.config()).get((argument as { readonly name: string }).name)?.resource;
+        return guest === undefined ? {} : devicesHere(deps.ports, guest);
       }
     }
   }
@@ -93,31 +99,14 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     );
   }
 
-  async function askAll<T extends object>(
-    question: GuestQuestion,
-    argument: object,
-    timeout: Millis,
-    empty: T,
-  ): Promise<
-    readonly (T & { readonly node: string; readonly problem: string; readonly absence?: Absence })[]
-  > {
-    const members = deps.membership().agreement.activeView?.members ?? [];
-    return Promise.all(
-      deps.config().nodes.map(async ({ id, name: node }) => {
-        const absent = (absence: Absence, problem: string) => ({ ...empty, node, problem, absence });
-        const member = members.find((one) => one.id === id);
-        if (member === undefined) return absent('not-member', 'it is not currently a member');
-        const reply =
-          id === deps.self
-            ? await answerHere(question, argument)
-            : await deps.rpc().ask(member, question, argument, timeout);
-        if (reply instanceof Error) return absent('no-response', `it did not respond: ${reply.message}`);
-        const isRefusal = typeof (reply as { readonly code?: unknown }).code === 'string';
-        if (isRefusal)
-          return absent('too-old', 'it runs a version of Picket that does not support this query');
-        return { ...empty, problem: '', ...(reply as T), node };
-      }),
-    );
+  function askAll<T extends object>(question: GuestQuestion, argument: object, timeout: Millis, empty: T) {
+    return askMembers(deps, {
+      question,
+      argument,
+      timeout,
+      empty,
+      local: () => answerHere(question, argument),
+    });
   }
 
   /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
@@ -205,6 +194,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
 
   return {
     look: (names) => tracked(undefined, inspect(names)),
+    async devices(name) {
+      const empty: GuestDevices = { running: false, disks: [], addresses: [] };
+      return { nodes: await askAll('guest-devices', { name }, DEVICES_TIMEOUT, empty) };
+    },
     add: (command) =>
       tracked(
         command,

@@ -185,6 +185,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
+    devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
     waits: commands.waits,
     async mayStart(guest, coming) {
       const context = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };

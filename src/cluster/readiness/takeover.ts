@@ -20,6 +20,8 @@ export interface Takeover {
   readonly bound: readonly string[];
   /** Why some of the affected services would stay down. Every such service is listed in at least one cause. */
   readonly causes: readonly ReadinessCause[];
+  /** The affected services that placement would start, with their new nodes. */
+  readonly moves: readonly { readonly service: string; readonly node: string }[];
 }
 
 export function takeover(current: Survey, failed: NodeId): Takeover {
@@ -83,6 +85,9 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const bound = running.filter((service) => isBound(survey, index, service, failed));
   const affected = running.filter((service) => !bound.includes(service));
   const unplaced = affected.filter((service) => hung.includes(service) || ownerOf(index, service) === 0);
+  const moves = affected
+    .filter((service) => !unplaced.includes(service))
+    .map((service) => ({ service: service.id, node: nameOfNode(config.nodes, ownerOf(index, service)) }));
   const ids = affected.map(({ id }) => id);
   // A service that is down already may start or not, but that is no loss.
   const short = overcommitted.filter(({ id }) => ids.includes(id));
@@ -96,7 +101,7 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
     }),
   );
   const causes = [...memoryCauses(survey, index, short), ...merged(refusals)];
-  return { affected: ids, bound: bound.map(({ id }) => id), causes };
+  return { affected: ids, bound: bound.map(({ id }) => id), causes, moves };
 }
 
 /** The dependencies that stay down for a cause of their own, or the service itself if it has none. */

@@ -40,7 +40,7 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
   const members = config.nodes.filter(({ id }) => survey.members.includes(id));
   return members.map((node): NodeReadiness => {
     const survivors = survey.members.filter((id) => id !== node.id);
-    const { affected, bound, causes: ofServices } = takeover(survey, node.id);
+    const { affected, bound, moves, causes: ofServices } = takeover(survey, node.id);
     const isAlone = survivors.length === 0;
     const quorum = isAlone ? [] : quorumCauses(input, survivors);
     const blocking = isAlone
@@ -58,7 +58,7 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     if (known.length === 0) {
       const causes = all.filter(({ pending }) => pending);
       const state = causes.length > 0 || input.isEarly ? 'checking' : 'ready';
-      return { node: node.name, state, down: [], bound, causes };
+      return { node: node.name, state, down: [], bound, causes, moves };
     }
     const stopsAll = quorum.some(({ pending }) => !pending) && config.quorum.noQuorumPolicy !== 'freeze';
     const staysUnfenced = known.some(
@@ -73,7 +73,7 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     const down = candidates.filter((id) =>
       known.some(({ services }) => services.length === 0 || (services.includes(id) && !open.has(id))),
     );
-    return { node: node.name, state: 'not-ready', down, bound, causes: known };
+    return { node: node.name, state: 'not-ready', down, bound, causes: known, moves };
   });
 }
 
