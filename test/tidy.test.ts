@@ -36,6 +36,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'views/',
     'cluster/events/last-failover.ts',
     'cluster/ledger/records.ts',
+    'resources/rules/memory.ts',
   ],
   'cluster/': [
     ...CORE,
@@ -104,7 +105,18 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'apps/setup/',
     'apps/storage/',
   ],
-  'apps/web/': [...BASE, 'host/', 'api/', 'config/', 'wire/version.ts', 'views/', 'apps/cli/'],
+  'apps/web/': [
+    ...BASE,
+    'host/',
+    'api/',
+    'config/',
+    'wire/version.ts',
+    'agents/registry.ts',
+    'views/',
+    'apps/cli/',
+  ],
+  // This code runs in the browser.
+  'apps/web/page/': ['views/web/model.ts'],
 };
 
 /** A directory of src/cluster -> the siblings that it may import, in addition to `base`. The files in src/cluster itself connect them. */
@@ -150,7 +162,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
 const IO_PACKAGES = ['execa', 'pino'];
 
 /** Only this code may read clocks, set timers or generate random numbers. All other code receives ports. */
-const WORLDLY = ['host/', 'apps/daemon/'];
+const WORLDLY = ['host/', 'apps/daemon/', 'apps/web/page/main.tsx'];
 /** Only command-line tools and standalone programs may also access `process`. */
 const PROGRAMS = ['apps/cli/', 'apps/witness/', 'apps/web/picket-web.ts'];
 const CLOCKS = /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b|\bprocess\.hrtime\b|\bnode:perf_hooks\b/;
@@ -199,7 +211,7 @@ interface Source {
 }
 
 const sources: readonly Source[] = readdirSync('src', { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.ts') && !path.endsWith('.d.ts'))
+  .filter((path) => /(?<!\.d)\.tsx?$/.test(path))
   .sort()
   .map((path) => {
     const text = readFileSync(join('src', path), 'utf8');
@@ -338,18 +350,15 @@ describe('the architecture', () => {
 });
 
 describe('the web page', () => {
-  const files = readdirSync('src/apps/web/page').filter((name) => /\.(js|css|html)$/.test(name));
-  const texts = files.map((name) => [name, readFileSync(`src/apps/web/page/${name}`, 'utf8')] as const);
-
   it('never renders text as HTML, and loads no external resources', () => {
-    const foreign = /\b(?:inner|outer)HTML\b|insertAdjacentHTML|document\.write|\beval\(|https?:\/\//;
-    expect(texts.flatMap(([name, text]) => (foreign.test(text) ? [name] : []))).toEqual([]);
+    const files = readdirSync('src/apps/web/page', { recursive: true, encoding: 'utf8' }).filter((name) =>
+      /\.(tsx?|css|html)$/.test(name),
+    );
+    const foreign = /(?:inner|outer)HTML\b|insertAdjacentHTML|document\.write|\beval\(|https?:\/\//i;
+    expect(files.filter((name) => foreign.test(readFileSync(`src/apps/web/page/${name}`, 'utf8')))).toEqual(
+      [],
+    );
     expect(files).toContain('index.html');
-  });
-
-  it('accesses the clock only in its entry point', () => {
-    const worldly = texts.filter(([, text]) => anyOf(CLOCKS, TIMERS, DICE).test(withoutComments(text)));
-    expect(worldly.map(([name]) => name)).toEqual(['main.js']);
   });
 });
 

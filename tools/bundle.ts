@@ -2,10 +2,11 @@
  * `npm run bundle [DIRECTORY]`: compiles everything that runs on a host to plain JavaScript in DIRECTORY (default:
  * dist). The bundle needs only Node.js 24, without node_modules or the sources, and starts in half the time.
  */
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { commitOf } from '#src/apps/cli/version.ts';
+import { compilePage } from '#src/apps/web/compile-page.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 const directory = resolve(process.argv[2] ?? `${ROOT}/dist`);
@@ -56,6 +57,8 @@ const { metafile } = await build({
   platform: 'node',
   target: 'node24',
   plugins: [httpOnDemand],
+  // Only a checkout compiles the web page at run time.
+  external: ['./compile-page.ts'],
   define: { PICKET_COMMIT: JSON.stringify(await commitOf(ROOT)) },
   banner: { js: REQUIRE },
   // Identifiers are not minified, so that stack traces in bug reports stay readable.
@@ -66,9 +69,9 @@ const { metafile } = await build({
   logLevel: 'warning',
 });
 
-// The page's files are served to browsers unchanged.
-const isSent = (path: string): boolean => !path.endsWith('.json');
-cpSync(`${ROOT}/src/apps/web/page`, `${directory}/page`, { recursive: true, filter: isSent });
+const page = await compilePage();
+mkdirSync(`${directory}/page`);
+for (const [name, contents] of page.files) writeFileSync(`${directory}/page/${name}`, contents);
 
 // The daemon locks its code in memory through koffi. On a platform without this addon, it uses large pages instead.
 const addon = `${ROOT}/node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
@@ -76,7 +79,7 @@ const hasAddon = existsSync(addon);
 if (hasAddon) cpSync(addon, `${directory}/koffi.node`);
 
 // The licenses of the bundled packages must be distributed with their code.
-const packages = Object.keys(metafile.inputs).map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);
+const packages = [...Object.keys(metafile.inputs), ...page.inputs].map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);
 if (hasAddon) packages.push('node_modules/koffi');
 const licenses = [...new Set(packages)].filter((path) => path !== undefined).sort().map(licenseOf);
 if (hasAddon) {

@@ -23,7 +23,7 @@ export function commandFile(name: string): string {
   return fileURLToPath(new URL(`${HAS_SOURCES ? '../../' : `${BUNDLE}../`}bin/${name}`, HERE));
 }
 
-/** The directory of the static files that picket-web serves. */
-export function pageDirectory(): string {
-  return fileURLToPath(new URL(HAS_SOURCES ? '../apps/web/page' : `${BUNDLE}page`, HERE));
+/** The directory of the files that picket-web serves. Only the bundle contains the compiled page. */
+export function pageDirectory(): string | undefined {
+  return HAS_SOURCES ? undefined : fileURLToPath(new URL(`${BUNDLE}page`, HERE));
 }

@@ -179,15 +179,30 @@ test('each failure is a row with the affected services, their downtime and the r
   ];
   const text = everyFailureText({ cluster: 'c', asToday: false, failures }, STYLE);
   const rows = text.split('\n').map((line) => line.split(/ {2,}/));
-  expect(rows.slice(1, 5)).toEqual([
-    ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'],
-    ['n1 crashes (and 1 similar)', '1', '2 for 12 s to 15 s', '-', '-'],
-    [
-      ...['unplug n1', '1', '-', 'vm:b, vm:c and 1 more'],
-      'operator action: picket confirm-down n1; suggestion: a second method',
-    ],
-    ['cut link lan', 'all', '-', '-', 'failover is impossible until it is repaired'],
+  expect(rows.slice(1, -2)).toEqual([
+    ['UP', 'DOWN TEMPORARILY', 'STAY DOWN', 'FAILURE'],
+    ['1', '2 for 12 s to 15 s', '-', 'n1 crashes (and 1 similar)'],
+    ['1', '-', '3', 'unplug n1'],
+    ['', '- down: vm:b, vm:c, vm:d'],
+    ['', '- operator action: picket confirm-down n1'],
+    ['', '- suggestion: a second method'],
+    ['all', '-', '-', 'cut link lan'],
+    ['', '- failover is impossible until it is repaired'],
   ]);
+
+  const long = failures.map((one) => ({
+    ...one,
+    events: [`fence device ${'bmc-'.repeat(8)} fails`, ...one.events],
+  }));
+  for (const width of [80, 130]) {
+    const lines = everyFailureText(
+      { cluster: 'c', asToday: true, failures: long },
+      { ...STYLE, width },
+    ).split('\n');
+    const column = lines[1]?.indexOf('FAILURE');
+    expect(lines.filter((line) => line.length > width)).toEqual([]);
+    expect(new Set(lines.slice(2, -2).map((line) => line.search(/\S/)))).toEqual(new Set([0, column]));
+  }
 });
 
 test('services that fail to start together share one row', () => {

@@ -116,6 +116,12 @@ test('--keep leaves the cluster running, and the commands it shows work', async 
   expect(status.code, status.stderr).toBe(0);
   expect(JSON.parse(status.stdout)).toMatchObject({ cluster: 'demo', state: 'member' });
 
+  const { origin, hash } = new URL(/Web page: (\S+)/.exec(output())?.[1] ?? '');
+  const headers = { 'content-type': 'application/json', origin };
+  const body = JSON.stringify({ token: hash.slice(1) });
+  const session = await fetch(`${origin}/session`, { method: 'POST', headers, body });
+  expect(await session.json()).toMatchObject({ right: 'command' });
+
   // The simulated power switch works: a fenced node powers off, boots again and rejoins.
   const fenced = await picket('fence', 'node1', '--yes');
   expect(fenced.code, fenced.stdout + fenced.stderr).toBe(0);

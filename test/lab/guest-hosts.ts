@@ -101,6 +101,8 @@ const daemonScript = (lab: Lab, node: string, home?: string): string =>
 interface GuestHostsOptions {
   /** Attributes of <rm>. */
   readonly rm?: string;
+  /** Returns further elements for <rm>. */
+  readonly services?: (lab: Lab) => string;
   /** The directory of another installation. */
   readonly picket?: string;
   /** The default suits benchmarks on an idle machine. Tests need more, such as `DEADTIME`. */
@@ -115,7 +117,15 @@ interface GuestHostsOptions {
 /** Boots both nodes and waits until every guest runs at home. */
 export async function createGuestHosts(
   plans: Readonly<Record<string, GuestPlan>>,
-  { rm = '', picket, deadtime = '2s', smallBmc, cluster, daemon = daemonScript }: GuestHostsOptions = {},
+  {
+    rm = '',
+    services,
+    picket,
+    deadtime = '2s',
+    smallBmc,
+    cluster,
+    daemon = daemonScript,
+  }: GuestHostsOptions = {},
 ): Promise<GuestHosts> {
   const lab = await createLab({ nodes: NODES, password: PASSWORD, ...(smallBmc && { smallBmc }) });
   let drbd: LabDrbd | undefined;
@@ -134,7 +144,10 @@ export async function createGuestHosts(
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
       fence: { agent: 'fence_ipmi' },
       rm: rmXml(
-        [...guests].map(([name, { xmlFile }]) => vmElement(name, xmlFile, plans[name] as GuestPlan)),
+        [
+          ...[...guests].map(([name, { xmlFile }]) => vmElement(name, xmlFile, plans[name] as GuestPlan)),
+          services?.(lab) ?? '',
+        ],
         rm,
       ),
       ...cluster,

@@ -1,6 +1,7 @@
 /** Access control and commands in the web server. */
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
+import { healthy, service } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { until } from '../lab/until.ts';
 import { openPage } from './site.ts';
@@ -13,11 +14,15 @@ test('an unauthenticated client receives the page but no cluster data', async ()
   expect(page.text).toContain('<script type="module" src="/main.js">');
   const again = await site.ask('/', { headers: { 'if-none-match': String(page.headers.etag) } });
   expect(again.status).toBe(304);
+  for (const path of ['/services?q=a', '/services/vm:a', '/nodes/n1', '/what-if'])
+    expect((await site.ask(path)).text, path).toBe(page.text);
   for (const path of [
     '/live',
     '/session',
     '/about?name=node1',
     '/story?id=1',
+    '/history',
+    '/guest?name=vm:a',
     '/nowhere',
     '/../package.json',
   ])
@@ -154,10 +159,34 @@ test("a command runs in the background under the link owner's name, and its resu
   ]);
 });
 
+test('a selection requires a confirmation, migrates guests, and reports each failure', async () => {
+  const site = await openPage();
+  const cookie = await site.cookie('command');
+  site.cluster.document = healthy({
+    conditions: [],
+    services: [service('service:db', { hasGuest: true }), service('service:web')],
+  });
+  site.cluster.outcome = (command) =>
+    'verb' in command && command.verb === 'migrate'
+      ? { code: 'FAIL', message: 'not enough memory', owner: 'node1' }
+      : { code: 'SUCCESS', message: '', owner: 'node2' };
+  const request = { words: ['picket', 'move'], services: ['service:db', 'service:web'] };
+  expect((await site.post('/orders', request, cookie)).body['question']).toEqual({
+    name: '',
+    text: 'picket migrate service:db node2\nservice:web will be stopped on node1 and started on another node.',
+  });
+  const fences = { words: ['picket', 'fence'], services: ['node1', 'node2'], answer: 'yes' };
+  expect(await site.post('/orders', fences, cookie)).toMatchObject({ status: 400 });
+  expect(site.cluster.received).toEqual([]);
+  await site.post('/orders', { ...request, answer: 'yes' }, cookie);
+  const { orders } = await site.live(cookie, (live) => live.orders[0]?.state === 'failed');
+  expect(orders[0]?.text.join('')).toBe('1 of 2 succeeded\nservice:db: not enough memory');
+});
+
 test('oversized and malformed requests are rejected', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');
-  expect(await site.post('/orders', { words: ['x'.repeat(10_000)] }, cookie)).toMatchObject({ status: 413 });
+  expect(await site.post('/orders', { words: ['x'.repeat(300_000)] }, cookie)).toMatchObject({ status: 413 });
   for (const message of [[], 'picket lock', [1], ['']])
     expect(await site.post('/orders', { words: message }, cookie)).toMatchObject({ status: 400 });
   for (const line of [
@@ -166,6 +195,8 @@ test('oversized and malformed requests are rejected', async () => {
     'picket lock now',
     'picket fence node2 --yes',
     'picket migrate vm:a',
+    'picket reboot --all --cancel',
+    'picket shutdown --cancel --poweroff',
   ])
     expect(await site.post('/orders', { words: line.split(' ') }, cookie), line).toMatchObject({
       status: 400,

@@ -55,7 +55,7 @@ export async function openPage(clock: Clock = createClock()): Promise<Site> {
   const server = await openSite({
     place: { scheme: 'http', isOurs: isLoopback },
     address: { host: '127.0.0.1', port: 0 },
-    page: await readPage(resolve('src/apps/web/page'), ports.files),
+    page: await readPage(undefined, ports.files),
     whatIf: createWhatIf({
       client,
       commands: createCommands(),

@@ -23,6 +23,7 @@ import type { LocalNode } from './demo/node.ts';
 import { type Observer, observe } from './demo/observer.ts';
 import { outcome, poweredOn, startOn } from './demo/outcome.ts';
 import { createDemoPrinter, type DemoPrinter } from './demo/printer.ts';
+import { startWebPage } from './demo/web.ts';
 import { CliError } from './run.ts';
 import { palette, print, width } from './terminal.ts';
 
@@ -46,7 +47,7 @@ Demonstrate a failover on this machine in about 30 seconds. Two nodes run three 
 fenced, and its peer takes over. The demo does not require root and leaves nothing behind. Press Ctrl-C to stop it.
 
 Options:
-  --keep   keep the cluster running until Ctrl-C, so that you can try other commands
+  --keep   keep the cluster running until Ctrl-C, so that you can try the web page and other commands
   --json   print the measured times as a JSON object on the last line
   --help   show this help
 
@@ -147,7 +148,8 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   for (const line of endingTable(status, result, SERVICES)) print(line);
   print('');
   printer.print(endingText(result));
-  if (options.keep) print(demoUsageHints(cluster.nodes));
+  if (options.keep)
+    print(demoUsageHints(cluster.nodes, await startWebPage(cluster.directory, survivor, clock)));
   if (options.json) print(JSON.stringify(result));
   if (!options.keep) return result.ok ? 0 : 1;
 

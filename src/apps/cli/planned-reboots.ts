@@ -1,13 +1,14 @@
 /** `picket reboot --all`, `picket reboot --dry-run` and `picket drill`. The cluster does the work; these only follow it. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { NodePlan, PlanResult, RollingRebootCommand } from '#src/api/types/maintenance.ts';
+import type { PlanResult, RollingRebootCommand } from '#src/api/types/maintenance.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import { rebootPlanText } from '#src/views/plans.ts';
 import { nodeAsNamed, requireNode } from './given-node.ts';
 import { type AskOptions, askForName, askToContinue } from './node-commands.ts';
 import { withProgress } from './progress.ts';
@@ -135,11 +136,11 @@ async function execute(
   if (dryRun || !yes) {
     const plan = await operation.send({ ...request, dryRun: true });
     if (dryRun || plan.code !== 'SUCCESS') return reportPlan(plan, json);
-    await operation.confirm(planText(plan));
+    await operation.confirm(rebootPlanText(plan));
   }
   const progress = (text: string): void => (json || quiet ? undefined : printError(text));
   const begun = await operation.send(request);
-  if (begun.code === 'SUCCESS' && yes) progress(planText(begun));
+  if (begun.code === 'SUCCESS' && yes) progress(rebootPlanText(begun));
   if (begun.code !== 'SUCCESS' || !wait) return report(begun, '', 'reboot', json);
   const work = (): Promise<Outcome> => follow(client, operation, progress);
   const isShown = ({ name }: { readonly name: string }): boolean => /^(node|service|fence)\./.test(name);
@@ -180,22 +181,6 @@ function waitTexts(status: StatusDocument | undefined): readonly string[] {
 
 function reportPlan(plan: PlanResult, json: boolean): number {
   const code = report(plan, '', 'reboot', json);
-  if (!json) print(planText(plan));
+  if (!json) print(rebootPlanText(plan));
   return code;
-}
-
-function planText({ nodes, warnings }: PlanResult): string {
-  return [...nodes.flatMap(nodeLines), ...warnings.map(oneLine)].join('\n');
-}
-
-function nodeLines({ node, migrate, restart, stop }: NodePlan): readonly string[] {
-  const groups = {
-    'Migrate live': migrate,
-    'Restart on another node': restart,
-    'Down until the node is back': stop,
-  };
-  const lines = Object.entries(groups).flatMap(([label, ids]) =>
-    ids.length === 0 ? [] : `  ${label}: ${ids.join(', ')}`,
-  );
-  return [`Drain ${node}`, ...(lines.length === 0 ? ['  No services to move'] : lines)];
 }

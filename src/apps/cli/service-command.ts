@@ -2,7 +2,7 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
-import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { nodeAsNamed } from './given-node.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
@@ -14,14 +14,21 @@ export interface OutputOptions {
   readonly quiet?: boolean;
 }
 
-/** Migrates a guest and relocates any other service. It never falls back to stopping a guest. */
 export async function moveCommand(
   client: ControlClient,
   name: string,
   node: string | undefined,
   options: OutputOptions,
 ): Promise<number> {
-  const { services, view, conditions } = await client.status();
+  return serviceCommand(client, moveOf(await client.status(), name, node), options);
+}
+
+/** Selects a migration for a guest and a relocation for any other service. It never stops a guest. Throws CliError. */
+export function moveOf(
+  { services, view, conditions }: StatusDocument,
+  name: string,
+  node: string | undefined,
+): ServiceCommand {
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
@@ -32,12 +39,12 @@ export async function moveCommand(
     throw new CliError(
       `the running picketd is too old to report whether ${service} contains a guest. Use picket migrate for a guest, or picket relocate`,
     );
-  if (node !== undefined) return serviceCommand(client, { verb, service, node }, options);
-  if (verb === 'relocate' || found === undefined) return serviceCommand(client, { verb, service }, options);
+  if (node !== undefined) return { verb, service, node };
+  if (verb === 'relocate' || found === undefined) return { verb, service };
   const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);
   if (target === undefined) throw new CliError(`cannot move ${service}: no other node is online`);
   // The only possible target is named, because an older coordinator cannot choose one.
-  return serviceCommand(client, { verb, service, ...(others.length === 0 && { node: target }) }, options);
+  return { verb, service, ...(others.length === 0 && { node: target }) };
 }
 
 /** Returns exit code 0 if the service is in the requested state, even if it already was, and 1 otherwise. */

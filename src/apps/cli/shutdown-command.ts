@@ -2,12 +2,12 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
 import { parseDuration } from '#src/config/duration.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { shutdownPlanText } from '#src/views/plans.ts';
 import { type AskOptions, question } from './node-commands.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
@@ -37,7 +37,7 @@ export async function shutdownCommand(
   const within = readLimit(options.within);
   if (options.dryRun === true) {
     const plan = await client.shutdown.plan(poweroff);
-    print(json ? JSON.stringify(plan) : planText(plan, options));
+    print(json ? JSON.stringify(plan) : shutdownPlanText(plan, options));
     if (plan.refusal !== null && !json) throw new CliError(plan.refusal);
     return plan.refusal === null ? 0 : 1;
   }
@@ -72,7 +72,7 @@ async function shutDown(
   const isSilent = options.json === true || options.quiet === true;
   const plan = await client.shutdown.plan(poweroff);
   if (plan.refusal !== null) return { code: 'INVAL', message: plan.refusal, owner: null };
-  if (!isSilent || !yes) printError(planText(plan, options));
+  if (!isSilent || !yes) printError(shutdownPlanText(plan, options));
   if (!yes) await confirm();
   const begin = (): Promise<CommandResult> =>
     client.shutdown.begin({ who: user(), poweroff, wait: true, ...(within !== undefined && { within }) });
@@ -91,20 +91,6 @@ async function confirm(): Promise<void> {
     throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
   if (!/^y(es)?$/i.test((await question('Shut down the cluster? [y/N] ')).trim()))
     throw new CliError('canceled; nothing was changed');
-}
-
-function planText({ nodes, stops, warnings }: ShutdownPlan, { poweroff, within }: ShutdownOptions): string {
-  const steps = [
-    ...stops.map((group) => `Stop ${group.map(({ service, node }) => `${service} on ${node}`).join(', ')}`),
-    `${poweroff === true ? 'Power off' : 'Stop picketd on'} ${nodes.join(', ')}`,
-  ];
-  return [
-    ...steps.map((step, index) => `${index + 1}. ${step}`),
-    ...(within === undefined
-      ? []
-      : [`Guests that are still running after ${within.replace(/^\d+$/, '$& seconds')} are destroyed.`]),
-    ...warnings.map((warning) => `Warning: ${warning}`),
-  ].join('\n');
 }
 
 /** Resolves with the reason if the power-off did not begin. */

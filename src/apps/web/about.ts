@@ -1,29 +1,34 @@
 /**
- * The details panel of a service or node: the output of `picket why`, the eligible nodes, and the available actions.
+ * The page of a service or node: the output of `picket why`, the eligible nodes, and the available actions.
  */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { commandLine } from '#src/conditions/step.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { clockTime, since } from '#src/views/times.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
-import { richTextOf } from '#src/views/web/rich-text.ts';
+import { commandOf, richTextOf } from '#src/views/web/rich-text.ts';
+import { resourceTree } from '#src/views/web/services.ts';
 
 /** `known` is the latest status. Rejects with ControlError if the name is unknown or picketd does not respond. */
 export async function describeSubject(
   client: ControlClient,
   name: string,
   known: StatusDocument | undefined,
+  config: ClusterConfig | undefined,
 ): Promise<AboutView> {
   const status = known ?? (await client.status());
   const service = status.services.find(({ id }) => id === name);
   const node = status.nodes.find((one) => one.name === name);
-  const [[answer], [places]] = await Promise.all([
+  const configured = config?.services.find(({ id }) => id === name);
+  const [answers, [places]] = await Promise.all([
     client.why(name),
     service === undefined ? [] : client.explain(name).catch(() => []),
   ]);
+  // A service may have the same name as a node.
+  const answer = answers.find((one) => one.name === name);
   const about: AboutView = {
     name,
     ...(answer === undefined ? { is: '', because: '', next: [], known: [] } : describeWhy(answer, status.at)),
@@ -37,6 +42,7 @@ export async function describeSubject(
       ...(service === undefined ? [] : serviceChoices(service, places)),
       ...(node === undefined ? [] : nodeChoices(node, status)),
     ],
+    resources: configured === undefined ? [] : resourceTree(configured, status),
   };
   return mapTexts(about, oneLine);
 }
@@ -54,13 +60,12 @@ function describeWhy(
 }
 
 function choice(label: string, ...args: readonly string[]): ChoiceView {
-  const step = picket(...args);
-  return { label, line: commandLine(step), words: step.command };
+  return { label, ...commandOf(picket(...args)) };
 }
 
 /** Offers only the actions that apply in the service's current state. */
 function serviceChoices(
-  { id, state, frozen, owner, partial }: ServiceStatus,
+  { id, state, frozen, owner, partial, hasGuest }: ServiceStatus,
   places: Explanation | undefined,
 ): readonly ChoiceView[] {
   if (frozen) return [choice('Thaw', 'thaw', id)];
@@ -72,7 +77,7 @@ function serviceChoices(
       ...(state === 'migrating' || state === 'stopping' ? [] : [choice('Enable', 'enable', id)]),
       ...(state === 'disabled' ? [] : [choice('Disable', 'disable', id)]),
     ];
-  const isGuest = id.startsWith('vm:');
+  const isGuest = hasGuest === true || id.startsWith('vm:');
   return [
     ...(partial === undefined ? [] : [choice('Repair', 'repair', id)]),
     ...(isGuest ? others.map((node) => choice(`Migrate to ${node}`, 'migrate', id, node)) : []),
@@ -84,7 +89,7 @@ function serviceChoices(
 }
 
 function nodeChoices(
-  { name, standing, standby, reboot, fencing }: NodeStatus,
+  { name, standing, standby, reboot, fencing, drill }: NodeStatus,
   { view }: StatusDocument,
 ): readonly ChoiceView[] {
   const isMember = view?.members.includes(name) === true;
@@ -95,6 +100,7 @@ function nodeChoices(
         : []
       : [choice('Online', 'online', name)]),
     ...(fencing === undefined ? [] : [choice('Test fencing', 'fence', name, '--test')]),
+    ...(isMember && drill !== undefined ? [choice('Fencing drill', 'drill', name)] : []),
     choice('Fence and reboot', 'fence', name),
     choice('Fence and leave off', 'fence', name, '--off'),
     ...(standing === 'lost' || view === null ? [choice('Confirm down', 'confirm-down', name)] : []),

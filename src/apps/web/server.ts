@@ -10,7 +10,8 @@ import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import { clockTime } from '#src/views/times.ts';
-import type { AboutView, DoctorView, EventView, SessionView, WhatIfView } from '#src/views/web/model.ts';
+import type { DoctorView, SessionView, WhatIfView } from '#src/views/web/model.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
 import type { Access, Pass } from './access.ts';
 import { cookieOf, objection, type Place } from './guard.ts';
 import type { LiveStreams } from './live-streams.ts';
@@ -27,9 +28,10 @@ export interface WebOptions {
   readonly access: Access;
   readonly audience: LiveStreams;
   readonly commandHandler: CommandHandler;
-  readonly about: (name: string) => Promise<AboutView>;
-  /** Returns the events of the failover with this ID. */
-  readonly timeline: (failover: string) => readonly EventView[];
+  /** The GET routes that any valid link may use, by path. */
+  readonly queries: Readonly<
+    Record<string, (parameters: Readonly<Record<string, string>>) => object | Promise<object>>
+  >;
   /** Returns the findings of `picket doctor`. */
   readonly doctor: () => Promise<DoctorView>;
   /** Returns the results of `picket simulate --all`. */
@@ -48,8 +50,11 @@ export interface WebServer {
 const MAX_CLIENTS = 256;
 /** Maximum number of live streams. Additional browsers are asked to retry. */
 const MAX_STREAMS = 100;
-/** Maximum size of a request body in bytes. The largest body is a command line. */
+/** The maximum size of a request body in bytes. Only a command may be larger, because it can name many services. */
 const BODY_LIMIT = 4_096;
+const COMMAND_LIMIT = 256 * 1024;
+/** The page selects its view from these paths. */
+const VIEWS = /^\/(?:(?:services|nodes)(?:\/[^/]+)?|storage|fencing|events|what-if)$/;
 const SECOND: Millis = 1_000;
 /** Time limit for a client to read a response. */
 const RESPONSE_TIMEOUT: Millis = 30 * SECOND;
@@ -152,8 +157,14 @@ async function dispatch(
   const why = objection(method, headers, place);
   if (why !== undefined) throw new ProblemError(problem(403, why));
   const [path = '/', search = ''] = url.split('?', 2);
-  const file = page.get(path);
-  if (file !== undefined) return sendFile(request, response, file);
+  const isRead = method === 'GET' || method === 'HEAD';
+  const file = page.get(VIEWS.test(path) ? '/' : path);
+  if (isRead && file !== undefined) return sendFile(request, response, file);
+  const query = Object.hasOwn(options.queries, path) ? options.queries[path] : undefined;
+  if (isRead && query !== undefined) {
+    passOf(options, request);
+    return send(response, await query(Object.fromEntries(new URLSearchParams(search))));
+  }
 
   switch (`${method} ${path}`) {
     case 'POST /session':
@@ -168,14 +179,6 @@ async function dispatch(
         );
       return audience.join(response, expires);
     }
-    case 'GET /about': {
-      passOf(options, request);
-      return send(response, await options.about(new URLSearchParams(search).get('name') ?? ''));
-    }
-    case 'GET /story': {
-      passOf(options, request);
-      return send(response, { events: options.timeline(new URLSearchParams(search).get('id') ?? '') });
-    }
     case 'POST /exam':
       operatorOf(options, request);
       return send(response, await options.doctor());
@@ -184,13 +187,14 @@ async function dispatch(
       return send(response, await options.whatIf());
     case 'POST /orders': {
       const { who } = operatorOf(options, request);
-      const body = await readBody(request, BODY_LIMIT);
-      onlyFields(body, ['words', 'answer']);
-      const question = await commandHandler.give(
-        parseCommandLine(body['words']),
-        textField(body, 'answer'),
+      const body = await readBody(request, COMMAND_LIMIT);
+      onlyFields(body, ['words', 'services', 'answer']);
+      const question = await commandHandler.give({
+        args: listField(body, 'words'),
+        services: 'services' in body ? listField(body, 'services') : undefined,
+        answer: textField(body, 'answer'),
         who,
-      );
+      });
       return send(response, { question: question ?? null });
     }
     default:
@@ -243,11 +247,11 @@ function sessionOf({ right, who, expires }: Pass, clock: Clock): SessionView {
   return { right, who, until: clockTime(expires, clock.wall()) };
 }
 
-function parseCommandLine(value: unknown): readonly string[] {
-  const isLine =
+function listField(body: Readonly<Record<string, unknown>>, name: string): readonly string[] {
+  const value = body[name];
+  const isList =
     Array.isArray(value) && value.length > 0 && value.every((arg) => typeof arg === 'string' && arg !== '');
-  if (!isLine)
-    throw new ProblemError(problem(400, '"words" must be a list of strings: a command and its arguments'));
+  if (!isList) throw new ProblemError(problem(400, `"${name}" must be a list of one or more strings`));
   return value as readonly string[];
 }
 
@@ -267,7 +271,10 @@ function send(response: ServerResponse, document: object): void {
 }
 
 function sendProblem(response: ServerResponse, document: Problem): void {
-  write(response, document.status, 'application/problem+json', document);
+  write(response, document.status, 'application/problem+json', {
+    ...document,
+    text: richTextOf(document.detail, document.steps),
+  });
 }
 
 function write(response: ServerResponse, status: number, type: string, document: object): void {

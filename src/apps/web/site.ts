@@ -1,14 +1,19 @@
 /** Assembles the site: one picketd watcher shared by all browsers, the command handler, and the web server. */
 import type { ControlClient } from '#src/api/client.ts';
+import { failoverDetails, filterEvents } from '#src/views/web/events.ts';
+import { failoversOf } from '#src/views/web/failovers.ts';
+import type { Live } from '#src/views/web/model.ts';
+import { pageView } from '#src/views/web/page-view.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
 import { describeSubject } from './about.ts';
+import { createDetailSource } from './details.ts';
 import { createDoctor } from './doctor.ts';
-import { createLiveStreams, timelineOf } from './live-streams.ts';
+import { createLiveStreams } from './live-streams.ts';
 import { createCommandHandler } from './orders/handler.ts';
 import { serveWeb, type WebOptions, type WebServer } from './server.ts';
 import { createWatcher } from './watcher.ts';
 
-export interface SiteOptions
-  extends Omit<WebOptions, 'audience' | 'commandHandler' | 'about' | 'timeline' | 'doctor'> {
+export interface SiteOptions extends Omit<WebOptions, 'audience' | 'commandHandler' | 'queries' | 'doctor'> {
   /** Client for queries. It uses the public socket, which is not served by the heartbeat thread. */
   readonly reader: ControlClient;
   readonly commander: ControlClient;
@@ -17,18 +22,36 @@ export interface SiteOptions
 /** Rejects with HostError if the address cannot be bound. */
 export function openSite({ reader, commander, ...options }: SiteOptions): Promise<WebServer> {
   const { clock } = options;
-  const watcher = createWatcher(reader, clock);
-  const commandHandler = createCommandHandler(commander, clock, () => {
-    audience.show();
-    watcher.hurry();
-  });
-  const audience = createLiveStreams(watcher, commandHandler, clock);
+  const details = createDetailSource(commander, clock, () => audience.show());
+  const watcher = createWatcher(reader, clock, details);
+  const commandHandler = createCommandHandler(commander, clock, watcher.hurry);
+  const live = (): Live => {
+    const { status, events, error } = watcher.seen;
+    return {
+      problem: error === undefined ? null : richTextOf(error.message, error.steps),
+      view: status === undefined ? null : pageView(status, events, details.current),
+      orders: commandHandler.view(events),
+      lastEvent: events.at(-1)?.sequence ?? 0,
+    };
+  };
+  const audience = createLiveStreams(watcher, live, clock);
   return serveWeb({
     ...options,
     audience,
     commandHandler,
-    about: (name) => describeSubject(reader, name, watcher.seen.status),
     doctor: createDoctor(commander, clock),
-    timeline: (failover) => timelineOf(watcher.seen, failover),
+    queries: {
+      '/about': ({ name = '' }) => describeSubject(reader, name, watcher.seen.status, details.current.config),
+      '/guest': ({ name = '' }) => details.guest(name),
+      '/history': (filter) => filterEvents(watcher.seen.events, filter, clock.wall()),
+      '/story': ({ id = '' }) => {
+        const { status, events } = watcher.seen;
+        return failoverDetails(
+          events,
+          id,
+          status && failoversOf(status, events).find((one) => one.id === id)?.at,
+        );
+      },
+    },
   });
 }

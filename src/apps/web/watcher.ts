@@ -9,6 +9,8 @@ import { ControlError } from '#src/api/client-error.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { withCoordinatorsWaits } from '#src/apps/cli/status/coordinator-waits.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import type { Details } from '#src/views/web/page-view.ts';
+import type { DetailSource } from './details.ts';
 
 export interface Seen {
   /** The latest status; undefined before the first response. */
@@ -39,7 +41,7 @@ const KEPT = 3_000;
 
 type WatchedClient = Pick<ControlClient, 'status' | 'events' | 'explain' | 'follow'>;
 
-export function createWatcher(client: WatchedClient, clock: Clock): Watcher {
+export function createWatcher(client: WatchedClient, clock: Clock, details: DetailSource): Watcher {
   const listeners = new Set<(seen: Seen) => void>();
   let seen: Seen = { status: undefined, error: undefined, events: [] };
   let running = false;
@@ -80,6 +82,7 @@ export function createWatcher(client: WatchedClient, clock: Clock): Watcher {
       // A reinstalled node restarts its sequence numbers.
       if ((status.eventsAfter ?? 0) < (seen.status?.eventsAfter ?? 0)) seen = { ...seen, events: [] };
       seen = { ...seen, status, error: undefined };
+      details.refresh(status);
       if (following === undefined) void follow();
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
@@ -94,7 +97,7 @@ export function createWatcher(client: WatchedClient, clock: Clock): Watcher {
       notify();
       const took = clock.now() - began;
       await pause(clock, Math.max(BATCH_DELAY, took * SLOWER));
-      await pause(clock, isBusy(seen) ? BUSY : QUIET, wake.signal);
+      await pause(clock, isBusy(seen, details.current) ? BUSY : QUIET, wake.signal);
       wake = new AbortController();
     }
     following?.abort();
@@ -124,12 +127,15 @@ export function createWatcher(client: WatchedClient, clock: Clock): Watcher {
 const TRANSIENT_STATES = ['starting', 'stopping', 'recovering', 'migrating', 'checking'];
 
 /** Whether an operation that an operator may be watching is in progress, or picketd is unavailable. */
-function isBusy({ status, error }: Seen): boolean {
+function isBusy({ status, error }: Seen, { replication }: Details): boolean {
   if (status === undefined || error !== undefined) return true;
-  const { services, waits, degraded = [] } = status;
+  const { services, waits } = status;
+  const connections = replication?.nodes.flatMap(({ resources }) =>
+    resources.flatMap((one) => one.connections),
+  );
   return (
     waits.length > 0 ||
     services.some(({ state }) => TRANSIENT_STATES.includes(state)) ||
-    degraded.some(({ percent }) => percent !== null)
+    (connections ?? []).some(({ resyncs = [] }) => resyncs.length > 0)
   );
 }

@@ -11,10 +11,10 @@ import {
   everyFailureTitle,
 } from '#src/apps/cli/simulate/every-failure-text.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
-import { MASK } from '#src/config/secrets/secrets.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 import type { WhatIfView } from '#src/views/web/model.ts';
 import { TONES, tableOf } from '#src/views/web/tones.ts';
+import { configText } from './details.ts';
 import { once } from './doctor.ts';
 
 export interface WhatIfOptions {
@@ -36,8 +36,7 @@ export function createWhatIf(options: WhatIfOptions): () => Promise<WhatIfView> 
 }
 
 async function simulate({ client, commands, program, socket, path }: WhatIfOptions): Promise<WhatIfView> {
-  // Passwords arrive masked, which is invalid in a file. The simulation does not use them, so any placeholder works.
-  const text = (await client.config.show()).text.replaceAll(MASK, 'hidden');
+  const text = await configText(client);
   const outcome = await commands.run({
     file: program,
     args: ['--socket', socket, 'simulate', '/dev/stdin', '--all', '--json'],

@@ -79,7 +79,8 @@ function criticalReasons(status: StatusDocument, brief = false): readonly string
   ];
 }
 
-function isDown({ state, only }: ServiceStatus, members: readonly string[]): boolean {
+/** Whether the service should be running, but is neither running nor being started. */
+export function isDown({ state, only }: ServiceStatus, members: readonly string[]): boolean {
   // An instance that is bound to an offline node is not expected to run.
   const isOffline = only !== undefined && !members.includes(only);
   return !isOffline && (state === 'stopped' || state === 'uninitialized');

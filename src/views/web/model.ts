@@ -15,6 +15,8 @@ export interface Command {
   readonly condition?: string;
   /** Whether the page can run the command, with any confirmation it needs. Other commands require a terminal. */
   readonly given: boolean;
+  /** The command can power off a host or destroy data, so the page must not make it prominent. */
+  readonly dangerous?: true;
 }
 
 /** A text that is split into plain parts and commands. */
@@ -44,6 +46,8 @@ export interface Trouble {
   /** The deadline or the next retry, with the remaining time; empty if nothing happens automatically. */
   readonly until: string;
   readonly ways: readonly { readonly title: string; readonly text: RichText }[];
+  /** The node or service whose page has the details. */
+  readonly subject?: { readonly kind: 'nodes' | 'services'; readonly name: string };
 }
 
 export interface NodeView {
@@ -55,22 +59,87 @@ export interface NodeView {
   readonly since: string;
   readonly why: string;
   readonly links: readonly { readonly name: string; readonly up: boolean; readonly text: string }[];
-  /** Whether the node can be fenced now. */
+  /** Whether the node can be fenced now; empty if that is irrelevant, as for a node that is off. */
   readonly fencing: Cell;
+  /** The node's fence methods in order. A device is shown with its address: `ipmi-n1 (10.0.9.11)`. */
+  readonly methods: readonly { readonly name: string; readonly devices: readonly string[] }[];
+  readonly version: string;
+  /** Absent in a cluster without guests, and until the node has reported its memory. */
+  readonly memory?: MemoryView;
+  /** The state of all DRBD copies on this node; absent if it has none. */
+  readonly copies?: Cell;
+}
+
+/** Sizes are in MiB. */
+export interface MemoryView {
+  readonly capacity: number;
+  readonly used: number;
+  /** What the node's guests would need after the worst single failure of another node. */
+  readonly afterFailover: number;
+  /** `12 GiB of 60 GiB`. */
+  readonly text: string;
+  /** `28 GiB if node2 fails`; empty if no failure would add guests. */
+  readonly afterText: string;
 }
 
 export interface ServiceView {
   readonly id: string;
+  readonly name: string;
+  readonly kind: 'Guest' | 'Service';
   readonly tone: Tone;
   readonly state: string;
-  /** The node under which the service is listed: its owner or last known owner; empty if it has none. */
+  /** The service's owner or last known owner; empty if it has none. */
   readonly node: string;
   /** `node1 > node2` while it migrates. */
   readonly owner: string;
-  readonly since: string;
+  /** When the state last changed, in ms since 1970, and as an age such as `3 min`. */
+  readonly since: { readonly at: number; readonly text: string };
   readonly why: string;
+  readonly addresses: readonly string[];
+  readonly memory: { readonly mib: number; readonly text: string };
+  /** The worst state among the service's DRBD resources; absent if it has none. */
+  readonly disks?: SyncState;
   /** Migration progress, 0 to 100; null while unknown, and absent if the service is not migrating. */
   readonly percent?: number | null;
+}
+
+export interface SyncState extends Cell {
+  /** Resync progress, 0 to 100; null while unknown, and absent without a resync. */
+  readonly percent?: number | null;
+}
+
+/** A DRBD resource. */
+export interface ReplicaView {
+  readonly name: string;
+  readonly services: readonly string[];
+  readonly state: SyncState;
+  /** The role and disk state on each node that may run one of the services. */
+  readonly copies: readonly (Cell & { readonly node: string })[];
+}
+
+/** A file system or volume group that a service manages. */
+export interface VolumeView {
+  readonly service: string;
+  readonly type: string;
+  readonly source: string;
+  readonly mountpoint: string;
+}
+
+/** What would happen if a node failed now. */
+export interface ReadinessView {
+  readonly tone: Tone;
+  readonly title: string;
+  readonly text: string;
+  readonly nodes: readonly {
+    readonly node: string;
+    readonly state: Cell;
+    /** The services that would start on each other node. */
+    readonly moves: readonly { readonly node: string; readonly services: readonly string[] }[];
+    readonly down: readonly string[];
+    /** The services that cluster.xml allows only on this node. */
+    readonly bound: readonly string[];
+    readonly causes: readonly string[];
+  }[];
 }
 
 /** A phase of a failover. The names are in chronological order. */
@@ -83,6 +152,8 @@ export interface Span {
 
 export interface FailoverView {
   readonly id: string;
+  /** The time of the failure, in ms since 1970. */
+  readonly at: number;
   /** `2026-11-20`; empty for a failover in the last 24 hours. */
   readonly day: string;
   /** `node2 stopped responding at 02:13:05. 5.0 s detection, ... web -> node1`. */
@@ -92,20 +163,39 @@ export interface FailoverView {
   readonly open: boolean;
 }
 
-/** A disk that is degraded or resyncing. */
-export interface DiskView {
-  readonly service: string;
-  readonly resource: string;
-  readonly why: string;
-  readonly percent: number | null;
-}
-
 export interface EventView {
   readonly sequence: number;
-  /** The time of day or, in a failover timeline, the time since the first event. */
+  /** The time of day or, in a failover timeline, the time since the failure. */
   readonly time: string;
   readonly name: string;
   readonly message: string;
+  readonly warning: boolean;
+}
+
+/** Empty fields match every event. */
+export interface EventFilter {
+  /** Words that must all occur in the name or the message. */
+  readonly text?: string;
+  /** The first part of the name, such as `fence`. */
+  readonly category?: string;
+  readonly node?: string;
+  readonly service?: string;
+  readonly level?: string;
+  readonly limit?: string;
+}
+
+export interface EventList {
+  /** Newest first. */
+  readonly events: readonly EventView[];
+  /** The number of matches, of which `events` may hold only a part. */
+  readonly total: number;
+  readonly categories: readonly string[];
+}
+
+/** The events of one failover, and when each service was started. Times are in ms since the failure. */
+export interface FailoverDetails {
+  readonly events: readonly EventView[];
+  readonly starts: readonly { readonly service: string; readonly from: number; readonly to: number }[];
 }
 
 /** A command that was issued from the page. It is shown while it runs and for a while afterward. */
@@ -133,14 +223,20 @@ export interface PageView {
   readonly troubles: readonly Trouble[];
   readonly nodes: readonly NodeView[];
   readonly services: readonly ServiceView[];
-  /** Whether the node of the last failover is still offline. */
-  readonly away: boolean;
+  /** Absent in a cluster of one node, and while this node has no view. */
+  readonly readiness?: ReadinessView;
+  /** Absent without a witness. */
+  readonly witness?: Cell;
   /** Newest first. */
   readonly failovers: readonly FailoverView[];
   readonly fences: Table;
   readonly fencing: Table;
   readonly lockspaces: Table;
-  readonly disks: readonly DiskView[];
+  readonly replicas: readonly ReplicaView[];
+  readonly volumes: readonly VolumeView[];
+  /** The nodes that a running rolling reboot has yet to finish. */
+  readonly rollingReboot?: readonly string[];
+  readonly shuttingDown: boolean;
   readonly locked: boolean;
   readonly maintenance: boolean;
 }
@@ -152,15 +248,42 @@ export interface Live {
   /** The latest status, which is kept while picketd does not respond; null before the first response. */
   readonly view: PageView | null;
   readonly orders: readonly OrderView[];
-  /** Recent events, newest first. */
-  readonly events: readonly EventView[];
+  /** The sequence number of the latest event. The page reloads its event lists when this changes. */
+  readonly lastEvent: number;
 }
 
-/** An action that is shown as a button, with the equivalent command line. */
-export interface ChoiceView {
+/** An action that is shown as a button. */
+export interface ChoiceView extends Command {
   readonly label: string;
-  readonly line: string;
-  readonly words: readonly string[];
+}
+
+/** The confirmation that a command requires. */
+export interface Question {
+  /** The consequences or the plan, in one or more lines. */
+  readonly text: string;
+  /** The name that must be typed; empty if a click is enough. */
+  readonly name: string;
+  /** See Command. */
+  readonly dangerous?: true;
+}
+
+export interface ResourceView {
+  readonly type: string;
+  readonly name: string;
+  /** The attributes that identify the resource, such as a device and its mount point. */
+  readonly detail: string;
+  /** Why the resource is down or degraded while its service runs; otherwise empty. */
+  readonly problem: string;
+  /** In start order. */
+  readonly children: readonly ResourceView[];
+}
+
+/** What libvirt reports about the guests of a service. */
+export interface GuestView {
+  readonly addresses: readonly string[];
+  readonly disks: readonly { readonly target: string; readonly device: string; readonly source: string }[];
+  /** Why the information is unavailable; otherwise empty. */
+  readonly problem: string;
 }
 
 /** The details of a service or node: the reason for its state, and the available actions. */
@@ -175,6 +298,8 @@ export interface AboutView {
   readonly rules: readonly string[];
   readonly places: readonly { readonly node: string; readonly eligible: boolean; readonly why: string }[];
   readonly choices: readonly ChoiceView[];
+  /** A service's resources, in start order. */
+  readonly resources: readonly ResourceView[];
 }
 
 /** The findings of `picket doctor`. */
@@ -188,8 +313,6 @@ export interface DoctorView {
     readonly commands: RichText;
   }[];
   readonly well: readonly { readonly area: string; readonly text: string }[];
-  /** The DRBD resources as each node reports them. */
-  readonly drbd: Table;
 }
 
 /** The results of `picket simulate --all`: each single failure and its outcome. */

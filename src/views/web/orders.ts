@@ -13,6 +13,7 @@ import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 
 export type Order =
   | { readonly kind: 'service'; readonly command: Omit<ServiceCommand, 'who'> }
+  | { readonly kind: 'move'; readonly service: string; readonly node: string | undefined }
   | { readonly kind: 'restrict'; readonly command: Omit<RestrictCommand, 'who'> }
   | {
       readonly kind: 'fence';
@@ -21,7 +22,16 @@ export type Order =
     }
   | { readonly kind: 'fence-test'; readonly node: string }
   | { readonly kind: 'confirm-down'; readonly command: Omit<ConfirmDownCommand, 'who'> }
-  | { readonly kind: 'use-data'; readonly resource: string; readonly node: string };
+  | { readonly kind: 'use-data'; readonly resource: string; readonly node: string }
+  | { readonly kind: 'drill'; readonly node: string; readonly allowRestart: boolean }
+  | { readonly kind: 'shutdown'; readonly poweroff: boolean }
+  | { readonly kind: 'rolling-reboot' | 'cancel-reboot' | 'cancel-shutdown' };
+
+/** Whether the command powers off a host, stops the whole cluster, or destroys data if it is used wrongly. */
+export function isDangerous(order: Order | undefined): boolean {
+  if (order?.kind === 'service') return order.command.althoughUnclear === true;
+  return ['fence', 'confirm-down', 'use-data', 'drill', 'shutdown'].includes(order?.kind ?? '');
+}
 
 /** Returns undefined for a command that the page may not run. */
 export function readOrder([program, name, ...rest]: readonly string[]): Order | undefined {
@@ -39,6 +49,7 @@ function read(name: string, args: readonly string[], options: Set<string>): Orde
   if (name === 'drbd' && first === 'use-data' && second !== undefined && third !== undefined)
     return more.length > 0 ? undefined : { kind: 'use-data', resource: second, node: third };
   if (third !== undefined) return undefined;
+  if (name === 'move' && first !== undefined) return { kind: 'move', service: first, node: second };
   const service = SERVICE_COMMANDS.find(([verb]) => verb === (name === 'repair' ? 'convalesce' : name));
   if (service !== undefined) {
     const [verb, , takesNode] = service;
@@ -52,15 +63,28 @@ function read(name: string, args: readonly string[], options: Set<string>): Orde
     };
   }
   if (second !== undefined) return undefined;
-  return first === undefined ? forCluster(name) : (forCluster(name, first) ?? forNode(name, first, options));
+  return (
+    forCluster(name, first, options) ?? (first === undefined ? undefined : forNode(name, first, options))
+  );
 }
 
-function forCluster(name: string, arg?: string): Order | undefined {
+function forCluster(name: string, arg: string | undefined, options: Set<string>): Order | undefined {
   if (name === 'maintenance' && (arg === 'on' || arg === 'off'))
     return { kind: 'restrict', command: { verb: `maintenance-${arg}` } };
-  if ((name === 'lock' || name === 'unlock') && arg === undefined)
-    return { kind: 'restrict', command: { verb: name } };
-  return undefined;
+  if (arg !== undefined) return undefined;
+  switch (name) {
+    case 'lock':
+    case 'unlock':
+      return { kind: 'restrict', command: { verb: name } };
+    case 'reboot':
+      if (options.delete('--cancel')) return { kind: 'cancel-reboot' };
+      return options.delete('--all') ? { kind: 'rolling-reboot' } : undefined;
+    case 'shutdown':
+      if (options.delete('--cancel')) return { kind: 'cancel-shutdown' };
+      return { kind: 'shutdown', poweroff: options.delete('--poweroff') };
+    default:
+      return undefined;
+  }
 }
 
 function forNode(name: string, node: string, options: Set<string>): Order | undefined {
@@ -78,6 +102,8 @@ function forNode(name: string, node: string, options: Set<string>): Order | unde
       const isOff = options.delete('--off');
       return { kind: 'fence', node, action: isOff ? 'off' : 'reboot' };
     }
+    case 'drill':
+      return { kind: 'drill', node, allowRestart: options.delete('--allow-restart') };
     case 'confirm-down': {
       const arg = options.delete('--although-power-is-on') ? { althoughPowerIsOn: true } : {};
       return { kind: 'confirm-down', command: { node, ...arg } };

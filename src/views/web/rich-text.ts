@@ -2,7 +2,7 @@
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import type { Command, RichText } from './model.ts';
-import { readOrder } from './orders.ts';
+import { isDangerous, readOrder } from './orders.ts';
 
 /** Commands that do not occur in the text are appended. */
 export function richTextOf(text: string, steps: readonly Step[] = []): RichText {
@@ -20,12 +20,14 @@ export function richTextOf(text: string, steps: readonly Step[] = []): RichText 
 
 export function commandOf(step: Step): Command {
   const { on, condition, command } = step;
+  const order = readOrder(command);
   return {
     line: commandLine(step),
     words: command,
     ...(on !== undefined && { on }),
     ...(condition !== undefined && { condition: conditionText(condition) }),
-    given: readOrder(command) !== undefined,
+    given: order !== undefined,
+    ...(isDangerous(order) && { dangerous: true }),
   };
 }
 

@@ -38,3 +38,9 @@ function toneOf(paint: Paint | undefined): Tone {
       return 'plain';
   }
 }
+
+const WORST_FIRST: readonly Tone[] = ['bad', 'careful', 'dim', 'plain', 'good'];
+
+export function worstOf<T extends Cell>(cells: readonly T[]): T | undefined {
+  return cells.toSorted((a, b) => WORST_FIRST.indexOf(a.tone) - WORST_FIRST.indexOf(b.tone))[0];
+}

@@ -92,6 +92,7 @@ function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDo
     also: firstOf(others, NAMED),
     since: sinceText(first.since, at),
     ways: [{ title: '', text: richTextOf(first.why, steps) }],
+    ...subjectOf({ service: first.id }),
   };
 }
 
@@ -107,7 +108,13 @@ function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }:
         ? ''
         : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
     ways: labeledEndings(first).map(({ title, text, steps }) => ({ title, text: richTextOf(text, steps) })),
+    ...subjectOf(first),
   };
+}
+
+function subjectOf({ service, node }: Pick<Condition, 'service' | 'node'>): Pick<Trouble, 'subject'> {
+  if (service !== undefined) return { subject: { kind: 'services', name: service } };
+  return node === undefined ? {} : { subject: { kind: 'nodes', name: node } };
 }
 
 /** Waiting for a lost node or for a view is an outage, whereas a migration finishes without intervention. */

@@ -6,11 +6,11 @@ import type { Onlooker } from '#test/integration/night.ts';
 import { failuresWithBothUp } from '#test/integration/night-both-up.ts';
 import { failuresThatCostANode } from '#test/integration/night-one-lost.ts';
 import { SOCKET } from '#test/lab/picket.ts';
-import { startWeb, useBrowser, type Visit } from './visit.ts';
+import { startWeb, useBrowser } from './visit.ts';
+import type { Visit } from './web.ts';
 
 useBrowser();
 
-const LAPTOP = { viewport: { width: 1280, height: 800 } };
 interface Open {
   /** The daemon's socket, whose path changes with each boot. */
   readonly socket: string;
@@ -30,7 +30,7 @@ async function pageOf(node: string, socket: string): Promise<Visit> {
   const before = open.get(node);
   if (before?.socket === socket) return before.visit;
   const ends: Open['ends'] = [];
-  const visit = startWeb(socket, (end) => ends.push(end))('command', LAPTOP);
+  const visit = startWeb(socket, (end) => ends.push(end))('command');
   open.set(node, { socket, visit, ends });
   await close(before);
   return visit;
@@ -53,7 +53,7 @@ const letters = (text: string): string => text.toLowerCase().replaceAll(/[^a-z]/
 const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
   const { page, complaints } = await pageOf(node, await lab.inside(node, SOCKET));
   await page.locator('.verdict, .banner').first().waitFor();
-  const parts = await onFirstScreen(page, '.troubles li, .nodes .why');
+  const parts = await onFirstScreen(page, '.troubles li, .host .why');
   const commands = await onFirstScreen(page, '.command');
   const clauses = cause.split(/[;:.] /).map(letters);
   // The redundancy line replaces the standby warning, and words it differently.

@@ -62,13 +62,15 @@ export function endingText({ ok, ...result }: DemoOutcome): string {
   return `${VICTIM} was declared dead ${result.detectedMs} ms after the kill (deadtime is ${result.deadtimeMs} ms from its last heartbeat) and confirmed off after ${result.fencedMs} ms. All of its services were running on ${SURVIVOR} after ${last} ms. ${order}`;
 }
 
-/** How to use the CLI with the demo's cluster. */
-export function demoUsageHints(nodes: readonly LocalNode[]): string {
+/** How to use the web page and the CLI with the demo's cluster. */
+export function demoUsageHints(nodes: readonly LocalNode[], link: string | undefined): string {
   const cli = commandLine({ command: [commandFile('picket')] });
   const [, survivor] = nodes;
   const socket = survivor?.socket ?? '';
   return `
-The cluster keeps running until you press Ctrl-C here. In another terminal:
+The cluster keeps running until you press Ctrl-C here.
+Web page: ${link ?? `it did not start; to see why, run ${cli} web`}
+In another terminal:
   export PICKET_SOCKET=${socket}
   ${cli} status
   ${cli} events --follow

@@ -13,42 +13,72 @@ export interface AllFailuresResult {
   readonly failures: readonly FailureOutcome[];
 }
 
-const MOST_NAMES = 2;
+const MOST_NAMES = 4;
 
 export function everyFailureText(result: AllFailuresResult, style: OutputStyle): string {
   return [
     style.palette.heading(everyFailureTitle(result)),
-    ...columns(everyFailureRows(result, style.palette), style.width, 0),
+    ...columns(terminalRows(result, style.palette), style.width, 0),
     '',
     'To see the timeline of one failure, run: picket simulate "EVENT"',
   ].join('\n');
+}
+
+/** Only the last column can wrap, so it holds all text whose length depends on names. */
+function terminalRows({ failures }: AllFailuresResult, palette: Palette): readonly (readonly Cell[])[] {
+  const head = ['UP', 'DOWN TEMPORARILY', 'STAY DOWN', 'FAILURE'].map((text) => ({
+    text,
+    paint: palette.dim,
+  }));
+  const note = (cell: Cell): readonly Cell[] => [{ text: '' }, { text: '' }, { text: '' }, cell];
+  const rows = failures.flatMap((failure) => {
+    const { lost, todo } = failure;
+    const steps = todo.flatMap((one) => one.steps);
+    return [
+      [
+        { text: upText(failure) },
+        { text: downText(failure) },
+        { text: String(lost.length || '-') },
+        failureCell(failure, palette),
+      ],
+      ...[...(lost.length === 0 ? [] : [`down: ${firstOf(lost, MOST_NAMES)}`]), ...remedies(failure)].map(
+        (text) => note({ text: `- ${text}`, steps }),
+      ),
+    ];
+  });
+  return [head, ...rows];
 }
 
 export function everyFailureTitle({ cluster, asToday }: Omit<AllFailuresResult, 'failures'>): string {
   return `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}: one failure at a time`;
 }
 
-/** The first row contains the column headings. */
+/** The table for the web page. The first row contains the column headings. */
 export function everyFailureRows(
   { failures }: Pick<AllFailuresResult, 'failures'>,
-  { dim, bad, good, careful }: Palette,
+  palette: Palette,
 ): readonly (readonly Cell[])[] {
-  const head = ['FAILURE', 'STAYS UP', 'DOWN TEMPORARILY', 'STAYS DOWN', 'REMEDY'];
-  const rows = failures.map((failure): readonly Cell[] => {
-    const { events, alike, up, down, lost } = failure;
-    const like = alike.length === 0 ? '' : ` (and ${alike.length} similar)`;
-    return [
-      {
-        text: `${events.join(', ')}${like}`,
-        paint: lost.length > 0 ? bad : down.length > 0 ? careful : good,
-      },
-      { text: down.length + lost.length === 0 ? 'all' : String(up.length) },
-      { text: downText(failure) },
-      { text: lost.length === 0 ? '-' : firstOf(lost, MOST_NAMES) },
-      { text: remedyText(failure), steps: failure.todo.flatMap(({ steps }) => steps) },
-    ];
-  });
-  return [head.map((text) => ({ text, paint: dim })), ...rows];
+  const head = ['Failure', 'Stay up', 'Down temporarily', 'Stay down', 'Remedy'].map((text) => ({ text }));
+  const rows = failures.map((failure): readonly Cell[] => [
+    failureCell(failure, palette),
+    { text: upText(failure) },
+    { text: downText(failure) },
+    { text: firstOf(failure.lost, MOST_NAMES) || '-' },
+    { text: remedies(failure).join('; ') || '-' },
+  ]);
+  return [head, ...rows];
+}
+
+function failureCell({ events, alike, down, lost }: FailureOutcome, { bad, good, careful }: Palette): Cell {
+  const like = alike.length === 0 ? '' : ` (and ${alike.length} similar)`;
+  return {
+    text: `${events.join(', ')}${like}`,
+    paint: lost.length > 0 ? bad : down.length > 0 ? careful : good,
+  };
+}
+
+function upText({ up, down, lost }: FailureOutcome): string {
+  return down.length + lost.length === 0 ? 'all' : String(up.length);
 }
 
 function downText({ down }: FailureOutcome): string {
@@ -59,7 +89,7 @@ function downText({ down }: FailureOutcome): string {
 }
 
 /** The required operator actions, and the cluster.xml changes that helped in a repeated simulation. */
-function remedyText({ todo, helps, lost, apart, why }: FailureOutcome): string {
+function remedies({ todo, helps, lost, apart, why }: FailureOutcome): readonly string[] {
   const commands = lost.length === 0 ? [] : [...new Set(todo.flatMap(decisions))];
   const manual = commands.length === 0 ? [] : [`operator action: ${commands.join(', ')}`];
   const reason = lost.length > 0 && manual.length === 0 ? why.slice(0, 1) : [];
@@ -68,7 +98,7 @@ function remedyText({ todo, helps, lost, apart, why }: FailureOutcome): string {
   const help = helps.map(
     ({ text, lost: stay }) => `suggestion: ${text}${stay > 0 ? ` (${stay} would still stay down)` : ''}`,
   );
-  return [...manual, ...reason, ...blocked, ...help].join('; ') || '-';
+  return [...manual, ...reason, ...blocked, ...help];
 }
 
 /** Commands that an operator may run only after inspecting the host. */

@@ -4,142 +4,147 @@
  */
 
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ClusterEvent } from '#src/api/types/status.ts';
-import { useDataWarning } from '#src/apps/cli/at-stake.ts';
-import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { CliError } from '#src/apps/cli/run.ts';
+import { moveOf } from '#src/apps/cli/service-command.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
-import type { OrderView } from '#src/views/web/model.ts';
-import { type Order, readOrder } from '#src/views/web/orders.ts';
-import { richTextOf } from '#src/views/web/rich-text.ts';
-import { type Question, questionFor } from './questions.ts';
+import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
+import { isDangerous, readOrder } from '#src/views/web/orders.ts';
+import { execute, type Outcome, subjectOf } from './execute.ts';
+import { questionFor, type ResolvedOrder } from './questions.ts';
+
+export interface CommandRequest {
+  readonly args: readonly string[];
+  /** Runs the command once for each of these services, which is appended to `args`. */
+  readonly services: readonly string[] | undefined;
+  /** The typed node name, or any text for a plain confirmation. */
+  readonly answer: string | undefined;
+  readonly who: string;
+}
 
 export interface CommandHandler {
   /**
-   * Starts the command and returns undefined, or returns a question that must be answered first. `answer` is the typed
-   * node name, or any text for a plain confirmation. Rejects with ProblemError, and with ControlError if picketd does
-   * not respond.
+   * Starts the command and returns undefined, or returns a question that must be answered first. Rejects with
+   * ProblemError, and with ControlError if picketd does not respond.
    */
-  give(args: readonly string[], answer: string | undefined, who: string): Promise<Question | undefined>;
+  give(request: CommandRequest): Promise<Question | undefined>;
   /** Running and recently finished commands, newest first. `events` supplies their progress messages. */
   view(events: readonly ClusterEvent[]): readonly OrderView[];
 }
 
-interface IssuedCommand extends Omit<OrderView, 'text'> {
-  readonly order: Order;
+interface Step {
+  readonly line: string;
+  readonly order: ResolvedOrder;
+}
+
+interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
+  readonly steps: readonly Step[];
   readonly since: Millis;
-  readonly ended: Millis | undefined;
-  readonly result: OrderView['text'];
+  readonly outcomes: Outcome[];
+  ended?: Millis;
 }
 
 /** How long the result of a command is shown. */
 const SHOWN: Millis = 5 * 60_000;
 /** The limit on concurrent commands, which is well above what an operator needs. */
 const MAX_RUNNING = 20;
+/** How many of the selected services are processed concurrently. Migrations compete for the same network. */
+const CONCURRENCY = 4;
 
-/** `changed` is called when a command starts and when it finishes. */
+/** `changed` is called when a command starts, advances or finishes. */
 export function createCommandHandler(
   client: ControlClient,
   clock: Clock,
   changed: () => void,
 ): CommandHandler {
-  let orders: readonly IssuedCommand[] = [];
+  let jobs: readonly Job[] = [];
   let last = 0;
 
-  async function execute(issued: IssuedCommand, args: readonly string[]): Promise<void> {
-    const outcome = await order(client, issued.order, issued.who).then(
-      (result) => ({
-        state: isGood(result) ? ('done' as const) : ('failed' as const),
-        result: richTextOf(resultLine(result, subjectOf(issued.order), args[1] ?? ''), result.steps),
-      }),
-      (error: unknown) => {
-        if (!(error instanceof ControlError)) throw error;
-        return { state: 'failed' as const, result: [error.message] };
-      },
-    );
-    orders = orders.map((one) => (one.id === issued.id ? { ...one, ...outcome, ended: clock.wall() } : one));
-    changed();
+  async function run(job: Job): Promise<void> {
+    const queue = job.steps.values();
+    const work = async (): Promise<void> => {
+      for (const { order } of queue) {
+        job.outcomes.push(await execute(client, order, job.who));
+        if (job.outcomes.length === job.steps.length) job.ended = clock.wall();
+        changed();
+      }
+    };
+    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+  }
+
+  async function ask(steps: readonly Step[], status: StatusDocument): Promise<Question | undefined> {
+    const all = await Promise.all(steps.map(({ order, line }) => questionFor(order, line, status, client)));
+    const danger = steps.some(({ order }) => isDangerous(order)) ? { dangerous: true as const } : {};
+    if (steps.length === 1) return all[0] && { ...all[0], ...danger };
+    // A selection may include rows that are out of view, so every command is listed.
+    return { text: steps.map(({ line }, index) => all[index]?.text ?? line).join('\n'), name: '', ...danger };
   }
 
   return {
-    async give(args, answer, who) {
-      const read = readOrder(args);
-      const line = commandLine({ command: args });
-      if (read === undefined) throw new ProblemError(problem(400, `${line}: run this command in a terminal`));
-      const question = await ask(client, read, line);
+    async give({ args, services, answer, who }) {
+      const lines = services?.map((service) => [...args, service]) ?? [args];
+      const status = await client.status();
+      const steps = lines.map((command) => readStep(command, status));
+      if (services !== undefined && steps.some(({ order }) => order.kind !== 'service'))
+        throw new ProblemError(problem(400, 'only service commands can be run for a selection'));
+      const question = await ask(steps, status);
       if (question !== undefined && (answer === undefined || answer === '')) return question;
       if (question !== undefined && question.name !== '' && answer?.trim() !== question.name)
         throw new ProblemError(
           problem(409, `nothing was done: the name you typed does not match ${question.name}`),
         );
-      if (orders.filter(({ state }) => state === 'running').length >= MAX_RUNNING)
+      if (jobs.filter(({ ended }) => ended === undefined).length >= MAX_RUNNING)
         throw new ProblemError(
           problem(503, `${MAX_RUNNING} commands are in progress: wait for one to finish`),
         );
-      const begun = { id: ++last, line, who, state: 'running', order: read, since: clock.wall() } as const;
-      const issued = { ...begun, ended: undefined, result: [] };
-      orders = [issued, ...orders];
-      void execute(issued, args);
+      const line =
+        steps.length === 1
+          ? commandLine({ command: lines.flat() })
+          : `${commandLine({ command: args })} (${steps.length} services)`;
+      const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [] };
+      jobs = [job, ...jobs];
+      void run(job);
       changed();
       return undefined;
     },
     view(events) {
       const now = clock.wall();
-      orders = orders.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
-      return orders.map(({ id, line, who, state, result, order: what, since }) => {
-        const subject = subjectOf(what);
-        const latestEvent = events.findLast((event) => event.service === subject || event.node === subject);
-        const text =
-          state === 'running' && latestEvent !== undefined && latestEvent.at >= since
-            ? [latestEvent.message]
-            : result;
-        return { id, line, who, state, text };
+      jobs = jobs.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
+      return jobs.map((job) => {
+        const { id, line, who, ended, outcomes } = job;
+        const state = ended === undefined ? 'running' : outcomes.every(({ ok }) => ok) ? 'done' : 'failed';
+        return { id, line, who, state, text: progressOf(job, events) };
       });
     },
   };
 }
 
-async function ask(client: ControlClient, read: Order, line: string): Promise<Question | undefined> {
-  if (read.kind !== 'use-data') return questionFor(read, line, await client.status());
-  const { resource, node } = read;
-  const { code, message, steps = [] } = await client.drbd.useData({ resource, node, who: '', dryRun: true });
-  if (code !== 'SUCCESS') throw new ProblemError({ ...problem(409, message), steps });
-  return { text: useDataWarning(message), name: node };
-}
-
-/** Rejects with ControlError if picketd does not respond. */
-async function order(client: ControlClient, read: Order, who: string): Promise<CommandResult> {
-  switch (read.kind) {
-    case 'service':
-      return client.service({ ...read.command, who });
-    case 'restrict':
-      return client.restrict({ ...read.command, who });
-    case 'fence':
-      return client.fence({ node: read.node, action: read.action });
-    case 'fence-test':
-      return client.fenceTest({ node: read.node, who });
-    case 'confirm-down':
-      return client.confirmDown({ ...read.command, who });
-    case 'use-data':
-      return client.drbd.useData({ resource: read.resource, node: read.node, who });
+function readStep(command: readonly string[], status: StatusDocument): Step {
+  const order = readOrder(command);
+  const line = commandLine({ command });
+  if (order === undefined) throw new ProblemError(problem(400, `${line}: run this command in a terminal`));
+  if (order.kind !== 'move') return { line, order };
+  try {
+    const { verb, service, node } = moveOf(status, order.service, order.node);
+    return {
+      line: commandLine({ command: ['picket', verb, service, ...(node === undefined ? [] : [node])] }),
+      order: { kind: 'service', command: { verb, service, ...(node !== undefined && { node }) } },
+    };
+  } catch (error) {
+    throw error instanceof CliError ? new ProblemError(problem(409, error.message)) : error;
   }
 }
 
-/** Returns the service or node that the command applies to. */
-function subjectOf(read: Order): string {
-  switch (read.kind) {
-    case 'service':
-      return read.command.service;
-    case 'restrict':
-      return read.command.node ?? 'cluster';
-    case 'confirm-down':
-      return read.command.node;
-    case 'fence':
-    case 'fence-test':
-    case 'use-data':
-      return read.node;
+function progressOf({ steps, outcomes, since }: Job, events: readonly ClusterEvent[]): RichText {
+  const [only, second] = steps;
+  if (only === undefined || second !== undefined) {
+    const failures = outcomes.filter(({ ok }) => !ok);
+    const summary = `${outcomes.length - failures.length} of ${steps.length} succeeded`;
+    return [summary, ...failures.flatMap(({ text }) => ['\n', ...text])];
   }
+  const subject = subjectOf(only.order);
+  const latest = events.findLast(({ service, node }) => service === subject || node === subject);
+  return outcomes[0]?.text ?? (latest !== undefined && latest.at >= since ? [latest.message] : []);
 }

@@ -3,30 +3,70 @@
  * require confirmation here, because a click is easier to make by mistake than a typed command.
  */
 
+import type { ControlClient } from '#src/api/client.ts';
+import { ProblemError, problem } from '#src/api/problem.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { atStake, confirmDownWarning, fenceWarning } from '#src/apps/cli/at-stake.ts';
+import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
+import { rebootPlanText, shutdownPlanText } from '#src/views/plans.ts';
+import type { Question } from '#src/views/web/model.ts';
 import type { Order } from '#src/views/web/orders.ts';
 
-export interface Question {
-  readonly text: string;
-  /** The name that must be typed; empty if a click is enough. */
-  readonly name: string;
-}
+/** A `move` has been resolved to a migration or a relocation. */
+export type ResolvedOrder = Exclude<Order, { kind: 'move' }>;
 
-/** Returns undefined if no confirmation is needed. `line` is the command line. */
-export function questionFor(
-  order: Exclude<Order, { kind: 'use-data' }>,
+const PAGE_ENDS = 'This page loses its connection while';
+
+/**
+ * Returns undefined if no confirmation is needed. `line` is the command line. Rejects with ProblemError if the daemon
+ * would refuse the command.
+ */
+export async function questionFor(
+  order: ResolvedOrder,
   line: string,
   status: StatusDocument,
-): Question | undefined {
+  client: ControlClient,
+): Promise<Question | undefined> {
   switch (order.kind) {
     case 'fence':
       return { text: fenceWarning(status, order.node, order.action), name: order.node };
     case 'confirm-down':
       return { text: confirmDownWarning(status, order.command.node), name: order.command.node };
+    case 'use-data': {
+      const { resource, node } = order;
+      const { message } = accepted(await client.drbd.useData({ resource, node, who: '', dryRun: true }));
+      return { text: useDataWarning(message), name: node };
+    }
+    case 'rolling-reboot': {
+      const plan = rebootPlanText(accepted(await client.reboots.all({ dryRun: true })));
+      return { text: `${plan}\n${PAGE_ENDS} ${status.node} reboots.`, name: '' };
+    }
+    case 'drill': {
+      const { node, allowRestart } = order;
+      const result = await client.reboots.drill({ node, allowRestart, dryRun: true });
+      // The refusal names the option, which cannot be typed on the page.
+      const needsOption =
+        result.code !== 'SUCCESS' &&
+        !allowRestart &&
+        (await client.reboots.plan({ node })).nodes.some(({ restart }) => restart.length > 0);
+      const steps = needsOption ? [picket('drill', node, '--allow-restart')] : [];
+      const plan = rebootPlanText(accepted({ steps, ...result }));
+      return { text: node === status.node ? `${plan}\n${PAGE_ENDS} ${node} is off.` : plan, name: node };
+    }
+    case 'shutdown': {
+      const plan = await client.shutdown.plan(order.poweroff);
+      if (plan.refusal !== null) throw new ProblemError(problem(409, plan.refusal));
+      return {
+        text: `${shutdownPlanText(plan, order)}\nThe cluster cannot be started again from this page.`,
+        name: '',
+      };
+    }
     case 'fence-test':
+    case 'cancel-reboot':
+    case 'cancel-shutdown':
       return undefined;
     case 'restrict':
     case 'service': {
@@ -37,6 +77,12 @@ export function questionFor(
       return all === '' ? undefined : { text: all, name: '' };
     }
   }
+}
+
+function accepted<T extends CommandResult>(result: T): T {
+  const { code, message, steps = [] } = result;
+  if (code !== 'SUCCESS') throw new ProblemError({ ...problem(409, message), steps });
+  return result;
 }
 
 function aboutService(

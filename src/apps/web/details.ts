@@ -1,0 +1,104 @@
+/**
+ * Keeps what the page shows in addition to the status: the active cluster.xml, the DRBD state of all members, and the
+ * devices of guests. These queries wait for other nodes, so the status never waits for them.
+ */
+
+import { agents } from '#src/agents/registry.ts';
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import { loadConfig } from '#src/config/load.ts';
+import { MASK } from '#src/config/secrets/secrets.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import type { GuestView } from '#src/views/web/model.ts';
+import type { Details } from '#src/views/web/page-view.ts';
+import { drbdResourcesOf } from '#src/views/web/storage.ts';
+
+export interface DetailSource {
+  readonly current: Details;
+  /** Starts an update unless one is in progress. */
+  refresh(status: StatusDocument): void;
+  /** Rejects with ControlError if picketd does not respond. */
+  guest(service: string): Promise<GuestView>;
+}
+
+/** The shortest interval between two queries of the same kind, however many browsers are open. */
+const REPLICATION_MS: Millis = 2_000;
+const GUEST_MS: Millis = 5_000;
+
+/** The active cluster.xml. Passwords arrive masked, which is invalid in a file, so they are replaced by a placeholder. */
+export async function configText(client: ControlClient): Promise<string> {
+  return (await client.config.show()).text.replaceAll(MASK, 'hidden');
+}
+
+export function createDetailSource(client: ControlClient, clock: Clock, changed: () => void): DetailSource {
+  let current: Details = {};
+  let loadedVersion = '';
+  let nextUpdate: Millis = 0;
+  const guests = new Map<string, Promise<GuestView>>();
+
+  function set(next: Details): void {
+    const isNew =
+      next.config !== current.config ||
+      JSON.stringify(next.replication) !== JSON.stringify(current.replication);
+    current = next;
+    if (isNew) changed();
+  }
+
+  async function update({ configVersion, configDigest }: StatusDocument): Promise<void> {
+    const version = `${configVersion} ${configDigest}`;
+    try {
+      if (version !== loadedVersion) {
+        set({
+          ...current,
+          config: loadConfig(await configText(client), 'cluster.xml', agents, false).config,
+        });
+        loadedVersion = version;
+      }
+      if (current.config !== undefined && drbdResourcesOf(current.config).size > 0)
+        set({ ...current, replication: await client.replication() });
+    } catch (error) {
+      if (!(error instanceof ControlError)) throw error;
+      set({ config: current.config });
+    }
+    nextUpdate = clock.now() + REPLICATION_MS;
+  }
+
+  async function queryGuests(names: readonly string[]): Promise<GuestView> {
+    const replies = await Promise.all(names.map((name) => client.guests.devices(name)));
+    const found = replies.map(
+      ({ nodes }) => nodes.find(({ running }) => running) ?? nodes.find(({ disks }) => disks.length > 0),
+    );
+    const failed = replies
+      .flatMap(({ nodes }, index) => (found[index]?.running ? [] : nodes))
+      .find(({ problem, absence }) => problem !== '' && absence !== 'not-member');
+    const view = {
+      addresses: found.flatMap((one) => one?.addresses ?? []),
+      disks: found.flatMap((one) => one?.disks ?? []),
+      problem: failed === undefined ? '' : `Cannot query ${failed.node}: ${failed.problem}`,
+    };
+    return mapTexts(view, oneLine);
+  }
+
+  return {
+    get current() {
+      return current;
+    },
+    refresh(status) {
+      if (clock.now() < nextUpdate) return;
+      nextUpdate = Number.POSITIVE_INFINITY;
+      void update(status);
+    },
+    guest(service) {
+      const all = [...guestsOf(current.config ?? { services: [] })];
+      const names = all.flatMap(([name, guest]) => (guest.service === service ? name : []));
+      const query =
+        guests.get(service) ??
+        queryGuests(names).finally(() => clock.after(GUEST_MS, () => guests.delete(service)));
+      if (names.length > 0) guests.set(service, query);
+      return query;
+    },
+  };
+}

@@ -1,0 +1,62 @@
+/** Sends one confirmed command to picketd. */
+
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
+import type { RichText } from '#src/views/web/model.ts';
+import { richTextOf } from '#src/views/web/rich-text.ts';
+import type { ResolvedOrder } from './questions.ts';
+
+export interface Outcome {
+  readonly ok: boolean;
+  readonly text: RichText;
+}
+
+export async function execute(client: ControlClient, order: ResolvedOrder, who: string): Promise<Outcome> {
+  const verb = order.kind === 'service' || order.kind === 'restrict' ? order.command.verb : order.kind;
+  try {
+    const result = await send(client, order, who);
+    return { ok: isGood(result), text: richTextOf(resultLine(result, subjectOf(order), verb), result.steps) };
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return {
+      ok: false,
+      text: [resultLine({ code: 'FAIL', message: error.message, owner: null }, subjectOf(order), verb)],
+    };
+  }
+}
+
+function send(client: ControlClient, order: ResolvedOrder, who: string): Promise<CommandResult> {
+  switch (order.kind) {
+    case 'service':
+      return client.service({ ...order.command, who });
+    case 'restrict':
+      return client.restrict({ ...order.command, who });
+    case 'fence':
+      return client.fence({ node: order.node, action: order.action });
+    case 'fence-test':
+      return client.fenceTest({ node: order.node, who });
+    case 'confirm-down':
+      return client.confirmDown({ ...order.command, who });
+    case 'use-data':
+      return client.drbd.useData({ resource: order.resource, node: order.node, who });
+    case 'rolling-reboot':
+      return client.reboots.all({ who });
+    case 'cancel-reboot':
+      return client.reboots.cancel();
+    case 'drill':
+      return client.reboots.drill({ node: order.node, allowRestart: order.allowRestart, who });
+    case 'shutdown':
+      return client.shutdown.begin({ poweroff: order.poweroff, wait: true, who });
+    case 'cancel-shutdown':
+      return client.shutdown.cancel({ who });
+  }
+}
+
+/** Returns the service or node that the command applies to; empty if it applies to the whole cluster. */
+export function subjectOf(order: ResolvedOrder): string {
+  if (order.kind === 'service') return order.command.service;
+  if ('command' in order) return order.command.node ?? '';
+  return 'node' in order ? order.node : '';
+}

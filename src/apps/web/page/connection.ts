@@ -1,0 +1,93 @@
+/** The connection to picket-web. Opens a session with the link's token, streams updates, and reconnects automatically. */
+import type { Live, RichText, SessionView } from '#src/views/web/model.ts';
+
+/** Schedules the callback, and returns a function that cancels it. */
+export type Timer = (delay: number, callback: () => void) => () => void;
+
+export interface ConnectionState {
+  readonly session: SessionView | undefined;
+  readonly live: Live | undefined;
+  /** False after a connection attempt has failed. It is true during the first attempt. */
+  readonly connected: boolean;
+  /** Why the browser has no valid link. */
+  readonly denied: string | undefined;
+}
+
+export type Reply<T> =
+  | { readonly ok: true; readonly body: T }
+  | { readonly ok: false; readonly status: number; readonly error: string; readonly text: RichText };
+
+const RETRY_MS = 2_000;
+/** Longer than any interval between two updates. */
+const SILENCE_MS = 30_000;
+
+export function createConnection(
+  after: Timer,
+  changed: (state: ConnectionState) => void,
+): { begin(token: string): Promise<void> } {
+  let state: ConnectionState = { session: undefined, live: undefined, connected: true, denied: undefined };
+  let source: EventSource | undefined;
+  let cancel = (): void => {};
+
+  function update(change: Partial<ConnectionState>): void {
+    state = { ...state, ...change };
+    changed(state);
+  }
+
+  /** `token` is empty if the cookie is already set. */
+  async function begin(token: string): Promise<void> {
+    source?.close();
+    cancel();
+    const reply = await request<SessionView>('/session', token === '' ? undefined : { token });
+    if (!reply.ok && reply.status === 401)
+      return update({ session: undefined, live: undefined, denied: reply.error });
+    if (!reply.ok) return retry(token);
+    update({ session: reply.body, denied: undefined });
+    listen();
+  }
+
+  function retry(token: string): void {
+    source?.close();
+    cancel();
+    update({ connected: false });
+    cancel = after(RETRY_MS, () => void begin(token));
+  }
+
+  function listen(): void {
+    // Reopening the session reveals whether the link has expired or picket-web is down.
+    const lost = (): void => retry('');
+    source = new EventSource('/live');
+    source.onerror = lost;
+    source.onmessage = ({ data }) => {
+      cancel();
+      cancel = after(SILENCE_MS, lost);
+      update({ connected: true, live: JSON.parse(data) });
+    };
+    cancel = after(SILENCE_MS, lost);
+  }
+
+  return { begin };
+}
+
+/** Sends a GET request, or a POST if there is a body. Never rejects. */
+export async function request<T>(path: string, body?: object): Promise<Reply<T>> {
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  };
+  try {
+    const response = await fetch(path, body === undefined ? {} : post);
+    const document = await response.json();
+    if (response.ok) return { ok: true, body: document };
+    return {
+      ok: false,
+      status: response.status,
+      error: document.detail,
+      text: document.text ?? [document.detail],
+    };
+  } catch {
+    const error = 'picket-web is not responding';
+    return { ok: false, status: 0, error, text: [error] };
+  }
+}

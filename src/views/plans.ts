@@ -1,0 +1,38 @@
+/** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
+import type { NodePlan, PlanResult } from '#src/api/types/maintenance.ts';
+import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import { oneLine } from '#src/config/harmless.ts';
+
+export function rebootPlanText({ nodes, warnings }: PlanResult): string {
+  return [...nodes.flatMap(nodeLines), ...warnings.map(oneLine)].join('\n');
+}
+
+function nodeLines({ node, migrate, restart, stop }: NodePlan): readonly string[] {
+  const groups = {
+    'Migrate live': migrate,
+    'Restart on another node': restart,
+    'Down until the node is back': stop,
+  };
+  const lines = Object.entries(groups).flatMap(([label, ids]) =>
+    ids.length === 0 ? [] : `  ${label}: ${ids.join(', ')}`,
+  );
+  return [`Drain ${node}`, ...(lines.length === 0 ? ['  No services to move'] : lines)];
+}
+
+/** `within` is the time limit as the operator entered it. */
+export function shutdownPlanText(
+  { nodes, stops, warnings }: ShutdownPlan,
+  { poweroff, within }: { readonly poweroff?: boolean; readonly within?: string },
+): string {
+  const steps = [
+    ...stops.map((group) => `Stop ${group.map(({ service, node }) => `${service} on ${node}`).join(', ')}`),
+    `${poweroff === true ? 'Power off' : 'Stop picketd on'} ${nodes.join(', ')}`,
+  ];
+  return [
+    ...steps.map((step, index) => `${index + 1}. ${step}`),
+    ...(within === undefined
+      ? []
+      : [`Guests that are still running after ${within.replace(/^\d+$/, '$& seconds')} are destroyed.`]),
+    ...warnings.map((warning) => `Warning: ${warning}`),
+  ].join('\n');
+}

@@ -1,0 +1,40 @@
+/** The failover readiness: the verdict, and what the failure of each member would do. */
+
+import type { Readiness } from '#src/api/types/readiness.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { readinessSummary } from '#src/conditions/readiness.ts';
+import { detailedReadinessNote } from '#src/views/status/readiness.ts';
+import type { Cell, ReadinessView } from './model.ts';
+
+const STATES: Readonly<Record<Readiness['state'], Cell>> = {
+  ready: { text: 'Ready', tone: 'good' },
+  'not-ready': { text: 'Not ready', tone: 'careful' },
+  checking: { text: 'Checking', tone: 'dim' },
+  unknown: { text: 'Unknown', tone: 'careful' },
+};
+
+export function readinessOf(status: StatusDocument): ReadinessView | undefined {
+  const { readiness } = status;
+  if (readiness === undefined) return undefined;
+  const text = detailedReadinessNote(status) ?? readinessSummary(readiness);
+  return {
+    tone: STATES[readiness.state].tone,
+    title: STATES[readiness.state].text,
+    // The title already has the verdict.
+    text: text.replace(/^Failover ready: (.)/, (_, first: string) => first.toUpperCase()),
+    nodes: readiness.nodes.map(({ node, state, moves = [], down, bound, causes }) => {
+      const moved = moves.filter(({ service }) => !down.includes(service));
+      return {
+        node,
+        state: STATES[state],
+        moves: [...Map.groupBy(moved, (move) => move.node)].map(([target, all]) => ({
+          node: target,
+          services: all.map(({ service }) => service),
+        })),
+        down,
+        bound,
+        causes: causes.map(({ text }) => text),
+      };
+    }),
+  };
+}
