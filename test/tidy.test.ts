@@ -111,6 +111,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/',
     'config/',
     'wire/version.ts',
+    'wire/checksum.ts',
     'agents/registry.ts',
     'views/',
     'apps/cli/',

@@ -50,6 +50,8 @@ function copy(disk: string, connection: Partial<DrbdConnection> = {}, more: Part
 
 test.each([
   [copy('UpToDate'), { text: 'in sync', tone: 'good' }],
+  [copy('Diskless', {}, { isClient: true }), { text: 'in sync', tone: 'good' }],
+  [copy('UpToDate', { peerDisks: ['Diskless'] }), { text: 'degraded', tone: 'bad' }],
   [copy('Diskless'), { text: 'degraded', tone: 'bad' }],
   [copy('UpToDate', { state: 'Connecting' }), { text: 'disconnected', tone: 'bad' }],
   [copy('UpToDate', {}, { connections: [] }), { text: 'disconnected', tone: 'bad' }],

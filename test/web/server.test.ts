@@ -171,14 +171,23 @@ test('a selection requires a confirmation, migrates guests, and reports each fai
       ? { code: 'FAIL', message: 'not enough memory', owner: 'node1' }
       : { code: 'SUCCESS', message: '', owner: 'node2' };
   const request = { words: ['picket', 'move'], services: ['service:db', 'service:web'] };
-  expect((await site.post('/orders', request, cookie)).body['question']).toEqual({
+  const question = (await site.post('/orders', request, cookie)).body['question'] as { digest: string };
+  expect(question).toMatchObject({
     name: '',
     text: 'picket migrate service:db node2\nservice:web will be stopped on node1 and started on another node.',
   });
+  // The confirmation must not apply once the guest would migrate in the other direction.
+  const confirmed = { ...request, answer: 'yes', digest: question.digest };
+  const before = site.cluster.document;
+  site.cluster.document = { ...before, services: before.services.map((one) => ({ ...one, owner: 'node2' })) };
+  expect((await site.post('/orders', confirmed, cookie)).body['question']).toMatchObject({
+    text: expect.stringContaining('service:db node1'),
+  });
+  site.cluster.document = before;
   const fences = { words: ['picket', 'fence'], services: ['node1', 'node2'], answer: 'yes' };
   expect(await site.post('/orders', fences, cookie)).toMatchObject({ status: 400 });
   expect(site.cluster.received).toEqual([]);
-  await site.post('/orders', { ...request, answer: 'yes' }, cookie);
+  await site.post('/orders', confirmed, cookie);
   const { orders } = await site.live(cookie, (live) => live.orders[0]?.state === 'failed');
   expect(orders[0]?.text.join('')).toBe('1 of 2 succeeded\nservice:db: not enough memory');
 });

@@ -27,6 +27,8 @@ export interface DetailSource {
 /** The shortest interval between two queries of the same kind, however many browsers are open. */
 const REPLICATION_MS: Millis = 2_000;
 const GUEST_MS: Millis = 5_000;
+/** An older DRBD state is treated as unknown. */
+const MAX_AGE_MS: Millis = 15_000;
 
 /** The active cluster.xml. Passwords arrive masked, which is invalid in a file, so they are replaced by a placeholder. */
 export async function configText(client: ControlClient): Promise<string> {
@@ -37,14 +39,17 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
   let current: Details = {};
   let loadedVersion = '';
   let nextUpdate: Millis = 0;
+  let updatedAt: Millis = 0;
   const guests = new Map<string, Promise<GuestView>>();
 
-  function set(next: Details): void {
+  const isExpired = (): boolean => clock.now() - updatedAt > MAX_AGE_MS;
+
+  function set(next: Details, isForced = false): void {
     const isNew =
       next.config !== current.config ||
       JSON.stringify(next.replication) !== JSON.stringify(current.replication);
     current = next;
-    if (isNew) changed();
+    if (isNew || isForced) changed();
   }
 
   async function update({ configVersion, configDigest }: StatusDocument): Promise<void> {
@@ -57,8 +62,12 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
         });
         loadedVersion = version;
       }
-      if (current.config !== undefined && drbdResourcesOf(current.config).size > 0)
-        set({ ...current, replication: await client.replication() });
+      if (current.config !== undefined && drbdResourcesOf(current.config).size > 0) {
+        const replication = await client.replication();
+        const wasExpired = isExpired();
+        updatedAt = clock.now();
+        set({ ...current, replication }, wasExpired);
+      }
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
       set({ config: current.config });
@@ -84,7 +93,7 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
 
   return {
     get current() {
-      return current;
+      return isExpired() ? { config: current.config } : current;
     },
     refresh(status) {
       if (clock.now() < nextUpdate) return;

@@ -188,11 +188,12 @@ async function dispatch(
     case 'POST /orders': {
       const { who } = operatorOf(options, request);
       const body = await readBody(request, COMMAND_LIMIT);
-      onlyFields(body, ['words', 'services', 'answer']);
+      onlyFields(body, ['words', 'services', 'answer', 'digest']);
       const question = await commandHandler.give({
         args: listField(body, 'words'),
         services: 'services' in body ? listField(body, 'services') : undefined,
         answer: textField(body, 'answer'),
+        digest: textField(body, 'digest'),
         who,
       });
       return send(response, { question: question ?? null });

@@ -13,8 +13,13 @@ export interface Replication {
 const TIMEOUT: Millis = 10_000;
 
 export function createReplication(deps: AskDeps, drbd: Drbd | undefined): Replication {
+  let pending: ReturnType<Drbd['query']> | undefined;
   async function answer(): Promise<object> {
-    const found = (await drbd?.query()) ?? [];
+    // Concurrent callers share one query, so that a slow kernel does not accumulate processes.
+    pending ??= drbd?.query().finally(() => {
+      pending = undefined;
+    });
+    const found = (await pending) ?? [];
     return 'problem' in found ? { problem: found.problem } : { resources: found };
   }
   const empty: { readonly resources: readonly DrbdResource[] } = { resources: [] };

@@ -133,8 +133,8 @@ export interface ReadinessView {
   readonly nodes: readonly {
     readonly node: string;
     readonly state: Cell;
-    /** The services that would start on each other node. */
-    readonly moves: readonly { readonly node: string; readonly services: readonly string[] }[];
+    /** The services that would start on each other node; null if picketd is too old to report them. */
+    readonly moves: readonly { readonly node: string; readonly services: readonly string[] }[] | null;
     readonly down: readonly string[];
     /** The services that cluster.xml allows only on this node. */
     readonly bound: readonly string[];
@@ -203,7 +203,8 @@ export interface OrderView {
   readonly id: number;
   readonly line: string;
   readonly who: string;
-  readonly state: 'running' | 'done' | 'failed';
+  /** `started`: the cluster has accepted a long operation, and reports its progress as a problem or wait. */
+  readonly state: 'running' | 'started' | 'done' | 'failed';
   /** The result, or the latest progress. */
   readonly text: RichText;
 }
@@ -232,6 +233,8 @@ export interface PageView {
   readonly fences: Table;
   readonly fencing: Table;
   readonly lockspaces: Table;
+  /** Without cluster.xml, the lists of fence methods, replicas and volumes are empty. */
+  readonly hasConfig: boolean;
   readonly replicas: readonly ReplicaView[];
   readonly volumes: readonly VolumeView[];
   /** The nodes that a running rolling reboot has yet to finish. */
@@ -265,6 +268,8 @@ export interface Question {
   readonly name: string;
   /** See Command. */
   readonly dangerous?: true;
+  /** Sent back with the answer, so that the answer applies only to this plan. */
+  readonly digest?: string;
 }
 
 export interface ResourceView {

@@ -53,6 +53,7 @@ export function pageView(
     fences: tableOf(fenceRows(status, standingFences(status), TONES)),
     fencing: tableOf(fencingRows(status, TONES)),
     lockspaces: tableOf(lockspaceRows(status, TONES)),
+    hasConfig: config !== undefined,
     replicas,
     volumes: config === undefined ? [] : volumesOf(config),
     ...(rollingReboot?.state === 'running' && { rollingReboot: rollingReboot.remaining }),

@@ -22,15 +22,18 @@ export function readinessOf(status: StatusDocument): ReadinessView | undefined {
     title: STATES[readiness.state].text,
     // The title already has the verdict.
     text: text.replace(/^Failover ready: (.)/, (_, first: string) => first.toUpperCase()),
-    nodes: readiness.nodes.map(({ node, state, moves = [], down, bound, causes }) => {
-      const moved = moves.filter(({ service }) => !down.includes(service));
+    nodes: readiness.nodes.map(({ node, state, moves, down, bound, causes }) => {
+      const moved = (moves ?? []).filter(({ service }) => !down.includes(service));
       return {
         node,
         state: STATES[state],
-        moves: [...Map.groupBy(moved, (move) => move.node)].map(([target, all]) => ({
-          node: target,
-          services: all.map(({ service }) => service),
-        })),
+        moves:
+          moves === undefined
+            ? null
+            : [...Map.groupBy(moved, (move) => move.node)].map(([target, all]) => ({
+                node: target,
+                services: all.map(({ service }) => service),
+              })),
         down,
         bound,
         causes: causes.map(({ text }) => text),

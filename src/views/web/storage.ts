@@ -70,7 +70,10 @@ function syncStateOf(copies: readonly Copy[]): SyncState {
   )
     return { text: 'disconnected', tone: 'bad' };
   const cells = copies.map(copyCell);
-  if (cells.some(({ tone }) => tone === 'bad')) return { text: 'degraded', tone: 'bad' };
+  // The peer may be a host that cannot run the service, or one that cannot report its own state.
+  const peerDisks = connections.flatMap((one) => (one.isClient ? [] : one.peerDisks));
+  if (cells.some(({ tone }) => tone === 'bad') || peerDisks.some((disk) => disk !== 'UpToDate'))
+    return { text: 'degraded', tone: 'bad' };
   return cells.every(({ tone }) => tone === 'good')
     ? { text: 'in sync', tone: 'good' }
     : { text: 'unknown', tone: 'dim' };
@@ -81,7 +84,8 @@ function copyCell({ report, resource }: Copy): Cell {
   if (report === undefined) return { text: 'unknown', tone: 'dim' };
   if (report.problem !== '') return { text: `unknown (${report.problem})`, tone: 'dim' };
   if (resource === undefined) return { text: 'down', tone: 'bad' };
-  const { role, disks, connections } = resource;
+  const { role, disks, connections, isClient } = resource;
+  if (isClient) return { text: `${role}, configured without a disk`, tone: 'good' };
   const states = disks.length === 0 ? ['Diskless'] : [...new Set(disks)];
   const isResyncing = connections.some(({ resyncs = [] }) => resyncs.length > 0);
   const isCurrent = states.every((state) => state === 'UpToDate');

@@ -13,9 +13,20 @@ export interface Outcome {
   readonly text: RichText;
 }
 
-export async function execute(client: ControlClient, order: ResolvedOrder, who: string): Promise<Outcome> {
+/** With `from`, the command is skipped if the service has left that node, for example together with its group. */
+export async function execute(
+  client: ControlClient,
+  order: ResolvedOrder,
+  who: string,
+  from?: string,
+): Promise<Outcome> {
   const verb = order.kind === 'service' || order.kind === 'restrict' ? order.command.verb : order.kind;
   try {
+    const services = from === undefined ? [] : (await client.status()).services;
+    const moved = services.find(
+      ({ id, owner }) => id === subjectOf(order) && owner !== null && owner !== from,
+    );
+    if (moved !== undefined) return { ok: true, text: [`${moved.id} has already moved to ${moved.owner}`] };
     const result = await send(client, order, who);
     return { ok: isGood(result), text: richTextOf(resultLine(result, subjectOf(order), verb), result.steps) };
   } catch (error) {
@@ -59,4 +70,11 @@ export function subjectOf(order: ResolvedOrder): string {
   if (order.kind === 'service') return order.command.service;
   if ('command' in order) return order.command.node ?? '';
   return 'node' in order ? order.node : '';
+}
+
+/** Whether the operation continues in the cluster after the command has returned. */
+export function continues(order: ResolvedOrder): boolean {
+  return order.kind === 'restrict'
+    ? ['standby', 'reboot'].includes(order.command.verb)
+    : order.kind === 'drill' || order.kind === 'rolling-reboot';
 }

@@ -12,7 +12,8 @@ import { commandLine } from '#src/conditions/step.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
-import { execute, type Outcome, subjectOf } from './execute.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import { continues, execute, type Outcome, subjectOf } from './execute.ts';
 import { questionFor, type ResolvedOrder } from './questions.ts';
 
 export interface CommandRequest {
@@ -21,6 +22,8 @@ export interface CommandRequest {
   readonly services: readonly string[] | undefined;
   /** The typed node name, or any text for a plain confirmation. */
   readonly answer: string | undefined;
+  /** The digest of the question that was answered. */
+  readonly digest: string | undefined;
   readonly who: string;
 }
 
@@ -37,6 +40,8 @@ export interface CommandHandler {
 interface Step {
   readonly line: string;
   readonly order: ResolvedOrder;
+  /** For a move, the owner at the time of the confirmation. */
+  readonly from?: string | undefined;
 }
 
 interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
@@ -65,8 +70,8 @@ export function createCommandHandler(
   async function run(job: Job): Promise<void> {
     const queue = job.steps.values();
     const work = async (): Promise<void> => {
-      for (const { order } of queue) {
-        job.outcomes.push(await execute(client, order, job.who));
+      for (const { order, from } of queue) {
+        job.outcomes.push(await execute(client, order, job.who, from));
         if (job.outcomes.length === job.steps.length) job.ended = clock.wall();
         changed();
       }
@@ -83,14 +88,18 @@ export function createCommandHandler(
   }
 
   return {
-    async give({ args, services, answer, who }) {
+    async give({ args, services, answer, digest, who }) {
       const lines = services?.map((service) => [...args, service]) ?? [args];
       const status = await client.status();
       const steps = lines.map((command) => readStep(command, status));
       if (services !== undefined && steps.some(({ order }) => order.kind !== 'service'))
         throw new ProblemError(problem(400, 'only service commands can be run for a selection'));
       const question = await ask(steps, status);
-      if (question !== undefined && (answer === undefined || answer === '')) return question;
+      // The cost of `use-data` contains an age, which changes while the operator reads it.
+      const plan = steps[0]?.order.kind === 'use-data' ? '' : question?.text;
+      const current = checksum(JSON.stringify([plan, steps.map(({ line }) => line)]));
+      if (question !== undefined && (!answer || (digest ?? current) !== current))
+        return { ...question, digest: current };
       if (question !== undefined && question.name !== '' && answer?.trim() !== question.name)
         throw new ProblemError(
           problem(409, `nothing was done: the name you typed does not match ${question.name}`),
@@ -114,7 +123,8 @@ export function createCommandHandler(
       jobs = jobs.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
       return jobs.map((job) => {
         const { id, line, who, ended, outcomes } = job;
-        const state = ended === undefined ? 'running' : outcomes.every(({ ok }) => ok) ? 'done' : 'failed';
+        const success = job.steps.some(({ order }) => continues(order)) ? 'started' : 'done';
+        const state = ended === undefined ? 'running' : outcomes.every(({ ok }) => ok) ? success : 'failed';
         return { id, line, who, state, text: progressOf(job, events) };
       });
     },
@@ -131,6 +141,7 @@ function readStep(command: readonly string[], status: StatusDocument): Step {
     return {
       line: commandLine({ command: ['picket', verb, service, ...(node === undefined ? [] : [node])] }),
       order: { kind: 'service', command: { verb, service, ...(node !== undefined && { node }) } },
+      from: status.services.find(({ id }) => id === service)?.owner ?? undefined,
     };
   } catch (error) {
     throw error instanceof CliError ? new ProblemError(problem(409, error.message)) : error;

@@ -77,7 +77,7 @@ export function App({ session, live, connected, denied }: ConnectionState): VNod
   const mayRun = session.right === 'command' && !isStale;
   return (
     <PageContext.Provider
-      value={{ view, lastEvent: live.lastEvent, run: mayRun ? run : undefined, doctor, simulation }}
+      value={{ view, lastEvent: live.lastEvent, isStale, run: mayRun ? run : undefined, doctor, simulation }}
     >
       <header>
         <p class="cluster">{view.cluster}</p>

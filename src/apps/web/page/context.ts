@@ -10,6 +10,8 @@ export type RunCommand = (words: readonly string[], services?: readonly string[]
 export interface PageState {
   readonly view: PageView;
   readonly lastEvent: number;
+  /** The view is the last one that was received before the connection to picketd was lost. */
+  readonly isStale: boolean;
   /** Undefined for a read-only link, and while picketd is unreachable. */
   readonly run: RunCommand | undefined;
   /** These results are kept while the operator switches between views. */

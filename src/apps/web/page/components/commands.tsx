@@ -15,6 +15,8 @@ interface Pending {
   readonly busy?: true;
 }
 
+const CHANGED = 'Nothing was done, because the state of the cluster has changed. Review the new plan above.';
+
 /** Returns the function that runs a command, and the dialog that must be part of the page. */
 export function useCommands(): readonly [RunCommand, VNode | null] {
   const [pending, setPending] = useState<Pending>();
@@ -26,9 +28,15 @@ export function useCommands(): readonly [RunCommand, VNode | null] {
       words,
       services,
       answer,
+      digest: question?.digest,
     });
     const next = reply.ok
-      ? reply.body.question && { words, services, question: reply.body.question }
+      ? reply.body.question && {
+          words,
+          services,
+          question: reply.body.question,
+          ...(question && { error: [CHANGED] }),
+        }
       : { words, services, question, error: reply.text };
     // The operator may have closed the dialog in the meantime.
     setPending((current) => (current === sent ? (next ?? undefined) : current));
@@ -65,6 +73,8 @@ function Dialog({ words, services, question, error, busy, confirm, close }: Dial
     event.preventDefault();
     if (!busy) confirm(String(new FormData(event.currentTarget).get('answer') ?? 'yes'));
   };
+  // A confirmed command cannot be withdrawn, so the dialog must not offer that.
+  const isConfirmed = question !== undefined && busy === true;
   const subject =
     services?.length === 1 ? services : services === undefined ? [] : [`(${services.length} services)`];
   return (
@@ -73,6 +83,7 @@ function Dialog({ words, services, question, error, busy, confirm, close }: Dial
       ref={dialog}
       aria-labelledby="question-title"
       aria-describedby="question-text"
+      onCancel={(event) => isConfirmed && event.preventDefault()}
       onClose={close}
     >
       <form onSubmit={submit}>
@@ -96,12 +107,17 @@ function Dialog({ words, services, question, error, busy, confirm, close }: Dial
           </p>
         )}
         <div class="buttons">
-          <button type="button" class={question?.dangerous ? 'primary' : ''} onClick={close}>
+          <button
+            type="button"
+            class={question?.dangerous ? 'primary' : ''}
+            disabled={isConfirmed}
+            onClick={close}
+          >
             {question ? 'Cancel' : 'Close'}
           </button>
           {question && (
             <button type="submit" class={question.dangerous ? 'danger' : 'primary'} aria-disabled={busy}>
-              Continue
+              {isConfirmed ? 'Starting…' : 'Continue'}
             </button>
           )}
         </div>
@@ -112,6 +128,7 @@ function Dialog({ words, services, question, error, busy, confirm, close }: Dial
 
 const ORDER_STATES = {
   running: { text: 'Running', tone: 'plain' },
+  started: { text: 'Started', tone: 'plain' },
   done: { text: 'Done', tone: 'good' },
   failed: { text: 'Failed', tone: 'bad' },
 } as const;

@@ -50,10 +50,11 @@ export function Diagram(): VNode {
 }
 
 function Device({ methods, fencing }: NodeView): VNode {
+  const { hasConfig } = usePage().view;
   const names = methods.flatMap(({ name, devices }) => (devices.length === 0 ? [name] : devices));
   return (
     <Link class={`device ${fencing.tone}`} href="/fencing">
-      <span>{names.join(', ') || 'No device'}</span>
+      <span>{names.join(', ') || (hasConfig ? 'No device' : 'Unknown')}</span>
       {fencing.text !== '' && <State {...fencing} />}
     </Link>
   );

@@ -9,8 +9,11 @@ import { Empty, State } from './basics.tsx';
 import { Text } from './rich-text.tsx';
 
 export function useAbout(name: string): Reply<AboutView> | undefined {
-  // The explanation contains ages, so it is reloaded with every status.
-  return useQuery<AboutView>('/about', { name }, [usePage().view.clock, usePage().lastEvent]);
+  const { view, lastEvent } = usePage();
+  const subject =
+    view.services.find(({ id }) => id === name) ?? view.nodes.find((node) => node.name === name);
+  // Each reload queries the coordinator. Without a change, one every ten seconds keeps the ages current.
+  return useQuery<AboutView>('/about', { name }, [subject?.state, lastEvent, view.clock.slice(0, -1)]);
 }
 
 interface HeadingProps {

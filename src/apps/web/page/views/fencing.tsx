@@ -25,8 +25,8 @@ export function Fencing(): VNode {
             <button
               key="test"
               type="button"
-              aria-label={`Test the devices of ${name}`}
-              title="Does not switch the power"
+              aria-label={`Test the fence devices of ${name}`}
+              title="Does not change the power state"
               onClick={() => run(['picket', 'fence', name, '--test'])}
             >
               Test
@@ -61,7 +61,8 @@ export function Fencing(): VNode {
 }
 
 export function Methods({ methods }: Pick<NodeView, 'methods'>): VNode {
-  if (methods.length === 0) return <Empty>No fence method is configured.</Empty>;
+  const { hasConfig } = usePage().view;
+  if (methods.length === 0) return <Empty>{hasConfig ? 'No fence method is configured.' : 'Unknown'}</Empty>;
   return (
     <ol>
       {methods.map(({ name, devices }) => (

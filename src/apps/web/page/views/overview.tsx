@@ -8,8 +8,18 @@ import { usePage } from '../context.ts';
 import { Link } from '../router.tsx';
 import { SERVICE_GROUPS } from './service-list.ts';
 
+/** An old verdict must not be mistaken for the current one. */
+const UNKNOWN = {
+  tone: 'dim',
+  verdict: 'Unknown',
+  reasons: ['No current status is available'],
+  readiness: undefined,
+};
+
 export function Overview(): VNode {
-  const { tone, verdict, reasons, readiness, troubles, services } = usePage().view;
+  const { view, isStale } = usePage();
+  const { troubles, services } = view;
+  const { tone, verdict, reasons, readiness } = isStale ? UNKNOWN : view;
   const groups = SERVICE_GROUPS.map((group) => ({
     ...group,
     count: services.filter((one) => one.tone === group.tone).length,
@@ -30,7 +40,7 @@ export function Overview(): VNode {
         >
           <p>
             {readiness?.text ??
-              'The readiness is computed when this node is a member of a cluster with two or more nodes'}
+              'Failover readiness is known only while this node is a member of a cluster with two or more nodes'}
             . <Link href="/what-if">Details</Link>
           </p>
         </Card>

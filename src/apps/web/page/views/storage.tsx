@@ -1,11 +1,11 @@
 /** DRBD resources, file systems, volume groups and lockspaces. */
 import type { VNode } from 'preact';
 import type { ReplicaView } from '#src/views/web/model.ts';
-import { Card, Grid, ServiceLinks, State, Sync, TextGrid } from '../components/basics.tsx';
+import { Card, Empty, Grid, ServiceLinks, State, Sync, TextGrid } from '../components/basics.tsx';
 import { usePage } from '../context.ts';
 
 export function Storage(): VNode {
-  const { replicas, volumes, lockspaces, services } = usePage().view;
+  const { hasConfig, replicas, volumes, lockspaces, services } = usePage().view;
   const rows = volumes.map(({ service, type, source, mountpoint }) => {
     const { state = 'unknown', tone = 'dim', node = '' } = services.find(({ id }) => id === service) ?? {};
     return [
@@ -21,16 +21,22 @@ export function Storage(): VNode {
       <div class="title">
         <h1 tabindex={-1}>Storage</h1>
       </div>
-      <Card title="Replication">
-        <Replicas replicas={replicas} withServices />
-      </Card>
-      <Card title="File systems and volume groups">
-        <Grid
-          head={['Source', 'Type', 'Mount point', 'Service', 'Service state']}
-          rows={rows}
-          empty="No service manages a file system or a volume group."
-        />
-      </Card>
+      {hasConfig ? (
+        <>
+          <Card title="Replication">
+            <Replicas replicas={replicas} withServices />
+          </Card>
+          <Card title="File systems and volume groups">
+            <Grid
+              head={['Source', 'Type', 'Mount point', 'Service', 'Service state']}
+              rows={rows}
+              empty="No service manages a file system or a volume group."
+            />
+          </Card>
+        </>
+      ) : (
+        <Empty>The active cluster.xml has not been loaded from picketd yet.</Empty>
+      )}
       {lockspaces.rows.length > 0 && (
         <Card title="Lockspaces">
           <TextGrid table={lockspaces} empty="" />

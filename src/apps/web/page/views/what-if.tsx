@@ -16,7 +16,9 @@ export function WhatIf(): VNode {
         </p>
       ))}
     </div>,
-    moves.length === 0 ? (
+    moves === null ? (
+      'Unknown'
+    ) : moves.length === 0 ? (
       'None'
     ) : (
       <div key="moves">
