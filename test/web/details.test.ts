@@ -134,6 +134,13 @@ test('the starts of a failover are measured from the failure', () => {
   ]);
 });
 
+test('a start that ends after the node has rejoined is still drawn', () => {
+  const events = EVENTS.map(({ failover, ...event }) =>
+    event.name === 'service.started' ? event : { ...event, failover },
+  );
+  expect(failoverDetails(events, '2-1', NOW).starts).toEqual([{ service: 'vm:a', from: 1_000, to: 2_000 }]);
+});
+
 test("a guest's addresses exclude loopback and link-local ones, and anything that is not an address", () => {
   const table = ` lo         00:00:00:00:00:00    ipv4         127.0.0.1/8
  -          -                    ipv6         ::1/128

@@ -216,6 +216,8 @@ function startsAfter(
   for (const { event, time } of all) {
     const { service, node, name, failover } = event;
     if (event.sequence <= fenced.event.sequence || service === undefined) continue;
+    // The fenced node may rejoin during a start, and the new view then probes the service.
+    if (name === 'service.checking') continue;
     if (name === 'service.starting' && failover === id && !started.has(service)) {
       if (starting.size === 0 && time - end > LATER) break;
       starting.add(service);

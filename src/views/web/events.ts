@@ -40,13 +40,16 @@ export function failoverDetails(
 ): FailoverDetails {
   const own = events.filter(({ failover }) => failover === id);
   const since = ({ at }: ClusterEvent): Millis => Math.max(0, at - (begin ?? own[0]?.at ?? 0));
-  const starts = [...Map.groupBy(own, ({ service }) => service)].flatMap(([service, all]) => {
-    const [from, to] = ['service.starting', 'service.started'].map((name) =>
-      all.find((one) => one.name === name),
+  const firstStarts = own.filter(
+    (event) => event === own.find((one) => one.name === 'service.starting' && one.service === event.service),
+  );
+  const starts = firstStarts.flatMap((from) => {
+    const { service = '', sequence } = from;
+    // Once the fenced node has rejoined, events no longer refer to the failover.
+    const to = events.find(
+      (one) => one.sequence > sequence && one.name === 'service.started' && one.service === service,
     );
-    return service === undefined || from === undefined || to === undefined
-      ? []
-      : { service, from: since(from), to: since(to) };
+    return to === undefined ? [] : { service, from: since(from), to: since(to) };
   });
   return { events: own.map((event) => viewOf(event, `+${(since(event) / 1_000).toFixed(3)} s`)), starts };
 }

@@ -257,3 +257,12 @@ test('status points to the log of the previous boot only until the node has rebo
   } as FailoverStatus;
   expect(failoverLine({ ...status, lastFailover })).toContain('running services; it was found powered off');
 });
+
+test('a start that is still in progress when the fenced node rejoins belongs to the failover', () => {
+  const interrupted: readonly Entry[] = [
+    ...FAILOVER.slice(0, -1),
+    [9_050, 'service.checking', db],
+    [9_110, 'service.started', db],
+  ];
+  expect(after(interrupted)).toEqual(WHOLE);
+});
