@@ -20,6 +20,8 @@ import { reviewPacemakerUse } from './ocf-pacemaker.ts';
 import { explainOutcome, resultOf } from './outcome-messages.ts';
 
 const OCF_ROOT = '/usr/lib/ocf';
+/** The default of HA_RSCTMP, which agents use under Pacemaker. */
+const PACEMAKER_SCRATCH = '/run/resource-agents';
 const METADATA_TIMEOUT_MS = 10_000;
 
 const TIMING: AgentTiming = {
@@ -37,6 +39,11 @@ const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute('type', 'Alias for agent.', undefined),
   attribute('provider', 'Subdirectory of /usr/lib/ocf/resource.d that contains the agent.', 'heartbeat'),
   attribute('class', 'Agent class. Only ocf is supported.', 'ocf'),
+  attribute(
+    'ocf_instance',
+    'The ID that the resource had in Pacemaker, so that the agent finds the same state files.',
+    undefined,
+  ),
 ];
 
 const NOT_INSTALLED = 5;
@@ -149,7 +156,8 @@ async function callAgent(
   const located = locate(root, operation);
   if (typeof located === 'string') return { agent: 'ocf', outcome: { kind: 'not-started', reason: located } };
   const { commands, files } = operation.ports;
-  const scratch = `${operation.runDirectory}/ocf`;
+  const scratch =
+    'ocf_instance' in operation.resource.attributes ? PACEMAKER_SCRATCH : `${operation.runDirectory}/ocf`;
   await files.makeDirectory(scratch, 0o755).catch((error: unknown) => {
     // Many agents do not need the directory, and the rest report the error themselves.
     operation.log.warn({ reason: String(error) }, 'cannot create the state directory for OCF agents');
@@ -193,7 +201,9 @@ function ocfEnvironment(
     OCF_RA_VERSION_MINOR: '1',
     OCF_RESOURCE_TYPE: located.agent,
     OCF_RESOURCE_PROVIDER: located.provider,
-    OCF_RESOURCE_INSTANCE: instanceName(operation.service, operation.resource.name),
+    OCF_RESOURCE_INSTANCE:
+      operation.resource.attributes['ocf_instance'] ??
+      instanceName(operation.service, operation.resource.name),
     ...(call.depth > 0 ? { OCF_CHECK_LEVEL: String(call.depth) } : {}),
     OCF_RESKEY_CRM_meta_timeout: String(Math.round(call.timeout)),
     // Agents treat a monitor with interval 0 as a probe, and then report a missing file as "stopped".

@@ -14,7 +14,7 @@ import { readRm } from './rm.ts';
 import { unmask } from './secrets/masked.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { secretAttributes } from './secrets/secrets.ts';
-import { suggestion } from './suggest.ts';
+import { wrongRootHint } from './suggest.ts';
 
 export interface ServicesOfFile {
   /** The cluster name, or an empty string if the file has none. */
@@ -35,7 +35,7 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
   if (root === undefined) return { ...empty, problems: broken };
   const problems = createProblems(file);
   if (root.name !== 'cluster') {
-    const hint = suggestion(root.name, ['cluster']);
+    const hint = wrongRootHint(root.name);
     problems.error(root, `the root element must be <cluster>, not <${root.name}>`, hint);
     return { ...empty, problems: [...broken, ...problems.list] };
   }

@@ -25,7 +25,7 @@ import { readingOf } from './read-as.ts';
 import { readRm } from './rm.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { checkSharedStorage } from './shared-storage.ts';
-import { suggestion } from './suggest.ts';
+import { wrongRootHint } from './suggest.ts';
 import { readWitness } from './witness.ts';
 
 export interface LoadResult {
@@ -67,7 +67,7 @@ function readCluster(
   dangerous: Problems['error'],
 ): { readonly config: ClusterConfig; readonly fencePlaces: FencePlaces } | undefined {
   if (cluster.name !== 'cluster') {
-    const hint = suggestion(cluster.name, ['cluster']);
+    const hint = wrongRootHint(cluster.name);
     problems.structural(cluster, `the root element must be <cluster>, not <${cluster.name}>`, hint);
     return undefined;
   }

@@ -71,3 +71,9 @@ function editDistance(a: string, b: string, rows: Rows): number {
   }
   return last[b.length] ?? LONGEST;
 }
+
+/** The hint for a file whose root element is not `<cluster>`. */
+export function wrongRootHint(name: string): string | undefined {
+  if (name !== 'cib' && name !== 'configuration') return suggestion(name, ['cluster']);
+  return 'this is a Pacemaker CIB. Convert it with picket config import --cib FILE, or try it with picket simulate --all FILE';
+}

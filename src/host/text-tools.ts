@@ -1,4 +1,4 @@
-/** Runs the operator's editor, diff and diff3. All functions reject with HostError. */
+/** Runs programs that edit, compare or print whole documents. The asynchronous functions reject with HostError. */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,6 +6,7 @@ import { hostError } from './host-error.ts';
 import { HostError } from './ports.ts';
 
 const DEFAULT_EDITOR = '"$(command -v editor || command -v nano || echo vi)"';
+const OUTPUT_TIMEOUT_MS = 60_000;
 
 /** `editor` is a shell command, as in $EDITOR. With `sparesOutput`, it writes to standard error instead. */
 export async function runEditor(
@@ -22,6 +23,22 @@ export async function runEditor(
     'EIO',
     `the editor failed (${how}), so nothing was applied. To use another one, set VISUAL`,
   );
+}
+
+/** Returns up to `limit` bytes of a program's output, or the reason why it failed. */
+export function outputOf(
+  program: string,
+  args: readonly string[],
+  limit: number,
+): { readonly stdout: string; readonly failure: string | undefined } {
+  const { stdout, stderr, status, error } = spawnSync(program, args, {
+    env: { ...process.env, PATH: `${process.env['PATH'] ?? '/usr/bin:/bin'}:/usr/sbin:/sbin` },
+    encoding: 'utf8',
+    maxBuffer: limit,
+    timeout: OUTPUT_TIMEOUT_MS,
+  });
+  if (status === 0) return { stdout, failure: undefined };
+  return { stdout: '', failure: error?.message ?? (stderr.trim().split('\n')[0] || `exit code ${status}`) };
 }
 
 /** Returns a unified diff without its file names. */

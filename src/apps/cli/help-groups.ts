@@ -19,6 +19,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'reload',
     'test',
     'keygen',
+    'adopt',
   ],
 };
 
@@ -32,6 +33,8 @@ const DETAILS: Readonly<Record<string, string>> = {
     'Unlike `picket status`, this command inspects the hosts, and also works if picketd is down. With guest names, it shows what prevents those guests from running on each node.',
   check:
     'This command validates a file and does not need picketd. To check a running cluster, use `picket doctor`.',
+  adopt:
+    'Run this on each node when you switch from another cluster manager: after that manager has stopped managing the services, and before picketd starts. The command starts and stops nothing.',
   disable: 'The service stays down even if all nodes restart. Use `picket enable` to start it again.',
   stop: 'The service starts again automatically when a node joins or fails, or the configuration changes. To keep it down, use `picket disable`.',
   move: 'A guest is moved as with `picket migrate`, and any other service as with `picket relocate`.',

@@ -8,7 +8,7 @@ import { declareDrbd } from './drbd-commands.ts';
 import type { EventsOptions } from './events-command.ts';
 import { declareGuest } from './guest-commands.ts';
 import { organizeHelp } from './help-groups.ts';
-import type { ImportCommandOptions } from './import-command.ts';
+import { declareImport } from './import/declare.ts';
 import { declareMetrics } from './metrics-command.ts';
 import { withCause } from './not-running.ts';
 import { declareForPackages } from './package-commands.ts';
@@ -220,31 +220,9 @@ function build(): Command {
     .addHelpText('after', '\nExample:\n  picket config edit');
   declareRolling(program, config, end);
   declareConfig(config, end);
-  subcommand(config, 'import', 'convert a Heartbeat configuration to cluster.xml')
-    .requiredOption(
-      '--ha.cf <file>',
-      "Heartbeat's configuration file (nodes, links, timing and STONITH devices)",
-    )
-    .option('--haresources <file>', "Heartbeat's list of services")
-    .option('--authkeys <file>', 'generate a replacement for this key file, in the output directory')
-    .option('--output <file>', 'write to this file instead of standard output (never overwrites)')
-    .option('--name <name>', 'cluster name (default: from ha.cf, or ha-cluster)')
-    .option('--address <node=ip...>', 'address of a node (NODE/LINK=IP if there are several links)')
-    .option(
-      '--outlet <node=plug...>',
-      'power switch outlet of a node (NODE=SWITCH/PLUG if there are several switches)',
-    )
-    .option('--systemd', 'use systemd units instead of /etc/init.d scripts')
-    .option('--no-fencing', 'allow nodes without a fence device')
-    .addHelpText(
-      'after',
-      '\nExample:\n  picket config import --ha.cf /etc/ha.d/ha.cf --haresources /etc/ha.d/haresources \\\n' +
-        '    --authkeys /etc/ha.d/authkeys --address node1=10.0.0.1 --address node2=10.0.0.2 --output cluster.xml',
-    )
-    .action(async (options: ImportCommandOptions) => {
-      const { importCommand } = await import('./import-command.ts');
-      exitCode = await importCommand(options);
-    });
+  declareImport(program, config, (code) => {
+    exitCode = code;
+  });
 
   subcommand(program, 'keygen <file>', 'generate the shared cluster key')
     .option('--force', 'replace an existing file')

@@ -86,12 +86,19 @@ async function refuseIfManaged(
   );
 }
 
+export type Probe = Awaited<ReturnType<typeof monitorResource>> & { readonly resource: string };
+
+export function isRunning({ status }: Probe): boolean {
+  return status === 'running' || status === 'degraded';
+}
+
 interface Bench {
+  probe(service: ServiceConfig): Promise<readonly Probe[]>;
   change(op: 'start' | 'stop', service: ServiceConfig): Promise<number>;
   status(service: ServiceConfig): Promise<number>;
 }
 
-function createBench(options: {
+export function createBench(options: {
   readonly nodeName: string;
   readonly clusterName: string;
   readonly runDirectory: string;
@@ -115,6 +122,23 @@ function createBench(options: {
   };
   const deps = { clock, runner, reported };
 
+  async function probe(
+    service: ServiceConfig,
+    cancel: AbortSignal,
+    each: (result: Probe) => void,
+  ): Promise<readonly Probe[]> {
+    const probes: Probe[] = [];
+    for (const resource of startOrder(service)) {
+      const result = {
+        ...(await monitorResource(deps, service.id, resource, cancel, { probe: true })),
+        resource: resource.id,
+      };
+      probes.push(result);
+      each(result);
+    }
+    return probes;
+  }
+
   return {
     change: async (op, service) => {
       const cancel = interruptible();
@@ -131,16 +155,13 @@ function createBench(options: {
       }
       return result.ok ? 0 : 1;
     },
+    probe: (service) => probe(service, new AbortController().signal, () => {}),
     status: async (service) => {
-      const cancel = interruptible();
-      const probes: (Awaited<ReturnType<typeof monitorResource>> & { readonly resource: string })[] = [];
-      for (const resource of startOrder(service)) {
-        const probed = await monitorResource(deps, service.id, resource, cancel, { probe: true });
-        probes.push({ ...probed, resource: resource.id });
-        const reason = probed.reason === '' ? '' : ` (${probed.reason})`;
-        if (!json) print(oneLine(`[status] ${resource.id}: ${probed.status.replace('-', ' ')}${reason}`));
-      }
-      const ok = probes.every(({ status }) => status === 'running' || status === 'degraded');
+      const probes = await probe(service, interruptible(), ({ resource, status, reason }) => {
+        if (!json)
+          print(oneLine(`[status] ${resource}: ${status.replace('-', ' ')}${reason && ` (${reason})`}`));
+      });
+      const ok = probes.every(isRunning);
       if (json) print(JSON.stringify({ ok, service: service.id, op: 'status', resources: probes }));
       return ok ? 0 : 1;
     },
@@ -155,7 +176,7 @@ function interruptible(): AbortSignal {
 }
 
 /** The node name in the file that matches the host name, with or without its domain. */
-async function thisNode(files: Files, nodes: readonly string[]): Promise<string> {
+export async function thisNode(files: Files, nodes: readonly string[]): Promise<string> {
   const host = await readHostname(files);
   const named = findNode(
     nodes.map((name) => ({ name })),
@@ -164,7 +185,7 @@ async function thisNode(files: Files, nodes: readonly string[]): Promise<string>
   return named?.name ?? nodes.find((name) => isSameHost(name, host)) ?? host;
 }
 
-const warnings: Log = {
+export const warnings: Log = {
   debug: () => {},
   info: () => {},
   warn: (fields, message) => printError(oneLine(`warning: ${message} (${String(fields['reason'] ?? '')})`)),

@@ -273,11 +273,8 @@ function readPacemaker(
 ): void {
   // Without a value, the directive had no effect.
   if (value === '' || FALSE.has(value.toLowerCase())) return;
-  const message = `${word} ${value}: this cluster defines its services in Pacemaker's CIB instead of haresources, and the CIB cannot be imported`;
-  findings.problem(
-    place,
-    `${message}; write them as <service> elements (docs/cluster-xml.md), and import ha.cf without this line`,
-  );
+  const message = `${word} ${value}: this cluster defines its services in Pacemaker's CIB instead of haresources`;
+  findings.problem(place, `${message}; import the CIB instead: picket config import --cib FILE`);
 }
 
 function readRespawn({ keyword: word, args, place }: Directive, _: Draft, findings: Findings): void {

@@ -1,12 +1,12 @@
 /** Converts haresources to `<rm>`. Each line becomes a service that prefers the node listed on that line. */
 
-import { placeOf } from '#src/config/levels.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import { COMMENT_HINT, type Findings, hinted, type Place } from './findings.ts';
 import type { HaCf } from './ha-cf.ts';
 import { readGroups, type SourceText } from './ha-cf-lines.ts';
 import { isMark } from './remarks.ts';
 import { convertScript, isScript, type ScriptResource } from './resource-scripts.ts';
+import { arrange, type Leaf } from './resource-tree.ts';
 import type { XmlText } from './xml-text.ts';
 
 interface Line {
@@ -206,39 +206,4 @@ function createNames(): (type: string, preferred: string) => string {
     taken.add(`${type} ${name}`);
     return name;
   };
-}
-
-/** An element in `<service>`, before its children are added. */
-export interface Leaf extends XmlText {
-  readonly type: string;
-}
-
-interface Branch extends Leaf {
-  readonly children: Branch[];
-}
-
-/**
- * Arranges the resources of one service in a tree that starts them in line order and stops them in reverse. Two
- * resources become siblings if their types already produce that order. Otherwise the later one becomes a child of the
- * earlier one, because a parent starts first regardless of type. Returns the children of `<service>`.
- */
-function arrange(leaves: readonly Leaf[]): readonly XmlText[] {
-  const top: Branch[] = [];
-  let siblings = top;
-  let parent = 'service';
-  let last: Branch | undefined;
-  for (const leaf of leaves) {
-    if (last !== undefined && !mayFollow(last.type, leaf.type, parent)) {
-      siblings = last.children;
-      parent = last.type;
-    }
-    last = { ...leaf, children: [] };
-    siblings.push(last);
-  }
-  return top;
-}
-
-function mayFollow(type: string, next: string, parent: string): boolean {
-  const step = (op: 'start' | 'stop'): number => placeOf(op, next, parent) - placeOf(op, type, parent);
-  return step('start') >= 0 && step('stop') <= 0;
 }

@@ -4,9 +4,11 @@ import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { findConfig } from '#src/apps/cli/given-file.ts';
+import { trialConfig } from '#src/apps/cli/import/pacemaker.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { socketPath } from '#src/apps/cli/socket-path.ts';
 import { palette, print, printError, width } from '#src/apps/cli/terminal.ts';
+import { isCib } from '#src/config/import/pacemaker/document.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
@@ -27,6 +29,7 @@ export interface SimulateOptions {
   readonly startTime?: readonly string[];
   readonly bootTime?: string;
   readonly memory?: string;
+  readonly corosync?: string;
   readonly events?: boolean;
   readonly json?: boolean;
   readonly socket?: string;
@@ -47,7 +50,13 @@ export async function simulateCommand(given: readonly string[], options: Simulat
 
 async function answer(given: readonly string[], options: SimulateOptions): Promise<number> {
   const client = createControlClient(socketPath(options.socket));
-  const { text, file, events } = await readGiven(given, client);
+  const { text: source, file, events } = await readGiven(given, client);
+  const isPacemaker = isCib(source);
+  if (!isPacemaker && options.corosync !== undefined)
+    throw new CliError('--corosync requires a Pacemaker CIB as the file', 2);
+  const text = isPacemaker
+    ? await trialConfig(createFiles(), { file, text: source }, options.corosync)
+    : source;
   const config = loadSimulatedConfig({ text, file });
   const style = { width: width(), palette: palette() };
   if (options.events === true) {
@@ -63,7 +72,9 @@ async function answer(given: readonly string[], options: SimulateOptions): Promi
     );
   const { startTime = [], bootTime, memory } = options;
   const today =
-    options.fresh === true ? undefined : await currentStatus(config.name, client, options.json === true);
+    options.fresh === true || isPacemaker
+      ? undefined
+      : await currentStatus(config.name, client, options.json === true);
   const question = { text, file, today, startTimes: startTime, bootTime, memory };
   if (options.all === true) return simulateAll(question, config.name, options.json === true, style);
   const result = await whatIf(question, events);

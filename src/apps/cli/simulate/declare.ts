@@ -17,6 +17,7 @@ export function declareSimulate(program: Command, done: (code: number) => void):
       '--memory <MiB>',
       'memory that each node has for guests (default: as the running cluster reports)',
     )
+    .option('--corosync <file>', 'corosync.conf, if the file is a Pacemaker CIB')
     .option('--events', 'list the available events, and the names that they accept')
     .option('--json', 'print JSON')
     .addHelpText(
@@ -30,6 +31,7 @@ Examples:
   picket simulate "power off node2 at 10s" "power on node2 at 60s"
   picket simulate "unplug node2"
   picket simulate --all
+  picket simulate --all cib.xml
   picket simulate new.xml "cut link sn of node1" "fence of node1 fails"`,
     )
     .action(async (file: string | undefined, events: readonly string[], _: unknown, command: Command) => {

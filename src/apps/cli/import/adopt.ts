@@ -1,0 +1,121 @@
+/**
+ * `picket adopt`: records the services that run completely on this host as started by Picket. picketd would otherwise
+ * restart those that contain a systemd unit, because it cannot know that they were started in the correct order.
+ */
+import { createControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import { isInstanceOn } from '#src/config/instances.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createFiles } from '#src/host/files.ts';
+import { createKernel } from '#src/host/kernel.ts';
+import type { Files } from '#src/host/ports.ts';
+import { createJournal } from '#src/resources/node/operation-journal.ts';
+import { columns } from '#src/views/columns.ts';
+import { CliError } from '../run.ts';
+import { socketPath } from '../socket-path.ts';
+import { print, width } from '../terminal.ts';
+import { readTestFile } from '../test-file.ts';
+import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test-run.ts';
+import { CONFIG_DIRECTORY } from './source.ts';
+
+interface Found {
+  readonly service: string;
+  readonly state: 'running' | 'stopped' | 'unclear';
+  readonly resources: readonly Probe[];
+}
+
+/** Returns exit code 1, and records nothing, if any service is neither completely running nor completely stopped. */
+export async function adoptCommand({
+  json,
+  socket,
+}: {
+  readonly json?: boolean;
+  readonly socket?: string;
+}): Promise<number> {
+  const noDaemon = await createControlClient(socketPath(socket))
+    .status()
+    .then(
+      () => false,
+      (error: unknown) => error instanceof ControlError && error.kind === 'no-daemon',
+    );
+  if (!noDaemon) throw new CliError('run this command as root, before picketd is started on this host');
+  const files = createFiles();
+  const path = `${CONFIG_DIRECTORY}/cluster.xml`;
+  const { services, nodes, cluster } = await readTestFile(files, path, true);
+  const node = await thisNode(files, nodes);
+  if (!nodes.includes(node))
+    throw new CliError(`this host (${node}) is not a node in ${path}. The node names must match uname -n`);
+  const bench = createBench({
+    nodeName: node,
+    clusterName: cluster,
+    runDirectory: RUN_DIRECTORY,
+    json: true,
+  });
+  const found: Found[] = [];
+  for (const service of services.filter(
+    ({ id, instanceOf }) => instanceOf === undefined || isInstanceOn(id, node),
+  )) {
+    const resources = await bench.probe(service);
+    const isStopped = resources.every(({ status, notInstalled }) => status === 'not-running' || notInstalled);
+    found.push({
+      service: service.id,
+      state: isStopped ? 'stopped' : resources.every(isRunning) ? 'running' : 'unclear',
+      resources,
+    });
+  }
+  const ok = found.every(({ state }) => state !== 'unclear');
+  if (ok)
+    await record(
+      files,
+      found.flatMap(({ service, state }) => (state === 'running' ? service : [])),
+    );
+  if (json === true) {
+    print(JSON.stringify({ ok, node, services: found }));
+    return ok ? 0 : 1;
+  }
+  const rows = found.map(({ service, state, resources }) => [
+    service,
+    state,
+    state === 'unclear' ? resources.map(probeText).join('; ') : '',
+  ]);
+  for (const line of columns(
+    [['SERVICE', `ON ${node}`, ''], ...rows].map((row) => row.map((text) => ({ text }))),
+    width(),
+    0,
+  ))
+    print(line);
+  if (!ok)
+    throw new CliError(
+      'nothing was adopted, because picketd would restart the unclear services. Start or stop all of their resources, or correct cluster.xml, and run this command again',
+    );
+  print(
+    'picketd will keep the running services. It starts any service that runs on no node, so compare this list with the status of the old cluster manager.',
+  );
+  return 0;
+}
+
+function probeText({ resource, status, reason }: Probe): string {
+  return `${resource}: ${status.replace('-', ' ')}${reason && ` (${reason})`}`;
+}
+
+/** The journal is valid only for this boot, and the daemon probes each service again before it adopts it. */
+async function record(files: Files, services: readonly string[]): Promise<void> {
+  const clock = createClock();
+  await files.makeDirectory(RUN_DIRECTORY, 0o755);
+  const journal = createJournal({
+    clock,
+    files,
+    log: warnings,
+    path: `${RUN_DIRECTORY}/operations.json`,
+    bootId: createKernel().bootId(),
+  });
+  await journal.load();
+  for (const service of services) {
+    const id = `adopt ${service}`;
+    await journal.note({ id, service, kind: 'start', at: clock.wall() });
+    journal.done(id, true);
+  }
+  await journal.close();
+  const problem = journal.problem();
+  if (problem !== undefined) throw new CliError(`cannot record the running services: ${problem}`);
+}

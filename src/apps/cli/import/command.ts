@@ -1,0 +1,139 @@
+/** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
+import { basename, dirname, join } from 'node:path';
+import { agents } from '#src/agents/registry.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { type Finding, formatFinding } from '#src/config/import/findings.ts';
+import type { ImportResult } from '#src/config/import/import.ts';
+import { generateKey } from '#src/config/key-file.ts';
+import { loadShown } from '#src/config/load-shown.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { Files } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
+import { CliError } from '../run.ts';
+import { print, printError, printFile } from '../terminal.ts';
+import { fromHeartbeat } from './heartbeat.ts';
+import type { ImportCommandOptions } from './options.ts';
+import { fromPacemaker } from './pacemaker.ts';
+import { CONFIG_DIRECTORY } from './source.ts';
+
+const KEY_FILE = 'authkey';
+const ONLY_OWNER = 0o600;
+const WORLD_READABLE = 0o644;
+
+interface NewFile {
+  readonly path: string;
+  readonly text: string;
+  readonly mode: number;
+}
+
+/**
+ * Returns exit code 0 after writing a valid cluster.xml (to standard output without --output). Otherwise it writes
+ * nothing and returns 1. Existing files are never overwritten. Keys and passwords are never printed, unless a password
+ * cannot be stored in a separate file and is therefore part of cluster.xml.
+ */
+export async function importCommand(options: ImportCommandOptions): Promise<number> {
+  const files = createFiles();
+  const { output, cib, 'ha.cf': haCf } = options;
+  const result =
+    cib !== undefined
+      ? await fromPacemaker(files, cib, options)
+      : haCf && (await fromHeartbeat(files, haCf, options));
+  if (!result) throw new CliError('specify --cib for Pacemaker, or --ha.cf FILE for Heartbeat', 2);
+  const withKey = cib !== undefined || options.authkeys !== undefined;
+  const notes = [...result.notes];
+  const problems = [...result.problems];
+  const name = output ?? 'cluster.xml';
+  if (result.xml !== undefined) check(result.xml, name, notes, problems, cib !== undefined);
+  const created = result.xml === undefined ? [] : newFiles(output, result.xml, result, withKey);
+  for (const { path } of created)
+    if ((await files.stat(path)) !== undefined)
+      problems.push({
+        file: path,
+        line: undefined,
+        message: 'the file already exists and will not be overwritten',
+      });
+  const ok = problems.length === 0;
+  if (ok) for (const file of created) await write(files, file);
+  report({ ...options, withKey }, result, created, notes, problems);
+  return ok ? 0 : 1;
+}
+
+/** Adds the errors that `picket check` would report to `problems`, and its warnings to `notes`. */
+function check(xml: string, name: string, notes: Finding[], problems: Finding[], withPath: boolean): void {
+  for (const problem of loadShown(xml, name, agents, undefined, true).problems) {
+    const { line, severity, path, hint } = problem;
+    // The path contains the IDs of the CIB, which identify the resource even if the file is not written.
+    const message = withPath ? `${path}: ${problem.message}` : problem.message;
+    const list = severity === 'error' ? problems : notes;
+    list.push({ file: name, line, message: hint === undefined ? message : `${message} (${hint})` });
+  }
+}
+
+function newFiles(
+  output: string | undefined,
+  xml: string,
+  { secrets, secretInside }: ImportResult,
+  withKey: boolean,
+): readonly NewFile[] {
+  if (output === undefined) return [];
+  const directory = dirname(output);
+  const key = { path: join(directory, KEY_FILE), text: generateKey(createRandom()), mode: ONLY_OWNER };
+  return [
+    // cluster.xml is written last, so that all files it refers to already exist.
+    ...(withKey ? [key] : []),
+    ...secrets.map(({ name, text }) => ({ path: join(directory, name), text, mode: ONLY_OWNER })),
+    { path: output, text: xml, mode: secretInside ? ONLY_OWNER : WORLD_READABLE },
+  ];
+}
+
+function report(
+  { json, output, withKey }: ImportCommandOptions & { readonly withKey: boolean },
+  { xml, secrets }: ImportResult,
+  created: readonly NewFile[],
+  notes: readonly Finding[],
+  problems: readonly Finding[],
+): void {
+  const ok = problems.length === 0;
+  const paths = ok ? created.map(({ path }) => path) : [];
+  if (json === true) {
+    const text = ok && output === undefined ? { xml } : {};
+    print(JSON.stringify({ ok, files: paths, notes, problems, ...text }));
+    return;
+  }
+  if (!ok) {
+    for (const finding of problems) printError(`error: ${oneLine(formatFinding(finding))}`);
+    const count = notes.length === 1 ? '1 note' : `${notes.length} notes`;
+    const others = notes.length === 0 ? '' : ` (${count} will be shown afterward)`;
+    printError(
+      `nothing was written. Fix ${problems.length} ${problems.length === 1 ? 'error' : 'errors'} first${others}`,
+    );
+    return;
+  }
+  if (output === undefined) printFile(xml ?? '');
+  for (const finding of notes) printError(`note: ${oneLine(formatFinding(finding))}`);
+  if (output === undefined) {
+    for (const { name } of secrets)
+      printError(
+        `note: write the password to ${CONFIG_DIRECTORY}/${name} with mode 0600, or use --output FILE to create the file`,
+      );
+    if (withKey)
+      printError(
+        `note: generate the key with picket keygen ${CONFIG_DIRECTORY}/${KEY_FILE}, or use --output FILE to create it`,
+      );
+    return;
+  }
+  for (const path of paths) printError(`wrote ${path}`);
+  const keygen = !withKey ? ` Generate the key with: picket keygen ${CONFIG_DIRECTORY}/${KEY_FILE}.` : '';
+  printError(
+    `Read the notes, then copy ${names(created)} to ${CONFIG_DIRECTORY} on every node, with the same modes.${keygen}`,
+  );
+}
+
+function names(created: readonly NewFile[]): string {
+  return created.map(({ path }) => basename(path)).join(', ');
+}
+
+async function write(files: Files, { path, text, mode }: NewFile): Promise<void> {
+  await files.makeDirectory(dirname(path), 0o700);
+  await files.writeDurably(path, new TextEncoder().encode(text), mode);
+}
