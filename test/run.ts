@@ -34,6 +34,8 @@ const PACKAGES = [
   ...['qemu-utils', 'swtpm', 'swtpm-tools', 'ovmf'],
   // Programs that the real resource agents call.
   ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
+  // The cluster that Picket takes over from.
+  ...['pacemaker', 'pacemaker-cli-utils', 'corosync'],
   // Tools for building packages, and for testing man pages and completion.
   ...['rpm', 'groff-base', 'bash-completion', 'fish', 'zsh'],
 ];

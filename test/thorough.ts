@@ -28,6 +28,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'fencing-redfish-recordings',
   'fencing-power-on',
   'fencing-return',
+  'pacemaker-corpus',
   'power-loss',
   'guest-migration',
   'guests-behind',

@@ -1,104 +1,28 @@
 /** Pacemaker on Corosync, with default settings or tuned for a short failover. */
 import { readFile } from 'node:fs/promises';
-import { BMC_USER } from '#test/lab/bmc.ts';
 import { DAEMON_PID } from '#test/lab/disturbances.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { PASSWORD } from '#test/lab/picket.ts';
+import { type CibParts, cibOf, corosyncConf, monitor, type Values } from '#test/lab/pacemaker.ts';
 import { file, privateDirectory } from './hosts.ts';
 import type { Peer } from './peer.ts';
 
-type Values = Readonly<Record<string, string>>;
-
-interface Setup extends Pick<Peer, 'name' | 'settings' | 'bmcs'> {
+interface Setup
+  extends Pick<Peer, 'name' | 'settings' | 'bmcs'>,
+    Omit<CibParts, 'resources' | 'constraints'> {
   /** Whether the services run on the coordinator (DC), which is then the node that fails. */
   readonly onCoordinator: boolean;
   /** Settings that differ from the defaults. */
   readonly totem?: Values;
-  readonly device?: Values;
-  readonly properties?: Values;
-  readonly operations?: Values;
 }
 
-function corosyncConf(lab: Lab, { totem = {} }: Setup): string {
-  const timeouts = Object.entries(totem).map(([name, value]) => `  ${name}: ${value}`);
-  const nodes = lab.nodes.map(
-    (node, index) => `  node {
-    ring0_addr: ${lab.address(node, 'lan0')}
-    ring1_addr: ${lab.address(node, 'lan1')}
-    name: ${node}
-    nodeid: ${index + 1}
-  }`,
-  );
-  return `totem {
-  version: 2
-  cluster_name: peer
-  transport: knet
-  crypto_cipher: aes256
-  crypto_hash: sha256
-${timeouts.join('\n')}
-}
-nodelist {
-${nodes.join('\n')}
-}
-quorum {
-  provider: corosync_votequorum
-  two_node: 1
-}
-logging {
-  to_logfile: yes
-  logfile: /var/log/corosync/corosync.log
-  to_syslog: no
-}`;
-}
-
-/** The initial configuration on both nodes, with one fence device per node and the resources. */
 function cib(lab: Lab, setup: Setup, services: number): string {
-  const devices = lab.nodes.map((node) => {
-    const values = {
-      ip: lab.bmcAddress(node),
-      username: BMC_USER,
-      password: PASSWORD,
-      lanplus: '1',
-      cipher: '3',
-      pcmk_host_list: node,
-      ...setup.device,
-    };
-    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes>${monitor(`f-${node}`)}</primitive>`;
-  });
-  const bans = lab.nodes.map(
-    (node) => `<rsc_location id="l-${node}" rsc="f-${node}" node="${node}" score="-INFINITY"/>`,
-  );
-  const nodes = lab.nodes.map((node, index) => `<node id="${index + 1}" uname="${node}"/>`);
   const names = Array.from({ length: services }, (_, index) => `r${index}`);
   const resources = names.map(
     (name) =>
       `<primitive id="${name}" class="ocf" provider="picket" type="Stamp">${monitor(name)}</primitive>`,
   );
   const together = `<rsc_location id="l-all" rsc-pattern="^r"><rule id="l-rule" score="1"><expression id="l-dc" attribute="#is_dc" operation="eq" value="${setup.onCoordinator}"/></rule></rsc_location>`;
-  const properties = {
-    // All lab hosts share one load average, for which Pacemaker would throttle its actions.
-    'load-threshold': '10000%',
-    // Only the first boot waits for this.
-    'dc-deadtime': '3s',
-    ...setup.properties,
-  };
-  return `<cib validate-with="pacemaker-3.9" admin_epoch="1" epoch="1" num_updates="0"><configuration>
-<crm_config><cluster_property_set id="o">${pairs('o', properties)}</cluster_property_set></crm_config>
-<nodes>${nodes.join('')}</nodes>
-<resources>${[...devices, ...resources].join('')}</resources>
-<constraints>${bans.join('')}${together}</constraints>
-<op_defaults><meta_attributes id="od">${pairs('od', setup.operations ?? {})}</meta_attributes></op_defaults>
-</configuration><status/></cib>`;
-}
-
-function monitor(id: string): string {
-  return `<operations><op id="${id}-m" name="monitor" interval="60s"/></operations>`;
-}
-
-function pairs(id: string, values: Values): string {
-  return Object.entries(values)
-    .map(([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`)
-    .join('');
+  return cibOf(lab, { ...setup, resources: resources.join(''), constraints: together });
 }
 
 function pacemaker(setup: Setup): Peer {
@@ -112,7 +36,7 @@ function pacemaker(setup: Setup): Peer {
         privateDirectory('/var/lib/pacemaker', 'hacluster:haclient', '750'),
         privateDirectory('/var/log/corosync'),
         privateDirectory('/var/log/pacemaker', 'hacluster:haclient', '770'),
-        file('/etc/corosync/corosync.conf', corosyncConf(lab, setup)),
+        file('/etc/corosync/corosync.conf', corosyncConf(lab, setup.totem)),
         file('/etc/corosync/authkey', 'k'.repeat(256), '400'),
         'mkdir -p /var/lib/pacemaker/cib && chown hacluster:haclient /var/lib/pacemaker/cib && chmod 750 /var/lib/pacemaker/cib',
         file('/var/lib/pacemaker/cib/cib.xml', cib(lab, setup, services), '600'),

@@ -60,6 +60,17 @@ describe('with Dummy of resource-agents', () => {
 });
 
 describe('the environment of an agent', () => {
+  it('has the instance name and state directory of Pacemaker after an import', async () => {
+    const agent = write('It', `env > ${fixture.path('env')}`);
+    await agent.monitor(mine({ ocf_instance: 'web' }), 0);
+    expect(
+      fixture
+        .lines('env')
+        .filter((line) => /instance|RSCTMP/i.test(line))
+        .sort(),
+    ).toEqual(['HA_RSCTMP=/run/resource-agents', 'OCF_RESOURCE_INSTANCE=web']);
+  });
+
   it('contains only what the OCF API requires', async () => {
     const agent = write('It', `env > ${fixture.path('env')}`);
     const operation = mine({ ip: '10.0.0.1', param_name: 'x', param_type: 'y', class: 'ocf' });

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tempDirectory } from '#test/api/serve.ts';
+import { cib, primitive } from '#test/config/import/pacemaker/samples.ts';
 import { type Ran, runCli } from './run-cli.ts';
 
 const HA_CF = `keepalive 1
@@ -167,4 +168,41 @@ test('files saved on Windows produce the same cluster.xml, and an unknown encodi
   expect(stderr).toContain(
     'ha.cf:5: this line is not valid UTF-8. Convert the file with: iconv -f WINDOWS-1252 -t UTF-8',
   );
+});
+
+test('a CIB is simulated and imported, and picket check points to the importer', async () => {
+  const directory = await tempDirectory();
+  const [source, output] = [join(directory, 'cib.xml'), join(directory, 'cluster.xml')];
+  await writeFile(source, cib(primitive('web', 'systemd:nginx')));
+  await writeFile(join(directory, 'password'), 'secret-of-both\n');
+  expect(await runCli('picket', ['check', source])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('picket config import --cib'),
+  });
+  expect((await runCli('picket', ['simulate', '--all', source])).stdout).toMatch(
+    /alpha crashes\s+- down: service:web/,
+  );
+  const bmcs = [
+    '--bmc',
+    'alpha=10.9.0.1',
+    'beta=10.9.0.2',
+    '--bmc-user',
+    'admin',
+    '--bmc-password-file',
+    join(directory, 'password'),
+  ];
+  const ran = await runCli('picket', [
+    'config',
+    'import',
+    '--cib',
+    source,
+    ...ADDRESSES,
+    ...bmcs,
+    '--output',
+    output,
+  ]);
+  expect(ran.code).toBe(0);
+  expect(ran.stderr + (await readFile(output, 'utf8'))).not.toContain('secret-of-both');
+  expect(mode(join(directory, 'fence-bmc-alpha.passwd'))).toBe('600');
+  expect((await runCli('picket', ['check', output])).code).toBe(0);
 });

@@ -9,6 +9,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createKernel } from '#src/host/kernel.ts';
 import type { Files } from '#src/host/ports.ts';
+import { outputOf } from '#src/host/text-tools.ts';
 import { createJournal } from '#src/resources/node/operation-journal.ts';
 import { columns } from '#src/views/columns.ts';
 import { CliError } from '../run.ts';
@@ -39,6 +40,7 @@ export async function adoptCommand({
       (error: unknown) => error instanceof ControlError && error.kind === 'no-daemon',
     );
   if (!noDaemon) throw new CliError('run this command as root, before picketd is started on this host');
+  refuseIfPacemakerRemains();
   const files = createFiles();
   const path = `${CONFIG_DIRECTORY}/cluster.xml`;
   const { services, nodes, cluster } = await readTestFile(files, path, true);
@@ -92,6 +94,19 @@ export async function adoptCommand({
     'picketd will keep the running services. It starts any service that runs on no node, so compare this list with the status of the old cluster manager.',
   );
   return 0;
+}
+
+/** Two cluster managers would each start the same services, at the latest after a reboot. */
+function refuseIfPacemakerRemains(): void {
+  const show = ['show', 'pacemaker.service', '--property=ActiveState,UnitFileState'];
+  if (
+    /^(?:ActiveState=(?!inactive|failed)|UnitFileState=enabled)/m.test(
+      outputOf('systemctl', show, 4_096).stdout,
+    )
+  )
+    throw new CliError(
+      'Pacemaker is still running or enabled on this host. Put it into maintenance mode, and then run: systemctl mask --now pacemaker corosync',
+    );
 }
 
 function probeText({ resource, status, reason }: Probe): string {

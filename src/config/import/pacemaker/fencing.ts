@@ -33,6 +33,7 @@ export interface Fencing {
   readonly secrets: readonly SecretFile[];
   /** Every node has a power or storage fence, and Pacemaker used fencing too. */
   readonly canFence: boolean;
+  readonly selfFences: boolean;
 }
 
 const OPTIONS = [
@@ -159,6 +160,7 @@ export function convertFencing(
     secrets: used.flatMap((device) =>
       device.password === undefined ? [] : { name: fileOf(device), text: `${device.password}\n` },
     ),
+    selfFences,
     canFence: wasEnabled && [...levels.values()].every((own) => own.length > 0),
   };
 }

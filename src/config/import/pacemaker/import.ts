@@ -8,7 +8,7 @@ import { NO_COROSYNC, readCorosync } from './corosync.ts';
 import { createReport, parseCib, type Report } from './document.ts';
 import { convertFencing, type FencingOptions } from './fencing.ts';
 import { definitionFileOf } from './guests.ts';
-import { convertMembership, type MembershipOptions } from './membership.ts';
+import { convertMembership, convertQuorumPolicy, type MembershipOptions } from './membership.ts';
 import { readResources } from './resources.ts';
 import { convertServices } from './services.ts';
 
@@ -75,6 +75,7 @@ async function convert(
     DEFAULT_NAME;
   const children = [
     ...membership.elements,
+    ...convertQuorumPolicy(cluster, membership.hasWitness, fencing.selfFences),
     { name: 'clusternodes', children: nodes },
     ...fencing.elements,
     rm,

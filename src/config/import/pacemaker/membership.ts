@@ -1,5 +1,4 @@
 /** Converts the nodes, links and quorum device, from corosync.conf and the command line. */
-import { listed } from '#src/conditions/format.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { suggestion } from '#src/config/suggest.ts';
@@ -20,7 +19,7 @@ export interface MembershipOptions {
 }
 
 export interface Membership {
-  /** `<heartbeat>`, and `<cman>` and `<witness>` if they are needed. */
+  /** `<heartbeat>`, and `<witness>` if there is one. */
   readonly elements: readonly XmlText[];
   /** `<clusternode>` by name, without its fencing. */
   readonly nodes: ReadonlyMap<string, XmlText>;
@@ -110,7 +109,7 @@ export function convertMembership(
     children: links.map((name) => ({ name: 'link', attributes: { name } })),
   };
   return {
-    elements: [heartbeat, ...quorumOf(cluster, witness.length > 0), ...witness],
+    elements: [heartbeat, ...witness],
     nodes: new Map(nodes),
     hasWitness: witness.length > 0,
   };
@@ -137,19 +136,23 @@ function witnessOf(
   return [{ name: 'witness', attributes: { address: canonicalIp(address) ?? '198.18.255.1', votes } }];
 }
 
-function quorumOf(
+/** Returns `<cman>` unless the cluster has only two votes, and therefore no minority. */
+export function convertQuorumPolicy(
   { nodes, properties, report, section, configuration }: Cluster,
   hasWitness: boolean,
+  selfFences: boolean,
 ): readonly XmlText[] {
   const policy = properties.get('no-quorum-policy') ?? 'stop';
-  if (policy === 'stop' || (nodes.length <= 2 && !hasWitness)) return [];
-  const keepsRunning = policy === 'freeze' || policy === 'ignore';
-  if (policy !== 'freeze') {
+  if (nodes.length <= 2 && !hasWitness) return [];
+  // A watchdog resets a node without quorum, so its services cannot keep running.
+  const keepsRunning = (policy === 'freeze' || policy === 'ignore') && !selfFences;
+  const converted = keepsRunning ? 'freeze' : 'stop';
+  if (policy !== converted) {
     const outcome = keepsRunning ? 'keeps its services running, but starts none' : 'stops its services';
     report.note(
       section('crm_config') ?? configuration,
-      `no-quorum-policy="${policy}" has no equivalent. A minority of ${listed(nodes.map(({ name }) => name))} ${outcome}`,
+      `no-quorum-policy="${policy}" is not converted${selfFences ? ', because the nodes fence themselves' : ''}. A node without quorum ${outcome}`,
     );
   }
-  return keepsRunning ? [{ name: 'cman', attributes: { no_quorum_policy: 'freeze' } }] : [];
+  return [{ name: 'cman', attributes: { no_quorum_policy: converted } }];
 }

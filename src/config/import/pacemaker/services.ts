@@ -4,7 +4,7 @@ import type { XmlText } from '../xml-text.ts';
 import { convertPrimitive } from './agents.ts';
 import type { Cluster } from './cluster.ts';
 import { type Links, linkServices } from './dependencies.ts';
-import { idOf } from './document.ts';
+import { idOf, type Report } from './document.ts';
 import { formServices, type Member, type Service } from './grouping.ts';
 import { type HealthSource, healthSourceOf } from './health.ts';
 import { readLocations } from './locations.ts';
@@ -51,6 +51,7 @@ export function convertServices(
       leaf: isResource ? report.attempt(() => convertPrimitive(conversion)) : undefined,
     });
   }
+  refuseSharedAddresses([...members.values()], report);
   const relations = readRelations(cluster, resources);
   const services = linkServices(formServices(cluster, members, relations), relations, report);
   const writer = createWriter(cluster, canFence);
@@ -59,8 +60,16 @@ export function convertServices(
   );
   return {
     name: 'rm',
+    attributes: { read_as: 'picket' },
     children: [...writer.domains(), ...[...health.values()].flatMap(({ check }) => check ?? []), ...elements],
   };
+}
+
+function refuseSharedAddresses(members: readonly Member[], report: Report): void {
+  const addresses = members.filter(({ leaf }) => leaf?.type === 'ip').map(({ primitive }) => primitive);
+  for (const [first, ...others] of Map.groupBy(addresses, ({ parameters }) => parameters.get('ip')).values())
+    for (const { element } of others)
+      report.refuse(element, `${first?.id} uses the same address. Remove one of them`);
 }
 
 function leavesOf({ members }: Service): readonly Leaf[] {
@@ -133,8 +142,8 @@ function createWriter(cluster: Cluster, canFence: boolean) {
         name: 'failoverdomain',
         attributes: {
           name,
-          ordered: ranks.length > 1 ? 'yes' : undefined,
-          restricted: restricted ? 'yes' : undefined,
+          ordered: ranks.length > 1 ? '1' : undefined,
+          restricted: restricted ? '1' : undefined,
         },
         children: ranks.flatMap((nodes, index) =>
           nodes.map((node) => ({

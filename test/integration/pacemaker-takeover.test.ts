@@ -1,0 +1,140 @@
+/** Follows docs/migration-pacemaker.md on hosts where a real Pacemaker runs an address, a file system and a unit. */
+import { readFile } from 'node:fs/promises';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startPacemaker } from '#test/lab/pacemaker.ts';
+import { PASSWORD, ROOT } from '#test/lab/picket.ts';
+import { must, run } from '#test/lab/run.ts';
+import { createSystemdHosts, type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import { until } from '#test/lab/until.ts';
+
+const missing =
+  (await systemdMissing()) ??
+  ((await run(['test', '-x', '/usr/sbin/pacemakerd'])).code === 0 ? undefined : 'needs Pacemaker');
+
+const UNIT = `[Service]\nExecStart=/bin/sh -c 'hostname >>/srv/shop/starts; sync /srv/shop/starts; exec sleep infinity'\n`;
+const SLOW = { timeout: 90_000 };
+
+async function commandsIn(heading) {
+  const page = await readFile(`${ROOT}/docs/migration-pacemaker.md`, 'utf8');
+  const [section] = page.split(`\n## ${heading}\n`)[1].split('\n## ');
+  return section.split('```').filter((_, index) => index % 2 === 1);
+}
+
+describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, () => {
+  let hosts: SystemdHosts;
+  let device = '';
+  let address = '';
+  let before = '';
+  const everywhere = (lines) => Promise.all(['n1', 'n2'].map((node) => hosts.shell(node, lines, SLOW)));
+  /** Changes if the unit, the mount or the address is stopped and started again. */
+  const fingerprint = (node) =>
+    hosts.shell(
+      node,
+      `systemctl show shop --property=InvocationID,ActiveState; cat /srv/shop/starts
+       dumpe2fs -h ${device} 2>/dev/null | grep 'Mount count'; ip -o address show to ${address}; cat /run/removed`,
+    );
+  const runsOn = (observer, node) =>
+    hosts.statusWhen(observer, `shop on ${node}`, ({ services }) =>
+      services.some(({ state, owner }) => state === 'started' && owner === node),
+    );
+
+  async function switchToPicket() {
+    const [maintenance, stop, adopt, start] = await commandsIn('Switch without downtime');
+    await hosts.shell('n1', maintenance, SLOW);
+    await everywhere(stop);
+    const lists = await everywhere(adopt);
+    expect(lists.map((text) => /service:shop +(\w+)/.exec(text)?.[1])).toEqual(['running', 'stopped']);
+    await everywhere(start);
+    await runsOn('n2', 'n1');
+  }
+
+  beforeAll(async () => {
+    hosts = await createSystemdHosts();
+    const { lab } = hosts;
+    await must(['mkfs.ext4', '-q', `${lab.shared}/disk`, '16M']);
+    device = (await must(['losetup', '--find', '--show', `${lab.shared}/disk`])).trim();
+    address = lab.address('n1', 'lan0').replace(/\d+$/, '200');
+    const number = device.replace('/dev/loop', '');
+    const makeDevice = `b ${device} 0600 - - - 7:${number}\nd /srv/shop\n`;
+    for (const node of lab.nodes) {
+      await hosts.write(node, '/etc/systemd/system/shop.service', UNIT);
+      await hosts.shell(node, `mkdir -p /etc/tmpfiles.d; printf '${makeDevice}' >/etc/tmpfiles.d/shop.conf`);
+    }
+    await everywhere('systemd-tmpfiles --create shop.conf; systemctl daemon-reload');
+    await startPacemaker(
+      hosts,
+      `<group id="shop">
+        <primitive id="data" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="data-a">
+          <nvpair id="data-1" name="device" value="${device}"/><nvpair id="data-2" name="directory" value="/srv/shop"/>
+          <nvpair id="data-3" name="fstype" value="ext4"/></instance_attributes></primitive>
+        <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="address-a">
+          <nvpair id="address-1" name="ip" value="${address}"/></instance_attributes></primitive>
+        <primitive id="server" class="systemd" type="shop">
+          <operations><op id="server-m" name="monitor" interval="5s"/></operations></primitive>
+      </group>`,
+      '<rsc_location id="home" rsc="shop" node="n1" score="10"/>',
+    );
+    await until(
+      'Pacemaker to start the group',
+      async () => (await hosts.unit('n1', 'shop', 'ActiveState')).ActiveState === 'active' || undefined,
+      90_000,
+      () => hosts.lastOutput(),
+    );
+    await hosts.shell(
+      'n1',
+      `crm_resource --wait; touch /run/removed
+       systemd-run sh -c 'ip -o monitor address | grep --line-buffered "Deleted.*${address}" >/run/removed'`,
+      SLOW,
+    );
+    before = await fingerprint('n1');
+  }, 300_000);
+
+  afterAll(async () => {
+    await hosts?.lab.destroy();
+    if (device) await run(['losetup', '--detach', device]);
+  });
+
+  test('is imported through cibadmin, and is not adopted while Pacemaker runs', async () => {
+    const [command] = await commandsIn('Import the configuration');
+    const output = await hosts.shell('n1', `exec 2>&1; ${command}`, SLOW);
+    expect(output).toContain('wrote /etc/picket/cluster.xml');
+    expect(output + (await hosts.shell('n1', 'cat /etc/picket/cluster.xml'))).not.toContain(PASSWORD);
+    await hosts.shell('n1', `tar -C /etc -cf ${hosts.lab.shared}/picket.tar picket`);
+    await hosts.shell('n2', `tar -C /etc -xpf ${hosts.lab.shared}/picket.tar`);
+    await everywhere('picket check');
+    await expect(hosts.shell('n1', 'picket adopt')).rejects.toThrow('Pacemaker is still running');
+  });
+
+  test('is taken over without a restart', async () => {
+    await switchToPicket();
+    expect(before).toMatch(/ActiveState=active\n.*n1\nMount count: +1\n.*inet /s);
+    expect(await fingerprint('n1')).toBe(before);
+  });
+
+  test('can be handed back to Pacemaker', async () => {
+    const [stop, start, manage] = await commandsIn('Switch back');
+    await hosts.shell('n1', 'picket shutdown --yes', SLOW);
+    await everywhere(stop);
+    await everywhere(start);
+    const isKnown = async () => {
+      const { stdout } = await hosts.lab.exec('n1', ['crm_mon', '-1r']);
+      return (/Online: \[ n1 n2 \]/.test(stdout) && /server.*Stopped/.test(stdout)) || undefined;
+    };
+    await until('Pacemaker to probe the group', isKnown, 90_000, () => hosts.lastOutput());
+    await hosts.shell('n1', `${manage}\ncrm_resource --wait`, SLOW);
+    before = await fingerprint('n1');
+    expect(before).toMatch(/ActiveState=active\n.*n1\nn1\nMount count: +2\n/s);
+  });
+
+  test('survives a host crash under Picket, with the imported fence device', async () => {
+    await switchToPicket();
+    expect(await fingerprint('n1')).toBe(before);
+    await hosts.lab.setBootDelay('n1', 'never');
+    await hosts.lab.kill('n1');
+    await runsOn('n2', 'n2');
+    expect((await hosts.lab.orders('n1')).map(({ order }) => order)).toContain('set power 0');
+    expect(await hosts.shell('n2', `cat /srv/shop/starts; ip -o address show to ${address}`)).toMatch(
+      /^n1\nn1\nn2\n.*inet /,
+    );
+  });
+});
