@@ -16,6 +16,7 @@ import { detectingDuplicates } from './mapped/duplicate-address.ts';
 import { preservingLocks } from './mapped/export-locks.ts';
 import { restoringExports } from './mapped/export-restore.ts';
 import * as filesystems from './mapped/filesystems.ts';
+import { detectingForeignMounts } from './mapped/foreign-mounts.ts';
 import { isGfs2, mountingGfs2 } from './mapped/gfs2.ts';
 import { toleratingBlockedIo } from './mapped/gfs2-blocked-io.ts';
 import { detectingWithdrawal } from './mapped/gfs2-withdrawal.ts';
@@ -65,9 +66,9 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
   const { samba, smb } = createSambaAgents();
   const named = (_: unknown, name: string): string => name;
   return [
-    mounted(FS, 'all'),
+    detectingForeignMounts(mounted(FS, 'all')),
     mounted(BIND_MOUNT, 'none'),
-    mounted(BTRFS, 'subvolume'),
+    detectingForeignMounts(mounted(BTRFS, 'subvolume')),
     toleratingRestarts(mapped(NFSSERVER), () => NFS_UNIT),
     ...PLAIN.map(mapped),
     group(LVM),

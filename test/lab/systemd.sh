@@ -91,5 +91,7 @@ mkdir -p old
 pivot_root . old
 cd /
 umount -l /old
+# systemd does this on a real host, but not in a container.
+mount --make-rshared /
 exec env -i container=picket-lab PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
   unshare --cgroup /lib/systemd/systemd --log-target=console --log-level=warning --show-status=0 -- "$lab" "$node" .

@@ -8,6 +8,8 @@ export interface Mount {
   readonly root: string;
   readonly path: string;
   readonly type: string;
+  /** Usually the path of the device. */
+  readonly source: string;
   /** The options of the mount, followed by those of its file system. */
   readonly options: readonly string[];
 }
@@ -22,9 +24,9 @@ export function parseMounts(text: string): readonly Mount[] {
   return text.split('\n').flatMap((line) => {
     const [, , device, root, path, own = '', ...rest] = line.split(' ');
     if (device === undefined || root === undefined || path === undefined) return [];
-    const [type = '', , shared = ''] = rest.slice(rest.indexOf('-') + 1);
+    const [type = '', source = '', shared = ''] = rest.slice(rest.indexOf('-') + 1);
     const options = `${own},${shared}`.split(',');
-    return [{ device, root: unquoted(root), path: unquoted(path), type, options }];
+    return [{ device, root: unquoted(root), path: unquoted(path), type, source, options }];
   });
 }
 

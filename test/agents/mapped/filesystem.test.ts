@@ -1,11 +1,12 @@
 /** Real file systems: images on loop devices, and bind mounts. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { parseMounts } from '#src/agents/mapped/mount-table.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
+import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;
 const devices: string[] = [];
@@ -49,8 +50,21 @@ function agentOf(type: string): Agent {
   return agent;
 }
 
+/** Hides the lab hosts of other tests, which get a copy of this test's mounts when they boot. */
+const files = {
+  ...ports.files,
+  list: async (path: string) =>
+    path === '/proc' ? visitors.map(({ pid }) => String(pid)) : ports.files.list(path),
+};
+
 const of = (type: string, service: string, attributes: Record<string, string>, timeout = 20_000): Operation =>
-  fixture.operation({ attributes, service, timeout, resource: { type, name: 'data', attributes } });
+  fixture.operation({
+    attributes,
+    service,
+    timeout,
+    ports: { ...ports, files },
+    resource: { type, name: 'data', attributes },
+  });
 
 describe('fs', () => {
   const fs = agentOf('fs');
@@ -86,6 +100,24 @@ describe('fs', () => {
     await new Promise((resolve) => user.on('exit', resolve));
     expect(await fs.stop(operation)).toEqual({ ok: true });
     expect(mounts()).toEqual([]);
+  });
+
+  it('does not stop while a container has it mounted', async () => {
+    const operation = of('fs', 'service:web', {
+      device: disk('a'),
+      mountpoint: fixture.path('srv'),
+      fstype: 'ext4',
+    });
+    await fs.start(operation);
+    const container = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec sleep 1000']);
+    visitors.push(container);
+    await once(container.stdout, 'data');
+    const failure = { ok: false, reason: expect.stringContaining(`namespace of process ${container.pid}`) };
+    expect(await fs.stop(operation)).toMatchObject(failure);
+    expect(await fs.stop(operation)).toMatchObject(failure);
+    container.kill('SIGKILL');
+    await once(container, 'exit');
+    expect(await fs.stop(operation)).toEqual({ ok: true });
   });
 
   it('detects the type automatically, and mounts read-only if the options request it', async () => {

@@ -1,0 +1,46 @@
+/**
+ * Fails the stop of a file system that a container or a sandboxed unit still has mounted. An unmount does not reach
+ * the mount namespaces with private propagation, and the next owner would mount the device a second time.
+ */
+import { runProgram } from '#src/agents/environment.ts';
+import { catchHostError } from '#src/agents/outcome-messages.ts';
+import type { Files } from '#src/host/ports.ts';
+import type { Agent, Operation } from '../agent.ts';
+import { blockDevice } from './block-device.ts';
+import { type Mount, parseMounts, readMounts } from './mount-table.ts';
+
+export function detectingForeignMounts(agent: Agent): Agent {
+  return {
+    ...agent,
+    stop: (operation) =>
+      catchHostError(async () => {
+        const result = await agent.stop(operation);
+        const reason = result.ok ? await findForeignMount(operation) : undefined;
+        return reason === undefined ? result : { ok: false, reason, timedOut: false };
+      }),
+  };
+}
+
+async function findForeignMount(operation: Operation): Promise<string | undefined> {
+  const { files } = operation.ports;
+  const device = blockDevice(operation.resource.attributes['device']?.trim() ?? '');
+  const outcome = await runProgram(operation, 'lsblk', ['-dnr', '--output', 'MAJ:MIN,PATH', '--', device]);
+  if (outcome.kind !== 'exited' || outcome.code !== 0) return undefined;
+  const [number, path] = outcome.stdout.trim().split(' ');
+  // btrfs reports an anonymous device number.
+  const isOfDevice = (mount: Mount): boolean => mount.device === number || mount.source === path;
+  // The remaining mounts of this namespace belong to other services, such as their subvolumes.
+  if ((await readMounts(files)).some(isOfDevice)) return undefined;
+  for (const pid of (await files.list('/proc')).filter((name) => /^\d+$/.test(name))) {
+    const mount = parseMounts(await readOfProcess(files, pid, 'mountinfo')).find(isOfDevice);
+    if (mount === undefined) continue;
+    const name = (await readOfProcess(files, pid, 'comm')).trim();
+    return `${device} is still mounted on ${mount.path} in the mount namespace of process ${pid} (${name}). Stop that container or unit, and add it to the service so that it stops first`;
+  }
+  return undefined;
+}
+
+/** The text is empty if the process has exited. */
+async function readOfProcess(files: Files, pid: string, name: string): Promise<string> {
+  return new TextDecoder().decode(await files.read(`/proc/${pid}/${name}`).catch(() => undefined));
+}
