@@ -227,7 +227,7 @@ export const ServicePartStatus = object({
 export type ServiceStatus = Infer<typeof ServiceStatus>;
 export const ServiceStatus = object({
   id: text(),
-  state: text("rgmanager's state names, or `unknown` on a node without a view"),
+  state: text("rgmanager's state names, or `unknown` on a node without a view or without quorum"),
   lastKnown: optional(
     object({ state: text(), owner: nullable(text()), at: time() }, "With `unknown`: this node's last record"),
   ),

@@ -23,7 +23,7 @@ export function useDataWarning(cost: string): string {
   return `${cost}.\nAnything written to the other copy after that is lost. Picket will not use that copy again until it has been resynced.`;
 }
 
-/** Describes the affected services. A node without a view can only report their last known state. */
+/** Describes the affected services. A node without quorum can only report their last known state. */
 export function atStake({ services }: Pick<StatusDocument, 'services'>, node: string): string {
   const isBlind = services.some(({ lastKnown }) => lastKnown !== undefined);
   const known = services.filter(({ lastKnown }) => lastKnown?.owner === node);

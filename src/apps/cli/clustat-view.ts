@@ -56,7 +56,10 @@ export function clustatView(status: StatusDocument): ClustatView {
         standby: node.standby !== undefined,
       }))
       .sort((a, b) => a.id - b.id),
-    services: status.services.map(service).sort((a, b) => (a.name < b.name ? -1 : 1)),
+    services: status.services
+      // An inquorate clustat prints the recorded states, because rgmanager has no state for an unknown service.
+      .map((one) => service(view === null ? one : { ...one, ...one.lastKnown }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }
 

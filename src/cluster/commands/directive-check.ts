@@ -10,11 +10,11 @@ import { serviceId } from '#src/config/no-service.ts';
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
 /**
- * Refuses a command that a shutdown, maintenance or a cluster lock forbids. A lock also forbids moves and restarts, because they
- * would stop a service that could not be started again.
+ * Refuses a command that a shutdown, maintenance, a cluster lock or the lack of quorum forbids. Moves and restarts are treated
+ * as starts, because they would stop a service that could not be started again.
  */
 export function directiveObjection(
-  { directives, shutdown }: Pick<Coordinator, 'directives' | 'shutdown'>,
+  { directives, shutdown, quorum }: Pick<Coordinator, 'directives' | 'shutdown' | 'quorum'>,
   { verb }: ServiceCommand,
 ): CommandResult | undefined {
   if (shutdown.current() !== undefined && STARTS.has(verb)) {
@@ -27,6 +27,11 @@ export function directiveObjection(
   const lock = directives.lock();
   if (lock !== undefined && STARTS.has(verb))
     return { code: 'AGAIN', ...messageOf(lockAdvice(lock)), owner: null };
+  const { quorate, reason } = quorum();
+  if (!quorate && STARTS.has(verb)) {
+    const advice = advise`no service can be started or moved without quorum (${reason}). For details, run: ${picket('status')}`;
+    return { code: 'QUORUM', ...messageOf(advice), owner: null };
+  }
   return undefined;
 }
 

@@ -118,6 +118,7 @@ export interface Coordinator {
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Prepares the result of a stored directive for the operator; see partition-warning.ts. */
   annotate(result: CommandResult): CommandResult;
+  quorum(): QuorumVerdict;
   /** Why this view cannot currently decide about lost nodes and their services; undefined if it can. */
   decisionsBlocked(): string | undefined;
   startsBlocked(): string | undefined;
@@ -458,6 +459,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
     annotate: (result) =>
       partitionWarning(result, { config: config(), view, quorum: verdict(), lost: fences.lost() }),
+    quorum: verdict,
     decisionsBlocked,
     startsBlocked,
     recordLeft(node) {

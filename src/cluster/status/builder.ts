@@ -288,11 +288,14 @@ function offlineReason(
 }
 
 function showServices(input: StatusInput): readonly ServiceStatus[] {
-  const { config, view, ledger } = input;
+  const { config, view, ledger, quorum } = input;
   const services = config.services.map(({ id }) => showService(id, input));
-  const at = view === undefined ? lastChange(ledger) : undefined;
+  const at = view === undefined || !quorum.quorate ? lastChange(ledger) : undefined;
   if (at === undefined) return services;
-  return services.map((service) => (ledger.has(service.id) ? asLastKnown(service, at) : service));
+  // A service that needs a cleanup keeps its state and its remedy, because the cleanup does not require quorum.
+  const isKnown = ({ id, state }: ServiceStatus): boolean =>
+    !ledger.has(id) || (view !== undefined && (state === 'failed' || state === 'error'));
+  return services.map((service) => (isKnown(service) ? service : asLastKnown(service, at)));
 }
 
 function showService(id: string, input: StatusInput): ServiceStatus {

@@ -1,4 +1,4 @@
-/** A node without a view may have outdated information, so it reports every service as unknown. */
+/** A node without a view or without quorum may have outdated information, so it reports every service as unknown. */
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';

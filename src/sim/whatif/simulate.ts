@@ -151,7 +151,9 @@ async function outcome(
   for (const { id, only } of config.services) {
     const [first, last] = [placed.get(id), uptime.where(id)];
     const withNode = only !== undefined && world.host(only).losses !== losses.get(only);
-    const state = status?.services.find((service) => service.id === id)?.state ?? 'unknown';
+    const shown = status?.services.find((service) => service.id === id);
+    // A service that Picket has given up on is lost, even in a view without quorum.
+    const state = (status?.view ? shown?.lastKnown?.state : undefined) ?? shown?.state ?? 'unknown';
     const isGone = last === undefined || GIVEN_UP.has(state);
     const lost = first !== undefined && isGone && !withNode;
     const down = Math.round(

@@ -1,9 +1,11 @@
 /** The nodes in `picket status`: their membership, their links and the reasons for any problems. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { by } from '#src/conditions/format.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
@@ -90,7 +92,7 @@ export function nodeRows(status: StatusDocument, palette: Palette): readonly (re
     status.view === null
       ? { text: stateWithoutView(node, status), paint: palette.careful }
       : { text: nodeState(node), paint: nodePaint(node, palette) },
-    { text: since(node.since, status.at) },
+    { text: since(stateSince(node, status), status.at) },
     {
       text: links(node),
       paint: node.links.every((link) => link.up) ? palette.good : palette.careful,
@@ -98,6 +100,15 @@ export function nodeRows(status: StatusDocument, palette: Palette): readonly (re
     { text: nodeWhy(node) },
   ]);
   return [head, ...rows];
+}
+
+/** A view without quorum does not record the loss of a member, so that member's record still dates from its join. */
+export function stateSince(node: NodeStatus, status: StatusDocument): Millis {
+  const { view, at } = status;
+  if (view === null || node.standing !== 'member' || view.members.includes(node.name)) return node.since;
+  const silences = node.links.flatMap(({ silentFor }) => silentFor ?? []);
+  if (node.peer === 'dead' && silences.length > 0) return at - Math.min(...silences);
+  return conditionsOf(status).find((one) => hasCode(one, 'quorum.lost'))?.since ?? node.since;
 }
 
 function nameText({ name, local }: NodeStatus): string {
@@ -132,6 +143,7 @@ function isPeerExpected({ standing, peer }: NodeStatus): boolean {
 }
 
 function nodePaint(node: NodeStatus, palette: Palette): Paint {
+  if (node.standing === 'member' && node.peer === 'dead') return palette.bad;
   if (node.standing === 'member' && node.standby !== undefined) return palette.careful;
   if (node.standing === 'member')
     return node.peer === 'up' || node.peer === 'self' ? palette.good : palette.careful;

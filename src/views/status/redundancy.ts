@@ -9,6 +9,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
+import { stateSince } from './nodes.ts';
 
 /** Returns one line if nodes are offline or no node is left to fail over to, and undefined otherwise. */
 export function redundancy(status: StatusDocument): Advice | undefined {
@@ -41,10 +42,10 @@ export function redundancy(status: StatusDocument): Advice | undefined {
 }
 
 /** A fenced node's record dates from the fence, but the node has been offline since its heartbeats stopped. */
-function offlineSince(
-  { name, standing, since: recorded }: NodeStatus,
-  { lastFailover }: StatusDocument,
-): Millis {
+function offlineSince(node: NodeStatus, status: StatusDocument): Millis {
+  const { name, standing } = node;
+  const { lastFailover } = status;
+  const recorded = stateSince(node, status);
   const isItsLoss = (standing === 'lost' || standing === 'fenced') && lastFailover?.node === name;
   return isItsLoss && lastFailover.back === undefined ? Math.min(recorded, lastFailover.at) : recorded;
 }

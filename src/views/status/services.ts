@@ -159,7 +159,7 @@ function urgencyOf(service: ServiceStatus): Urgency {
     case 'disabled':
       return 2;
     case 'unknown':
-      // Without a membership view, every service is `unknown`. Otherwise a newer version of Picket set the state.
+      // Without a view or quorum, every service is `unknown`. Otherwise a newer version of Picket set the state.
       return service.lastKnown === undefined ? 0 : 1;
     default:
       return 1;

@@ -88,6 +88,8 @@ export interface ServiceView {
   readonly kind: 'Guest' | 'Service';
   readonly tone: Tone;
   readonly state: string;
+  /** This node has no view or no quorum, so `state` is only the last known state. */
+  readonly unknown?: true;
   /** The service's owner or last known owner; empty if it has none. */
   readonly node: string;
   /** `node1 > node2` while it migrates. */
@@ -156,7 +158,7 @@ export interface FailoverView {
   readonly at: number;
   /** `2026-11-20`; empty for a failover in the last 24 hours. */
   readonly day: string;
-  /** `node2 stopped responding at 02:13:05. 5.0 s detection, ... web -> node1`. */
+  /** `node2 stopped responding at 02:13:05. 5.0 s detection, ... web → node1`. */
   readonly text: string;
   readonly spans: readonly Span[];
   /** Whether some phases are unfinished or unknown on this node. */

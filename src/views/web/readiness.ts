@@ -16,6 +16,13 @@ const STATES: Readonly<Record<Readiness['state'], Cell>> = {
 export function readinessOf(status: StatusDocument): ReadinessView | undefined {
   const { readiness } = status;
   if (readiness === undefined) return undefined;
+  if (status.view?.quorate === false)
+    return {
+      tone: 'bad',
+      title: 'No quorum',
+      text: 'No service can fail over until quorum returns',
+      nodes: [],
+    };
   const text = detailedReadinessNote(status) ?? readinessSummary(readiness);
   return {
     tone: STATES[readiness.state].tone,

@@ -6,6 +6,8 @@ import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { createLife } from '#src/sim/life.ts';
 import { createWorldLog } from '#src/sim/log.ts';
 import type { World } from '#src/sim/world-type.ts';
+import { redundancy } from '#src/views/status/redundancy.ts';
+import { pageView } from '#src/views/web/page-view.ts';
 import {
   eventsOf,
   isWhole,
@@ -64,6 +66,33 @@ describe('the minority of three', () => {
     expect(eventNames(world)).toEqual(['quorum.lost', 'quorum.stopping', 'quorum.stopped']);
     // The services of the majority are unaffected.
     expect(['service:a', 'service:b'].flatMap((id) => world.where(id)).toSorted()).toEqual([1, 2]);
+  });
+
+  test('reports only last known states, and refuses to start or move a service', async () => {
+    const world = await lonely();
+    await world.until('it is stopped', () => world.where('service:c').length === 0);
+    for (const verb of ['enable', 'restart', 'relocate'] as const)
+      expect(await world.host(3).daemon?.service({ verb, service: 'service:c' })).toMatchObject({
+        code: 'QUORUM',
+      });
+    const status = statusOf(world, 3);
+    expect(status.services.map(({ state, lastKnown }) => `${state}, ${lastKnown?.state}`)).toEqual(
+      Array(3).fill('unknown, started'),
+    );
+    const page = pageView(status, []);
+    expect(page.services[0]).toMatchObject({ state: 'last known: started', tone: 'bad', unknown: true });
+    expect(page.nodes.map(({ tone }) => tone)).toEqual(['bad', 'bad', 'good']);
+    expect(page.readiness?.title).toBe('No quorum');
+  });
+
+  test('dates the absence of the other nodes from their last heartbeat', async () => {
+    const world = await runningCluster(PLAN);
+    await world.run(120_000);
+    world.power.setMode(3, 'fails');
+    world.network.cut(3, 1);
+    world.network.cut(3, 2);
+    await world.run(30_000);
+    expect(redundancy(statusOf(world, 3))?.text).toMatch(/node1 offline since \S+ \(3\d s ago\)/);
   });
 
   test('starts it again when the other nodes return', async () => {
