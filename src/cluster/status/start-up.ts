@@ -11,6 +11,7 @@ import {
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition, hasCode } from '#src/conditions/catalog.ts';
+import { listed } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -65,7 +66,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
       missing.filter((id) => signOfLife(id, input) !== undefined),
       input,
     ),
-    signs: [...missing.flatMap((id) => observationsOf(id, input)), ...blockedPorts(input)],
+    signs: [...signsOf(missing, input), ...blockedPorts(input)],
     since,
   };
   if (decision.decision.kind === 'wait-initdead') {
@@ -75,7 +76,7 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     const confirmation =
       unpowered.length === 0
         ? ''
-        : `the wait expires and an operator confirms that ${namesOf(unpowered, input)} is powered off`;
+        : `the wait expires and an operator confirms that ${listed(listOf(unpowered, input))} ${unpowered.length === 1 ? 'is' : 'are'} powered off`;
     const { alone, needsVote } = decision.decision;
     const after = alone
       ? 'the wait expires and this node continues alone'
@@ -91,6 +92,22 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     '; ',
   );
   return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
+}
+
+/** Several nodes that do not respond to ping are described in one sentence. */
+function signsOf(missing: readonly NodeId[], input: StartUpInput): readonly string[] {
+  const withoutPings = { ...input, silent: new Set<NodeId>() };
+  const silent = missing.filter(
+    (id) => observationsOf(id, input).length > observationsOf(id, withoutPings).length,
+  );
+  if (missing.length === 1) return missing.flatMap((id) => observationsOf(id, input));
+  const names = listed(listOf(silent, input));
+  const ping =
+    silent.length === 1
+      ? `${names} does not respond to ping: it has lost power, has crashed, or is still running but unreachable`
+      : `${names} do not respond to ping: they have lost power, have crashed, or are still running but unreachable`;
+  const others = new Set(missing.flatMap((id) => observationsOf(id, withoutPings)));
+  return [...(silent.length === 0 ? [] : [ping]), ...others];
 }
 
 function blockedPorts({ warnings = [] }: StartUpInput): readonly string[] {
@@ -114,8 +131,12 @@ function untilJoined(missing: readonly NodeId[], input: StartUpInput): Advice {
   const unexplained = missing.filter((_, index) => reasons[index]?.text === '');
   const isUnreachable = (id: NodeId): boolean =>
     input.silent?.has(id) === true && input.booting?.has(id) !== true;
-  const how = unexplained.some(isUnreachable) ? ' (power it on, or check its cables and the switch)' : '';
-  const others = unexplained.length === 0 ? advise`` : advise`${namesOf(unexplained, input)} joins${how}`;
+  const [join, it, its] = unexplained.length === 1 ? ['joins', 'it', 'its'] : ['join', 'them', 'their'];
+  const how = unexplained.some(isUnreachable)
+    ? ` (power ${it} on, or check ${its} cables and the switch)`
+    : '';
+  const others =
+    unexplained.length === 0 ? advise`` : advise`${listed(listOf(unexplained, input))} ${join}${how}`;
   return joined([repairOwnLinks(input), ...reasons, others], '; ');
 }
 

@@ -10,7 +10,7 @@ import { oneLine } from '#src/config/harmless.ts';
 import { newWarnings } from './problems.ts';
 import { readinessProblems } from './readiness.ts';
 import { redundancy } from './redundancy.ts';
-import { failedServices } from './services.ts';
+import { failedServices, serviceCounts } from './services.ts';
 
 const CODES = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const;
 
@@ -28,8 +28,9 @@ export function check(status: StatusDocument): Verdict {
   const reasons = [...critical, ...warningReasons(status)];
   if (reasons.length > 0) return verdict(critical.length > 0 ? 'CRITICAL' : 'WARNING', reasons);
   const started = status.services.filter(({ state }) => state === 'started').length;
-  const others = status.services.length - started;
-  const rest = others === 0 ? '' : `, ${others} inactive or migrating`;
+  const rest = serviceCounts(status)
+    .flatMap(([state, count]) => (state === 'started' ? [] : `, ${count} ${state}`))
+    .join('');
   return verdict('OK', [`${status.nodes.length} nodes, ${started} services started${rest}`]);
 }
 

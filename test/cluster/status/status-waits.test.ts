@@ -111,6 +111,14 @@ describe('a node without a view', () => {
     });
   });
 
+  test('describes several missing nodes in the plural', () => {
+    const decision = { kind: 'wait-for-all', missing: [2, 3] } as const;
+    const config = clusterConfig({ nodes: 3, services: [] });
+    const [wait] = waits({ ...starting({ kind: 'start-up', decision }), config, silent: new Set([2, 3]) });
+    expect(wait?.what).toContain('to join: node2 and node3 do not respond to ping: they have lost power');
+    expect(wait?.ends).toMatch(/^node2 and node3 join \(power them on, or check their cables/);
+  });
+
   test('shows no node as a member', () => {
     const text = statusText(status({ view: undefined }), { width: 200, palette: palette() });
     expect(text).toMatch(/node1 \(this node\) +joining$/m);
