@@ -174,14 +174,14 @@ test('a selection requires a confirmation, migrates guests, and reports each fai
   const question = (await site.post('/orders', request, cookie)).body['question'] as { digest: string };
   expect(question).toMatchObject({
     name: '',
-    text: 'picket migrate service:db node2\nservice:web will be stopped on node1 and started on another node.',
+    text: 'service:db will be migrated live to node2.\nservice:web will be stopped on node1 and started on another node.',
   });
   // The confirmation must not apply once the guest would migrate in the other direction.
   const confirmed = { ...request, answer: 'yes', digest: question.digest };
   const before = site.cluster.document;
   site.cluster.document = { ...before, services: before.services.map((one) => ({ ...one, owner: 'node2' })) };
   expect((await site.post('/orders', confirmed, cookie)).body['question']).toMatchObject({
-    text: expect.stringContaining('service:db node1'),
+    text: expect.stringContaining('service:db will be migrated live to node1'),
   });
   site.cluster.document = before;
   const fences = { words: ['picket', 'fence'], services: ['node1', 'node2'], answer: 'yes' };

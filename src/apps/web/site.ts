@@ -24,7 +24,12 @@ export function openSite({ reader, commander, ...options }: SiteOptions): Promis
   const { clock } = options;
   const details = createDetailSource(commander, clock, () => audience.show());
   const watcher = createWatcher(reader, clock, details);
-  const commandHandler = createCommandHandler(commander, clock, watcher.hurry);
+  const commandHandler = createCommandHandler(
+    commander,
+    clock,
+    () => details.current.config?.services ?? [],
+    watcher.hurry,
+  );
   const live = (): Live => {
     const { status, events, error } = watcher.seen;
     return {

@@ -5,16 +5,18 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { ClusterEvent, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { moveOf } from '#src/apps/cli/service-command.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { continues, execute, type Outcome, subjectOf } from './execute.ts';
-import { questionFor, type ResolvedOrder } from './questions.ts';
+import { dependenciesOf, stoppedWith } from './dependencies.ts';
+import { continues, execute, followDependency, type Outcome, subjectOf } from './execute.ts';
+import { questionFor, type ResolvedOrder, servicePlan } from './questions.ts';
 
 export interface CommandRequest {
   readonly args: readonly string[];
@@ -42,6 +44,10 @@ interface Step {
   readonly order: ResolvedOrder;
   /** For a move, the owner at the time of the confirmation. */
   readonly from?: string | undefined;
+  /** The dependencies of the service. Those in the same selection are processed first. */
+  readonly after?: readonly string[];
+  /** The state at the time of the confirmation, if the command for a selected dependency also moves or restarts this service. */
+  readonly follows?: ServiceStatus | undefined;
 }
 
 interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
@@ -58,10 +64,11 @@ const MAX_RUNNING = 20;
 /** How many of the selected services are processed concurrently. Migrations compete for the same network. */
 const CONCURRENCY = 4;
 
-/** `changed` is called when a command starts, advances or finishes. */
+/** `configured` returns the services in the active cluster.xml. `changed` is called when a command starts, advances or finishes. */
 export function createCommandHandler(
   client: ControlClient,
   clock: Clock,
+  configured: () => readonly ServiceConfig[],
   changed: () => void,
 ): CommandHandler {
   let jobs: readonly Job[] = [];
@@ -69,9 +76,17 @@ export function createCommandHandler(
 
   async function run(job: Job): Promise<void> {
     const queue = job.steps.values();
+    const begun = new Map<string, Promise<Outcome>>();
+    const perform = async ({ order, from, after = [], follows }: Step): Promise<Outcome> => {
+      await Promise.all(after.map((id) => begun.get(id)));
+      const followed = follows && (await followDependency(client, clock, order, follows));
+      return followed ?? execute(client, order, job.who, from);
+    };
     const work = async (): Promise<void> => {
-      for (const { order, from } of queue) {
-        job.outcomes.push(await execute(client, order, job.who, from));
+      for (const step of queue) {
+        const outcome = perform(step);
+        begun.set(subjectOf(step.order), outcome);
+        job.outcomes.push(await outcome);
         if (job.outcomes.length === job.steps.length) job.ended = clock.wall();
         changed();
       }
@@ -80,18 +95,29 @@ export function createCommandHandler(
   }
 
   async function ask(steps: readonly Step[], status: StatusDocument): Promise<Question | undefined> {
-    const all = await Promise.all(steps.map(({ order, line }) => questionFor(order, line, status, client)));
+    const all = await Promise.all(
+      steps.map(({ order, line }) => questionFor(order, line, status, client, configured())),
+    );
     const danger = steps.some(({ order }) => isDangerous(order)) ? { dangerous: true as const } : {};
     if (steps.length === 1) return all[0] && { ...all[0], ...danger };
     // A selection may include rows that are out of view, so every command is listed.
-    return { text: steps.map(({ line }, index) => all[index]?.text ?? line).join('\n'), name: '', ...danger };
+    const plans = steps.map(
+      ({ order, line }, index) =>
+        all[index]?.text ??
+        (order.kind === 'service' ? servicePlan(order.command, status, configured()) : line),
+    );
+    return { text: plans.join('\n'), name: '', ...danger };
   }
 
   return {
     async give({ args, services, answer, digest, who }) {
       const lines = services?.map((service) => [...args, service]) ?? [args];
       const status = await client.status();
-      const steps = lines.map((command) => readStep(command, status));
+      const steps = inDependencyOrder(
+        lines.map((command) => readStep(command, status)),
+        configured(),
+        status,
+      );
       if (services !== undefined && steps.some(({ order }) => order.kind !== 'service'))
         throw new ProblemError(problem(400, 'only service commands can be run for a selection'));
       const question = await ask(steps, status);
@@ -146,6 +172,27 @@ function readStep(command: readonly string[], status: StatusDocument): Step {
   } catch (error) {
     throw error instanceof CliError ? new ProblemError(problem(409, error.message)) : error;
   }
+}
+
+function inDependencyOrder(
+  steps: readonly Step[],
+  services: readonly ServiceConfig[],
+  status: StatusDocument,
+): readonly Step[] {
+  const displaced = new Set(
+    steps.flatMap(({ order }) =>
+      order.kind === 'service' && ['relocate', 'migrate', 'restart'].includes(order.command.verb)
+        ? stoppedWith(order.command.service, services, status)
+        : [],
+    ),
+  );
+  return steps
+    .map((step) => {
+      const id = subjectOf(step.order);
+      const follows = displaced.has(id) ? status.services.find((one) => one.id === id) : undefined;
+      return { ...step, after: dependenciesOf(id, services), follows };
+    })
+    .sort((a, b) => a.after.length - b.after.length);
 }
 
 function progressOf({ steps, outcomes, since }: Job, events: readonly ClusterEvent[]): RichText {

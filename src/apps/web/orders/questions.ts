@@ -5,15 +5,18 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import type { CommandResult } from '#src/api/types/commands.ts';
+import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import type { StatusDocument } from '#src/api/types/status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
+import { inState, listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import { rebootPlanText, shutdownPlanText } from '#src/views/plans.ts';
 import type { Question } from '#src/views/web/model.ts';
 import type { Order } from '#src/views/web/orders.ts';
+import { stoppedWith } from './dependencies.ts';
 
 /** A `move` has been resolved to a migration or a relocation. */
 export type ResolvedOrder = Exclude<Order, { kind: 'move' }>;
@@ -29,6 +32,7 @@ export async function questionFor(
   line: string,
   status: StatusDocument,
   client: ControlClient,
+  services: readonly ServiceConfig[],
 ): Promise<Question | undefined> {
   switch (order.kind) {
     case 'fence':
@@ -70,9 +74,12 @@ export async function questionFor(
       return undefined;
     case 'restrict':
     case 'service': {
-      const text = order.kind === 'service' ? aboutService(order, status) : aboutCluster(order, status);
+      const text =
+        order.kind === 'service'
+          ? aboutService(order.command, status, services)
+          : aboutCluster(order, status);
       const first = proposedSteps(status).find((step) => commandLine(step) === line)?.condition;
-      const condition = first === undefined ? '' : `Only ${conditionText(first)}.`;
+      const condition = first === undefined ? '' : `Continue only ${conditionText(first)}.`;
       const all = [text, condition].filter((part) => part !== '').join('\n');
       return all === '' ? undefined : { text: all, name: '' };
     }
@@ -85,30 +92,53 @@ function accepted<T extends CommandResult>(result: T): T {
   return result;
 }
 
-function aboutService(
-  { command }: Extract<Order, { kind: 'service' }>,
-  { services }: StatusDocument,
+const INTERRUPTING: ReadonlySet<ServiceVerb> = new Set(['disable', 'stop', 'restart', 'relocate']);
+
+/** Describes what a command will do to a service and to the services that depend on it. */
+export function servicePlan(
+  { verb, service: id, node }: ServiceCommand,
+  status: StatusDocument,
+  services: readonly ServiceConfig[],
 ): string {
-  const { verb, service, node } = command;
-  const owner = services.find(({ id }) => id === service)?.owner ?? null;
-  const from = owner === null ? '' : ` on ${owner}`;
-  switch (verb) {
-    case 'disable':
-      return `${service} will be stopped${from} and will stay down until it is enabled.`;
-    case 'stop':
-      return `${service} will be stopped${from} until the cluster membership changes (a node joins or fails).`;
-    case 'restart':
-      return `${service} will be stopped${from} and restarted on the same node.`;
-    case 'relocate':
-      return `${service} will be stopped${from} and started on ${node ?? 'another node'}.`;
-    // These commands do not stop anything that is running.
-    case 'enable':
-    case 'migrate':
-    case 'convalesce':
-    case 'freeze':
-    case 'thaw':
-      return '';
-  }
+  const service = status.services.find((one) => one.id === id);
+  const obstacle = service && (verb === 'relocate' || verb === 'migrate') ? immovable(service) : undefined;
+  if (obstacle !== undefined) return `${id} cannot be moved, because it ${obstacle}.`;
+  const from = service?.owner ? ` on ${service.owner}` : '';
+  const to = node ?? 'another node';
+  const plan = {
+    disable: `will be stopped${from} and will stay down until it is enabled`,
+    stop: `will be stopped${from} until the cluster membership changes (a node joins or fails)`,
+    restart: `will be stopped${from} and restarted on the same node`,
+    relocate: `will be stopped${from} and started on ${to}`,
+    migrate: `will be migrated live to ${to}`,
+    enable: service?.state === 'started' ? `is already running${from}` : 'will be enabled and started',
+    convalesce: 'will have its stopped resources started',
+    freeze: 'will be frozen, and will not be monitored or recovered until it is thawed',
+    thaw: 'will be thawed and managed again',
+  }[verb];
+  const others = INTERRUPTING.has(verb) || verb === 'migrate' ? stoppedWith(id, services, status) : [];
+  if (others.length === 0) return `${id} ${plan}.`;
+  const depend = others.length === 1 ? 'depends' : 'depend';
+  const effect = verb === 'disable' || verb === 'stop' ? 'stopped' : 'stopped and started again';
+  return `${id} ${plan}. ${listed(others)} ${depend} on it and will also be ${effect}.`;
+}
+
+function immovable({ only, frozen, state }: ServiceStatus): string | undefined {
+  if (only !== undefined) return `is bound to ${only}`;
+  if (frozen) return 'is frozen';
+  return ['failed', 'error', 'disabled'].includes(state) ? inState(state) : undefined;
+}
+
+/** Empty if the command does not stop anything that is running. */
+function aboutService(
+  command: ServiceCommand,
+  status: StatusDocument,
+  services: readonly ServiceConfig[],
+): string {
+  const { verb, service } = command;
+  const interrupts =
+    INTERRUPTING.has(verb) || (verb === 'migrate' && stoppedWith(service, services, status).length > 0);
+  return interrupts ? servicePlan(command, status, services) : '';
 }
 
 function aboutCluster({ command }: Extract<Order, { kind: 'restrict' }>, status: StatusDocument): string {
