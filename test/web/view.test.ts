@@ -154,7 +154,7 @@ test('an earlier failover is described like the most recent one', () => {
     'fence 1500',
     'start 1000',
   ]);
-  expect(failover).toMatchObject({ id: '5-2', open: false, text: expect.stringContaining('web -> node1') });
+  expect(failover).toMatchObject({ id: '5-2', open: false, text: expect.stringContaining('web → node1') });
 });
 
 test('commands are matched in full, and a command that the text does not mention is appended', () => {

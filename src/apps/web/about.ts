@@ -81,7 +81,9 @@ function serviceChoices(
   return [
     ...(partial === undefined ? [] : [choice('Repair', 'repair', id)]),
     ...(isGuest ? others.map((node) => choice(`Migrate to ${node}`, 'migrate', id, node)) : []),
-    ...others.map((node) => choice(`Relocate to ${node}`, 'relocate', id, node)),
+    ...others.map((node) =>
+      choice(isGuest ? `Stop and move to ${node}` : `Move to ${node}`, 'relocate', id, node),
+    ),
     choice('Restart', 'restart', id),
     choice('Freeze', 'freeze', id),
     choice('Disable', 'disable', id),

@@ -60,7 +60,7 @@ function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): 
     at: failover.at,
     // The text contains only the time of day.
     day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
-    text: failoverLine({ lastFailover: failover, at: failover.at }) ?? '',
+    text: failoverLine({ lastFailover: failover, at: failover.at })?.replaceAll(' -> ', ' → ') ?? '',
     spans: partsOf(failover),
     open: failover.start === null && !isFenced && failover.confirmed !== true,
   };

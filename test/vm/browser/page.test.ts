@@ -29,7 +29,7 @@ test('a failover appears live without a reload, and a read-only link has no comm
   await cluster.cutPower('n1');
   await page.locator(rowOn('service:a', 'n2')).waitFor();
   await navigate('Fencing');
-  await page.getByText(/^n1 .* detection, .*a -> n2/).waitFor();
+  await page.getByText(/^n1 .* detection, .*a → n2/).waitFor();
   await page.getByText('Details').click();
   await page.getByText('node.fenced').first().waitFor();
   for (const name of ['Fencing', 'Nodes', 'What if']) {

@@ -127,7 +127,7 @@ test('while a node cannot be fenced, its services are red, and confirm-down is n
 
 test('the phases of the failover are drawn to scale', async () => {
   await desktop.open('/fencing');
-  await expect.poll(() => card('Failovers').textContent(), { timeout: 30_000 }).toMatch(/db0.* -> n2/);
+  await expect.poll(() => card('Failovers').textContent(), { timeout: 30_000 }).toMatch(/db0.* → n2/);
   await card('Failovers').getByText('Details').click();
   await card('Failovers').getByText('service:db0 started after').waitFor();
   const { notice, delay, fence, start } = (await hosts.status('n2')).lastFailover ?? {};

@@ -14,6 +14,7 @@ import { Node } from './views/node.tsx';
 import { Nodes } from './views/nodes.tsx';
 import { Overview } from './views/overview.tsx';
 import { Service } from './views/service.tsx';
+import { serviceId } from './views/service-list.ts';
 import { Services } from './views/services.tsx';
 import { Storage } from './views/storage.tsx';
 import { WhatIf } from './views/what-if.tsx';
@@ -58,7 +59,7 @@ export function App({ session, live, connected, denied }: ConnectionState): VNod
   const view = live?.view ?? undefined;
   const isStale = !connected || Boolean(live?.problem);
   const verdict = isStale
-    ? { text: connected ? 'No response' : 'No connection', tone: 'plain' }
+    ? { text: connected ? 'No response' : 'No connection', tone: 'bad' }
     : { text: view?.verdict ?? '', tone: view?.tone ?? 'plain' };
   showTitle(
     `${verdict.text === 'OK' || view === undefined ? '' : `${verdict.text}: `}${name || section.label} · ${view?.cluster ?? 'Picket'}`,
@@ -99,7 +100,7 @@ export function App({ session, live, connected, denied }: ConnectionState): VNod
         ) : path === 'nodes' ? (
           <Node key={name} name={name} />
         ) : (
-          <Service key={name} id={name} />
+          <Service key={name} id={serviceId(name, view.services)} />
         )}
         <Orders orders={live.orders} />
       </main>

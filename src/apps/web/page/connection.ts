@@ -39,8 +39,11 @@ export function createConnection(
     source?.close();
     cancel();
     const reply = await request<SessionView>('/session', token === '' ? undefined : { token });
-    if (!reply.ok && reply.status === 401)
-      return update({ session: undefined, live: undefined, denied: reply.error });
+    if (!reply.ok && reply.status === 401) {
+      // The server does not reveal its name without a valid link, but this page may already know it.
+      const denied = reply.error.replace('this host', state.live?.view?.node ?? 'this host');
+      return update({ session: undefined, live: undefined, denied });
+    }
     if (!reply.ok) return retry(token);
     update({ session: reply.body, denied: undefined });
     listen();

@@ -30,6 +30,7 @@ export function Outage({
     <div class="banner">
       {connected && problem ? (
         <p>
+          {view && <strong>{view.node}: </strong>}
           <Text text={problem} />
         </p>
       ) : (
@@ -44,7 +45,8 @@ export function Outage({
         </p>
       )}
       <p>
-        If picketd does not start, run <code>picket status</code> as root on that host to see the cause.
+        If picketd does not start, run <code>picket status</code> as root on {view?.node ?? 'that host'} to
+        see the cause.
       </p>
       <p>The page reconnects automatically.{view && ` The data below is from ${view.clock}.`}</p>
     </div>

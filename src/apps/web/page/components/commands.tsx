@@ -133,10 +133,15 @@ const ORDER_STATES = {
   failed: { text: 'Failed', tone: 'bad' },
 } as const;
 
-/** The commands that were run from any browser. Only the latest successful one is shown. */
+/**
+ * The commands from any browser that are running, or that have finished since the page was opened. Only the latest
+ * successful one is shown.
+ */
 export function Orders({ orders }: { readonly orders: readonly OrderView[] }): VNode {
-  const [dismissed, setDismissed] = useState<readonly string[]>([]);
   const keyOf = ({ id, state, line }: OrderView): string => `${id} ${state} ${line}`;
+  const [dismissed, setDismissed] = useState(() =>
+    orders.filter(({ state }) => state !== 'running').map(keyOf),
+  );
   const lastDone = orders.find(({ state }) => state === 'done');
   const shown = orders.filter(
     (order) => (order.state !== 'done' || order === lastDone) && !dismissed.includes(keyOf(order)),

@@ -6,7 +6,7 @@ import { RecentEvents } from '../components/events.tsx';
 import { Problems } from '../components/problems.tsx';
 import { usePage } from '../context.ts';
 import { Link } from '../router.tsx';
-import { SERVICE_GROUPS } from './service-list.ts';
+import { groupOf, SERVICE_GROUPS } from './service-list.ts';
 
 /** An old verdict must not be mistaken for the current one. */
 const UNKNOWN = {
@@ -22,8 +22,9 @@ export function Overview(): VNode {
   const { tone, verdict, reasons, readiness } = isStale ? UNKNOWN : view;
   const groups = SERVICE_GROUPS.map((group) => ({
     ...group,
-    count: services.filter((one) => one.tone === group.tone).length,
+    count: services.filter((one) => groupOf(one) === group.key).length,
   }));
+  const isUnknown = services.some(({ unknown }) => unknown);
   return (
     <div class="overview">
       <h1 class="unseen" tabindex={-1}>
@@ -47,7 +48,7 @@ export function Overview(): VNode {
         <Card title="Services" class="tile">
           <ul class="counts">
             {groups.map(({ key, tone: color, label, count }) =>
-              count === 0 && color !== 'good' ? null : (
+              count === 0 && (color !== 'good' || isUnknown) ? null : (
                 <li key={key}>
                   <Link class={color} href={`/services?state=${key}`}>
                     <strong>{count}</strong> {label.toLowerCase()}

@@ -5,7 +5,7 @@ import type { ServiceView } from '#src/views/web/model.ts';
 import { Empty, Progress, Search, Select, State, Sync } from '../components/basics.tsx';
 import { usePage } from '../context.ts';
 import { Link, pathOf, useFilters } from '../router.tsx';
-import { COLUMNS, DEFAULT_SORT, listServices, SERVICE_GROUPS } from './service-list.ts';
+import { columnsOf, DEFAULT_SORT, listServices, SERVICE_GROUPS } from './service-list.ts';
 
 const ACTIONS = ['Move', 'Enable', 'Restart', 'Freeze', 'Thaw', 'Disable'];
 
@@ -14,6 +14,7 @@ export function Services(): VNode {
   const [filters, setFilters] = useFilters();
   const [checked, setChecked] = useState<ReadonlySet<string>>(new Set());
   const services = listServices(view.services, filters);
+  const columns = columnsOf(view.services);
   // A command must not affect a service that a filter has hidden.
   const selected = services.flatMap(({ id }) => (checked.has(id) ? id : []));
   const isAll = selected.length > 0 && selected.length === services.length;
@@ -81,7 +82,7 @@ export function Services(): VNode {
                   />
                 </td>
               )}
-              {COLUMNS.map(({ key, label }) => (
+              {columns.map(({ key, label }) => (
                 <th
                   key={key}
                   scope="col"
@@ -100,6 +101,7 @@ export function Services(): VNode {
               <Row
                 key={service.id}
                 service={service}
+                columns={columns.map(({ key }) => key)}
                 checked={checked.has(service.id)}
                 toggle={run && toggle}
               />
@@ -120,12 +122,13 @@ export function Services(): VNode {
 
 interface RowProps {
   readonly service: ServiceView;
+  readonly columns: readonly string[];
   readonly checked: boolean;
   /** Undefined if commands are not allowed. */
   readonly toggle: ((id: string) => void) | undefined;
 }
 
-function Row({ service, checked, toggle }: RowProps): VNode {
+function Row({ service, columns, checked, toggle }: RowProps): VNode {
   const { id, name, kind, tone, state, owner, why, addresses, memory, disks, since, percent } = service;
   return (
     <tr data-service={id} class={checked ? 'checked' : ''}>
@@ -144,9 +147,11 @@ function Row({ service, checked, toggle }: RowProps): VNode {
         {why !== '' && <p class="why">{why}</p>}
       </td>
       <td class="column-node">{owner.replace(' > ', ' → ')}</td>
-      <td class="column-address">{addresses.join(', ')}</td>
-      <td class="column-memory">{memory.text}</td>
-      <td class="column-disks">{disks && <Sync name={name} state={disks} />}</td>
+      {columns.includes('address') && <td class="column-address">{addresses.join(', ')}</td>}
+      {columns.includes('memory') && <td class="column-memory">{memory.text}</td>}
+      {columns.includes('disks') && (
+        <td class="column-disks">{disks && <Sync name={name} state={disks} />}</td>
+      )}
       <td class="column-since">{since.text}</td>
     </tr>
   );
