@@ -1,11 +1,9 @@
 /** Reads and converts a Pacemaker cluster, from files or from the running cluster. */
-import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { formatFinding } from '#src/config/import/findings.ts';
 import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
 import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacemaker/import.ts';
-import { secretAttributes, secretParts } from '#src/config/secrets/secrets.ts';
 import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { CliError } from '../run.ts';
@@ -32,7 +30,8 @@ export async function fromPacemaker(
     watchdog: options.watchdog === true,
     noFencing: options.fencing === false,
   });
-  return { ...result, secretInside: secretParts(result.xml ?? '', secretAttributes(agents)).length > 0 };
+  // Any parameter of an OCF or fence agent may be a secret.
+  return { ...result, secretInside: true };
 }
 
 /** Converts a CIB for `picket simulate`, with invented addresses and whatever fencing it has. Throws CliError. */

@@ -17,7 +17,7 @@ export const NO_COROSYNC: Corosync = { settings: new Map(), nodes: [] };
 
 /** The settings that are converted, or that only concern Corosync's own transport and logs. */
 const HANDLED =
-  /^(?:totem\.(?:version|cluster_name|cluster_uuid|config_version|token|transport|secauth|crypto_\w+|ip_version)|logging\..*|quorum\.(?:provider|two_node|expected_votes|device\.(?:model|votes|net\.host)))$/;
+  /^(?:totem\.(?:version|cluster_name|cluster_uuid|config_version|token|transport|secauth|crypto_\w+|ip_version)|logging\..*|quorum\.(?:provider|two_node|device\.(?:model|net\.host)))$/;
 const MAX_DEPTH = 8;
 
 /** Reports syntax errors, and notes the settings that are not converted. */

@@ -50,7 +50,7 @@ export function linkServices(
   if (cycle[0] !== undefined)
     report.refuse(
       cycle[0].main.element,
-      `the services of ${listed(cycle.map(({ main }) => main.id))} would depend on each other in a circle. Colocate them, or remove one of their orders`,
+      `the services of ${listed(cycle.map(({ main }) => main.id))} would have a circular dependency. Colocate them, or remove one of their orders`,
     );
 
   // An omitted service passes its own dependencies on to its dependents.

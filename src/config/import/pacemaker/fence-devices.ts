@@ -7,7 +7,7 @@ import { type ConvertedDevice, findPlugin } from '../stonith-plugins.ts';
 import type { Cluster } from './cluster.ts';
 import { childrenOf, Refusal } from './document.ts';
 import type { Primitive } from './resources.ts';
-import { INFINITY, scoreOf } from './values.ts';
+import { isTrue } from './values.ts';
 
 export interface Device extends ConvertedDevice {
   readonly id: string;
@@ -33,12 +33,18 @@ export function isSbd({ agent }: Primitive): boolean {
   return /^(?:external\/sbd|fence_sbd|fence_watchdog)$/.test(agent.type);
 }
 
-/** Throws Refusal. */
-export function convertDevice(primitive: Primitive, cluster: Cluster): Device {
+export function isHeuristic({ agent }: Primitive): boolean {
+  return agent.type.startsWith('fence_heuristics_');
+}
+
+/** `allowed` contains the nodes that may use the device. Throws Refusal. */
+export function convertDevice(primitive: Primitive, allowed: ReadonlySet<string>, cluster: Cluster): Device {
   const { id, element, agent, parameters, meta } = primitive;
-  if ([...parameters.values()].includes('lrm://'))
-    throw new Refusal(element, 'a parameter is stored with cibsecret. Put its value into a copy of the CIB');
-  const device = agent.type.startsWith('fence_') ? convertAgent(primitive) : convertPlugin(primitive);
+  const obstacle = obstacleOf(primitive, allowed, cluster);
+  if (obstacle !== undefined) throw new Refusal(element, obstacle);
+  const device = agent.type.startsWith('fence_')
+    ? convertAgent(primitive)
+    : convertPlugin(primitive, cluster);
   const action =
     parameters.get('pcmk_reboot_action') ??
     parameters.get('action') ??
@@ -56,7 +62,33 @@ export function convertDevice(primitive: Primitive, cluster: Cluster): Device {
     );
   const unfences =
     (meta.get('provides') ?? parameters.get('provides')) === 'unfencing' || leavesRunning(device.agent);
-  return { ...device, id, targets: targetsOf(primitive, device, cluster), staysOff, unfences };
+  return { ...device, id, targets: targetsOf(primitive, device, allowed, cluster), staysOff, unfences };
+}
+
+function obstacleOf(
+  primitive: Primitive,
+  allowed: ReadonlySet<string>,
+  { section }: Cluster,
+): string | undefined {
+  const { id, parameters, meta } = primitive;
+  const values = [...parameters.values()];
+  // The outlets of a retired device read off although the node is running.
+  if (allowed.size === 0 || /^stopped$/i.test(meta.get('target-role') ?? ''))
+    return 'it is disabled in Pacemaker. If it works, enable it there';
+  if (isHeuristic(primitive)) return 'Picket has no heuristics in fence methods. Use <ping> instead';
+  if (values.includes('lrm://'))
+    return 'a parameter is stored with cibsecret. Put its value into a copy of the CIB';
+  if (
+    values.includes('dynamic') ||
+    !/^(?:port|plug|none)$/.test(parameters.get('pcmk_host_argument') ?? 'port')
+  )
+    return 'Picket passes the target only in the parameter port. Define one device for each node';
+  const isInLevel = childrenOf(section('fencing-topology'), 'fencing-level').some(({ attributes }) =>
+    attributes['devices']?.split(/[\s,]+/).includes(id),
+  );
+  if (isTrue(parameters.get('missing_as_off')) && !isInLevel)
+    return 'with missing_as_off, it would report a node as off that runs on another hypervisor. Put the devices of all hypervisors into one fencing level';
+  return undefined;
 }
 
 function convertAgent({ element, agent, parameters }: Primitive): ConvertedDevice {
@@ -72,7 +104,10 @@ function convertAgent({ element, agent, parameters }: Primitive): ConvertedDevic
   return { agent: agent.type, attributes, ...(password !== undefined && { password }) };
 }
 
-function convertPlugin({ element, agent: { type }, parameters }: Primitive): ConvertedDevice {
+function convertPlugin(
+  { element, agent: { type }, parameters }: Primitive,
+  { report }: Cluster,
+): ConvertedDevice {
   const plugin = findPlugin(type);
   if (plugin === undefined)
     throw new Refusal(element, `no fence agent is known for the STONITH plugin ${type}`);
@@ -87,6 +122,9 @@ function convertPlugin({ element, agent: { type }, parameters }: Primitive): Con
   const device = isDirect ? plugin.convert(Object.fromEntries(parameters)) : undefined;
   if (device === undefined)
     throw new Refusal(element, `the parameters of ${type} have no equivalent in a fence agent`);
+  const known = [...plugin.parameters, 'priv', 'passwd_method'];
+  const ignored = [...parameters.keys()].filter((name) => !known.includes(name) && !OF_THE_FENCER.test(name));
+  if (ignored.length > 0) report.note(element, `these parameters are not converted: ${ignored.join(', ')}`);
   const level = parameters.get('priv')?.toLowerCase();
   return type === 'external/ipmi' && level !== undefined
     ? { ...device, attributes: { ...device.attributes, privlvl: level } }
@@ -96,34 +134,42 @@ function convertPlugin({ element, agent: { type }, parameters }: Primitive): Con
 function targetsOf(
   primitive: Primitive,
   { agent, attributes }: ConvertedDevice,
+  allowed: ReadonlySet<string>,
   cluster: Cluster,
 ): Device['targets'] {
   const { element, parameters } = primitive;
   const hasOutlet = 'port' in attributes || 'plug' in attributes;
-  const isForOneNode = CONTROLLER.test(agent) || hasOutlet;
+  const isChassis = /^fence_(?:drac5|ilo_moonshot)$/.test(agent) && parameters.has('pcmk_host_map');
+  const isForOneNode =
+    hasOutlet || (CONTROLLER.test(agent) && !isChassis) || /^fence_(?:alom|amt|amt_ws)$/.test(agent);
   const takesName =
     !isForOneNode &&
     !leavesRunning(agent) &&
-    !/^fence_(?:kdump|heuristics_\w+)$/.test(agent) &&
+    agent !== 'fence_kdump' &&
     parameters.get('pcmk_host_argument') !== 'none';
   // Entries are separated by semicolons or spaces, and a backslash escapes the next character.
-  const mapped = [
-    ...(parameters.get('pcmk_host_map') ?? '').matchAll(/([^\s;:=]+)[:=]((?:\\.|[^\s;\\])+)/g),
-  ].map(
-    ([, host = '', outlets = '']) =>
-      [host, isForOneNode ? [] : outlets.replaceAll(/\\(.)/g, '$1').split(',')] as const,
-  );
+  const mapped = (parameters.get('pcmk_host_map')?.match(/(?:\\.|[^\s;\\])+/g) ?? []).flatMap((entry) => {
+    const [, host, outlets = ''] = /^([^:=]+)[:=](.+)$/.exec(entry) ?? [];
+    return host === undefined
+      ? []
+      : [[host, isForOneNode ? [] : outlets.replaceAll(/\\(.)/g, '$1').split(',')] as const];
+  });
+  if (/^(?:dynamic-list|status)$/.test(parameters.get('pcmk_host_check') ?? ''))
+    cluster.report.note(
+      element,
+      'pcmk_host_check is not converted, so Picket does not ask the device which nodes it can fence',
+    );
   const hostList =
     parameters.get('pcmk_host_list') ??
     (primitive.agent.type === agent
       ? undefined
       : (parameters.get('hostlist') ?? parameters.get('hostname') ?? parameters.get('nodename')));
-  const named = hostList?.match(/[^\s,;]+/g) ?? mapped.map(([host]) => host);
-  const known = named.flatMap((host) => findNode(cluster.nodes, host)?.name ?? []);
+  const named = [...(hostList?.match(/[^\s,;]+/g) ?? []), ...mapped.map(([host]) => host)];
+  const known = [...new Set(named.flatMap((host) => findNode(cluster.nodes, host)?.name ?? []))];
   const nodes =
     named.length > 0 && hostList !== 'AUTO'
       ? known
-      : guessTargets(primitive, isForOneNode, attributes['port'] ?? attributes['plug'], cluster);
+      : guessTargets(primitive, isForOneNode, attributes['port'] ?? attributes['plug'], allowed, cluster);
   if (nodes.length === 0) throw new Refusal(element, 'its list of hosts contains no node of the cluster');
   if (isForOneNode && nodes.length > 1)
     throw new Refusal(
@@ -133,33 +179,30 @@ function targetsOf(
   return new Map(
     nodes.map((node) => [
       node,
-      mapped.find(([host]) => host.toLowerCase() === node.toLowerCase())?.[1] ?? (takesName ? [node] : []),
+      mapped.findLast(([host]) => host.toLowerCase() === node.toLowerCase())?.[1] ??
+        (takesName ? [node] : []),
     ]),
   );
 }
 
 /** Without a list of hosts, Pacemaker asks the device at run time. */
 function guessTargets(
-  { id, element }: Primitive,
+  { element }: Primitive,
   isForOneNode: boolean,
   outlet: string | undefined,
+  allowed: ReadonlySet<string>,
   cluster: Cluster,
 ): readonly string[] {
   const names = cluster.nodes.map(({ name }) => name);
-  const banned = childrenOf(cluster.section('constraints'), 'rsc_location').flatMap(
-    ({ attributes: { rsc, node, score } }) => (rsc === id && scoreOf(score) <= -INFINITY ? node : []),
-  );
+  const banned = names.filter((name) => !allowed.has(name));
   // A device is usually kept away from the node that it fences.
-  const [only, second] =
-    outlet === undefined
-      ? names.filter((name) => banned.includes(name))
-      : names.filter((name) => isSameHost(name, outlet));
-  if (isForOneNode && (only === undefined || second !== undefined))
+  const [only, second] = outlet === undefined ? banned : names.filter((name) => isSameHost(name, outlet));
+  if (isForOneNode ? only === undefined || second !== undefined : banned.length > 0)
     throw new Refusal(element, 'it does not name the node that it fences. Set its pcmk_host_list');
   const nodes = isForOneNode && only !== undefined ? [only] : names;
   cluster.report.note(
     element,
-    `it has no pcmk_host_list, so it is assumed to fence ${listed(nodes)}. Verify that with picket fence NODE --test`,
+    `it has no pcmk_host_list, so it is assumed to fence ${listed(nodes)}. Verify that before the switch`,
   );
   return nodes;
 }

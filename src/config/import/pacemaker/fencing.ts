@@ -6,7 +6,8 @@ import type { Findings } from '../findings.ts';
 import type { XmlText } from '../xml-text.ts';
 import type { CibNode, Cluster } from './cluster.ts';
 import { childrenOf, type Element, Refusal } from './document.ts';
-import { convertDevice, type Device, isSbd } from './fence-devices.ts';
+import { convertDevice, type Device, isHeuristic, isSbd } from './fence-devices.ts';
+import type { Location } from './locations.ts';
 import { createNames } from './names.ts';
 import type { Primitive } from './resources.ts';
 import { isTrue, matcherOf, scoreOf } from './values.ts';
@@ -44,19 +45,21 @@ const OPTIONS = [
 
 export function convertFencing(
   cluster: Cluster,
-  primitives: readonly Primitive[],
+  locations: ReadonlyMap<Primitive, Location>,
   options: FencingOptions,
   hasWitness: boolean,
   findings: Findings,
 ): Fencing {
   const { nodes, report, properties } = cluster;
-  const stonith = primitives
+  const stonith = [...locations.keys()]
     .filter(({ agent }) => agent.class === 'stonith')
     .sort((a, b) => scoreOf(b.parameters.get('priority')) - scoreOf(a.parameters.get('priority')));
   const unusable: Refusal[] = [];
   const devices = stonith.flatMap((primitive) => {
     try {
-      return isSbd(primitive) ? [] : convertDevice(primitive, cluster);
+      return isSbd(primitive)
+        ? []
+        : convertDevice(primitive, locations.get(primitive)?.allowed ?? new Set(), cluster);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       unusable.push(error);
@@ -103,12 +106,13 @@ export function convertFencing(
           },
         ];
   });
+  const heuristics = stonith.filter(isHeuristic).map(({ id }) => id);
   const levels = new Map(
     nodes.map((node) => {
       const bmc = bmcs.filter(({ targets }) => targets.has(node.name));
       return [
         node.name,
-        bmc.length > 0 ? [bmc] : (report.attempt(() => levelsOf(node, devices, cluster)) ?? []),
+        bmc.length > 0 ? [bmc] : (report.attempt(() => levelsOf(node, devices, heuristics, cluster)) ?? []),
       ];
     }),
   );
@@ -116,10 +120,14 @@ export function convertFencing(
   for (const { id, element } of stonith)
     if (devices.some((one) => one.id === id && !used.includes(one)))
       report.note(element, 'not converted, because --bmc or the fencing levels replace it');
-  const bare = selfFences ? [] : nodes.flatMap(({ name }) => (levels.get(name)?.length === 0 ? name : []));
+  // kdump only confirms a kernel crash, so it cannot fence a node that hangs or has lost power.
+  const unfenced = [...levels].flatMap(([name, own]) =>
+    own.flat().every(({ agent }) => agent === 'fence_kdump') ? name : [],
+  );
+  const bare = selfFences ? [] : unfenced;
   const isAcceptable = bare.length === 0 || options.noFencing;
   for (const { element, message } of unusable)
-    report[isAcceptable ? 'note' : 'refuse'](element, `not converted: ${message}`);
+    report[isAcceptable ? 'note' : 'refuse'](element, `${message}. The device is not converted`);
   if (!isAcceptable)
     report.refuse(
       settings,
@@ -134,7 +142,7 @@ export function convertFencing(
   if (!wasEnabled && used.some((device) => devices.includes(device)))
     report.note(
       settings,
-      'fencing is disabled in Pacemaker, but Picket will use these devices. Test them first with picket fence NODE --test',
+      'fencing is disabled in Pacemaker, but Picket will use these devices. Test them before the switch (docs/fencing.md#read-the-power-state-manually)',
     );
 
   const nameOf = createNames<Device>();
@@ -147,7 +155,13 @@ export function convertFencing(
         : { passwd_script: `/bin/cat ${options.directory}/${fileOf(device)}` };
     return {
       name: 'fencedevice',
-      attributes: { name: name(device), agent: device.agent, ...device.attributes, ...script },
+      attributes: {
+        name: name(device),
+        agent: device.agent,
+        community: device.community,
+        ...device.attributes,
+        ...script,
+      },
     };
   });
   return {
@@ -161,7 +175,7 @@ export function convertFencing(
       device.password === undefined ? [] : { name: fileOf(device), text: `${device.password}\n` },
     ),
     selfFences,
-    canFence: wasEnabled && [...levels.values()].every((own) => own.length > 0),
+    canFence: wasEnabled && unfenced.length === 0,
   };
 }
 
@@ -169,6 +183,7 @@ export function convertFencing(
 function levelsOf(
   node: CibNode,
   devices: readonly Device[],
+  heuristics: readonly string[],
   { section, report }: Cluster,
 ): readonly (readonly Device[])[] {
   const own = devices.filter(({ targets }) => targets.has(node.name));
@@ -189,7 +204,9 @@ function levelsOf(
     .sort((a, b) => Number(a.attributes['index']) - Number(b.attributes['index']));
   if (levels.length === 0) return own.map((device) => [device]);
   return levels.flatMap((level) => {
-    const ids = level.attributes['devices']?.match(/[^\s,]+/g) ?? [];
+    const ids = (level.attributes['devices']?.match(/[^\s,]+/g) ?? []).filter(
+      (id) => !heuristics.includes(id),
+    );
     const found = ids.flatMap((id) => own.find((device) => device.id === id) ?? []);
     // With one of two power supplies, a level would report success although the node keeps running.
     if (found.length === ids.length && found.length > 0) return [found];

@@ -38,7 +38,7 @@ export function convertGuest(conversion: Conversion): Converted {
   } = Object.fromEntries(parameters);
   if (runsEverywhere(primitive))
     throw new Refusal(element, 'a guest cannot be cloned. Define one guest for each node');
-  if (hypervisor !== undefined && !/^(?:qemu|xen):/.test(hypervisor))
+  if (hypervisor !== undefined && !/^(?:qemu|xen)(?:\+unix)?:\/\/(?:\/|$)/.test(hypervisor))
     throw new Refusal(element, 'Picket manages only KVM and Xen guests in the local libvirt');
   noteIgnored(conversion, rest);
   if (isXen)
@@ -58,7 +58,8 @@ export function convertGuest(conversion: Conversion): Converted {
     migrate_timeout: migration ? seconds(migration) : undefined,
   };
   const attributes = {
-    name: given ?? nameOf(conversion, config ?? xmfile),
+    // VirtualDomain has no such parameter.
+    name: (isXen ? given : undefined) ?? nameOf(conversion, config ?? xmfile),
     xmlfile: config ?? xmfile,
     hypervisor: isXen || hypervisor?.startsWith('xen') ? 'xen' : undefined,
     hypervisor_uri: /^(?:qemu:\/\/\/system|xen:\/\/\/?)$/.test(hypervisor ?? '') ? undefined : hypervisor,
@@ -73,10 +74,11 @@ export function convertGuest(conversion: Conversion): Converted {
 
 function nameOf({ primitive, cluster, definitions }: Conversion, file: string | undefined): string {
   const text = definitions.get(file ?? '')?.replaceAll(/<!--.*?(?:-->|$)/gs, '');
-  const [, inXml, inXl] = /<name>\s*([^<\s]+)\s*<\/name>|^name *= *["']([^"'\n]+)/m.exec(text ?? '') ?? [];
-  const found = inXml ?? inXl;
+  const [, inXml, inXl] = /<name>([^<]+)<\/name>|^name *= *["']([^"'\n]+)/m.exec(text ?? '') ?? [];
+  const found = inXml?.trim() ?? inXl;
   if (found !== undefined) return found;
-  const guess = file?.replace(/^.*\//, '').replace(/\.(?:xml|cfg)$/, '') || primitive.id;
+  const base = file?.replace(/^.*\//, '').replace(/\.xml$/, '');
+  const guess = (!isOcf(primitive, 'Xen') && base) || primitive.id;
   cluster.report.note(
     primitive.element,
     `the guest's definition could not be read, so its name is assumed to be ${guess}. Verify that with virsh list`,

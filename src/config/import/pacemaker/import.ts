@@ -8,9 +8,10 @@ import { NO_COROSYNC, readCorosync } from './corosync.ts';
 import { createReport, parseCib, type Report } from './document.ts';
 import { convertFencing, type FencingOptions } from './fencing.ts';
 import { definitionFileOf } from './guests.ts';
+import { readLocations } from './locations.ts';
 import { convertMembership, convertQuorumPolicy, type MembershipOptions } from './membership.ts';
 import { readResources } from './resources.ts';
-import { convertServices } from './services.ts';
+import { convertServices, readHealth } from './services.ts';
 
 export interface PacemakerSetup {
   readonly cib: SourceText;
@@ -59,9 +60,11 @@ async function convert(
   for (const path of resources.primitives.flatMap((primitive) => definitionFileOf(primitive) ?? []))
     definitions.set(path, (await setup.readFile(path)) ?? '');
   const membership = convertMembership(cluster, corosync, options, findings);
-  const fencing = convertFencing(cluster, resources.primitives, options, membership.hasWitness, findings);
+  const health = readHealth(cluster, resources);
+  const locations = readLocations(cluster, resources, [...health.values()]);
+  const fencing = convertFencing(cluster, locations, options, membership.hasWitness, findings);
   const rm = report.attempt(() =>
-    convertServices(cluster, resources, { definitions, canFence: fencing.canFence }),
+    convertServices(cluster, resources, { health, locations, definitions, canFence: fencing.canFence }),
   );
   if (rm === undefined) return undefined;
   const nodes = [...membership.nodes].map(([name, node]) => ({

@@ -27,6 +27,9 @@ export function readLocations(
     ]),
   );
 
+  /** With resource-discovery="exclusive", a resource may run only on these nodes. */
+  const exclusive = new Map<Primitive, readonly string[]>();
+
   /** Returns undefined if the constraint does not apply to the node. `failed` is assumed to reach no target. */
   function scoreOn(constraint: Element, node: CibNode, failed?: HealthSource): number | undefined {
     const { node: named, score } = constraint.attributes;
@@ -85,6 +88,12 @@ export function readLocations(
       );
     if (scores.every((score) => score === undefined) && needs.length === 0)
       report.note(constraint, 'it applies to no node, and is not converted');
+    const discovery = constraint.attributes['resource-discovery'] ?? 'always';
+    if (discovery !== 'always')
+      report.note(constraint, 'Picket may still probe these resources on other nodes');
+    const named = nodes.flatMap(({ name }, index) => (scores[index] === undefined ? [] : name));
+    for (const member of discovery === 'exclusive' ? subjects.flat() : [])
+      exclusive.set(member, [...(exclusive.get(member) ?? []), ...named]);
     for (const members of subjects)
       for (const [position, member] of members.entries()) {
         const location = locations.get(member);
@@ -105,9 +114,13 @@ export function readLocations(
     report.attempt(() => apply(constraint));
   // In an opt-in cluster, a resource runs only on the nodes that a constraint names.
   const unnamed = isTrue(cluster.properties.get('symmetric-cluster'), true) ? 0 : -1;
-  for (const location of locations.values())
+  for (const [primitive, location] of locations)
     location.allowed = new Set(
-      nodes.flatMap(({ name }) => ((location.scores.get(name) ?? unnamed) >= 0 ? name : [])),
+      nodes.flatMap(({ name }) =>
+        (location.scores.get(name) ?? unnamed) >= 0 && exclusive.get(primitive)?.includes(name) !== false
+          ? name
+          : [],
+      ),
     );
   return locations;
 }

@@ -128,7 +128,7 @@ function witnessOf(
   if (canonicalIp(address) === undefined && !isTrial)
     findings.problem(place, `${address} is not an IP address. Add --witness IP`);
   else findings.note(place, `install picket-witness on ${address} before the switch (docs/witness.md)`);
-  // With the algorithm lms, the device has one vote less than all nodes together.
+  // With the algorithm lms, the device has one vote fewer than all nodes together.
   const votes =
     settings.get('quorum.device.net.algorithm')?.value === 'lms' && nodes.length > 2
       ? String(nodes.length - 1)

@@ -85,7 +85,7 @@ function review({ primitive, operations }: Member, { report, properties, nodes }
   if (!isTrue(meta.get('is-managed'), true) || isTrue(meta.get('maintenance')))
     report.note(
       group ?? element,
-      'it is unmanaged in Pacemaker, but Picket will manage it. To prevent that, run picket freeze after the switch',
+      'it is unmanaged in Pacemaker, but Picket will manage it, and start it if it is stopped. To prevent the start, set autostart="no"',
     );
   for (const { name, onFail = 'restart' } of operations) {
     const isConverted =

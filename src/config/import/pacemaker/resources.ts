@@ -89,7 +89,8 @@ export function readResources(cluster: Cluster): Resources {
       parameters: pairsOf(owners, 'instance_attributes', contexts),
       meta: pairsOf([...owners, section('rsc_defaults')], 'meta_attributes', contexts),
       group: parents.find(({ name }) => name === 'group'),
-      clone: clone && readClone(clone, pairsOf([clone], 'meta_attributes', contexts)),
+      clone:
+        clone && readClone(clone, pairsOf([clone, section('rsc_defaults')], 'meta_attributes', contexts)),
     };
   }
 
@@ -159,5 +160,9 @@ export function runsEverywhere({ clone }: Primitive): boolean {
 }
 
 export function isOcf({ agent }: Primitive, ...types: readonly string[]): boolean {
-  return agent.class === 'ocf' && types.includes(agent.type);
+  return (
+    agent.class === 'ocf' &&
+    /^(?:heartbeat|pacemaker|linbit)$/.test(agent.provider) &&
+    types.includes(agent.type)
+  );
 }

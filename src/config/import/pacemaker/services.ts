@@ -7,7 +7,7 @@ import { type Links, linkServices } from './dependencies.ts';
 import { idOf, type Report } from './document.ts';
 import { formServices, type Member, type Service } from './grouping.ts';
 import { type HealthSource, healthSourceOf } from './health.ts';
-import { readLocations } from './locations.ts';
+import type { Location } from './locations.ts';
 import { createNames } from './names.ts';
 import { operationsOf } from './operations.ts';
 import { type Domain, placementOf, recoveryOf } from './policy.ts';
@@ -15,26 +15,33 @@ import { readRelations } from './relations.ts';
 import type { Primitive, Resources } from './resources.ts';
 
 export interface ServiceOptions {
+  readonly health: ReadonlyMap<Primitive, HealthSource>;
+  readonly locations: ReadonlyMap<Primitive, Location>;
   /** See Conversion. */
   readonly definitions: ReadonlyMap<string, string>;
   /** See recoveryOf. */
   readonly canFence: boolean;
 }
 
+export function readHealth({ report }: Cluster, { primitives }: Resources): ServiceOptions['health'] {
+  const nameOf = createNames<Primitive>();
+  return new Map(
+    primitives.flatMap((primitive) => {
+      const source = healthSourceOf(primitive, nameOf(primitive, primitive.id), report);
+      return source === undefined ? [] : [[primitive, source] as const];
+    }),
+  );
+}
+
 export function convertServices(
   cluster: Cluster,
   resources: Resources,
-  { definitions, canFence }: ServiceOptions,
+  { health, locations, definitions, canFence }: ServiceOptions,
 ): XmlText {
   const { report } = cluster;
   const resourceName = createNames<Primitive>();
-  const health = new Map<Primitive, HealthSource>();
-  for (const primitive of resources.primitives) {
-    const source = healthSourceOf(primitive, resourceName(primitive, primitive.id), report);
-    if (source !== undefined) health.set(primitive, source);
-  }
   const members = new Map<Primitive, Member>();
-  for (const [primitive, location] of readLocations(cluster, resources, [...health.values()])) {
+  for (const [primitive, location] of locations) {
     const isResource = primitive.agent.class !== 'stonith' && !health.has(primitive);
     const operations = (isResource && report.attempt(() => operationsOf(primitive, cluster))) || [];
     const conversion = {

@@ -93,6 +93,14 @@ function convertVolumeGroup(conversion: Conversion): Converted | undefined {
   const { primitive, name, cluster } = conversion;
   const { element, parameters } = primitive;
   const isLegacy = isOcf(primitive, 'LVM');
+  const isExclusive = isLegacy && isTrue(parameters.get('exclusive'));
+  if (isExclusive && runsEverywhere(primitive))
+    throw new Refusal(element, 'it is cloned, but activates its volume group exclusively. Remove the clone');
+  if (isExclusive)
+    cluster.report.note(
+      element,
+      'Picket does not run clvmd. If the volume group is clustered, deactivate it for the switch, and replace this resource with <clvm>',
+    );
   if (isLegacy && !runsEverywhere(primitive)) return undefined;
   const {
     volgrpname,

@@ -179,3 +179,54 @@ test('damaged files are converted or refused, and no finding contains a password
   await forAllAsync(damaged(WEB), async (text) => check(await importCib(text, { bmcs: [] })));
   await forAllAsync(damaged(COROSYNC), async (text) => check(await importCib(WEB, { addresses: [] }, text)));
 });
+
+describe('a fence device that could report a running node as off', () => {
+  const ban = (id, node) => `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="-INFINITY"/>`;
+  const hosts = { ip: 'x', username: 'x', pcmk_host_list: 'alpha beta' };
+  test.for([
+    [
+      'is disabled',
+      primitive(
+        'it',
+        'stonith:fence_apc',
+        hosts,
+        pairs('meta_attributes', 'it', { 'target-role': 'Stopped' }),
+      ),
+      '',
+    ],
+    ['is banned everywhere', pdu('it'), ban('it', 'alpha') + ban('it', 'beta')],
+    [
+      'treats a missing guest as off',
+      primitive('it', 'stonith:fence_virsh', { ...hosts, missing_as_off: '1' }),
+      '',
+    ],
+    ['has no list of hosts', primitive('it', 'stonith:fence_unknown', { ip: 'x' }), ban('it', 'alpha')],
+    [
+      'takes another target parameter',
+      primitive('it', 'stonith:fence_apc', { ...hosts, pcmk_host_argument: 'uuid' }),
+      '',
+    ],
+  ])('is not used if it %s', async ([, device, constraints]) => {
+    const result = await importCib(cib(device + pdu('good'), constraints), { bmcs: [] });
+    expect(result.xml).not.toContain('"it"');
+    expect(notesOf(result)).toContainEqual(expect.stringMatching(/ it: .*not converted/));
+  });
+});
+
+test('kdump alone does not count as fencing', async () => {
+  const text = cib(primitive('dump', 'stonith:fence_kdump', { pcmk_host_list: 'alpha beta' }));
+  expect(problemsOf(await importCib(text, { bmcs: [] }))).toEqual([
+    expect.stringContaining('no usable fence device'),
+  ]);
+});
+
+test('clone-max in the defaults and exclusive discovery limit where a resource runs', async () => {
+  const text = cib(
+    `<clone id="c">${dummies('a')}</clone>`,
+    '<rsc_location id="l" rsc="c" node="beta" score="0" resource-discovery="exclusive"/>',
+    `<rsc_defaults>${pairs('meta_attributes', 'd', { 'clone-max': '1' })}</rsc_defaults>`,
+  );
+  const { services, domains } = imported(await importCib(text));
+  expect(services).toMatchObject([{ id: 'service:a', instanceOf: undefined }]);
+  expect(domains).toMatchObject([{ restricted: true, members: [{ node: 2 }] }]);
+});
