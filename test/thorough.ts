@@ -29,6 +29,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'fencing-power-on',
   'fencing-return',
   'pacemaker-corpus',
+  'pacemaker-guest',
   'power-loss',
   'guest-migration',
   'guests-behind',

@@ -8,7 +8,7 @@ import { imported, problemsOf } from '#test/config/import/samples.ts';
 const DIRECTORY = process.env['PICKET_PACEMAKER_CIBS'] ?? '../shared/cases/pacemaker';
 const REMOTE = 'Picket has no remote or guest nodes';
 const PROMOTABLE = 'DRBD is the only promotable resource';
-const REFUSED = {
+const REFUSED: Record<string, string> = {
   'bug-cl-5247.xml': `prmDB1: ${REMOTE}`,
   'bug-rh-1097457.xml': `VM1: ${REMOTE}`,
   'coloc-clone-stays-active.xml': `ms-iscsi-pool-0-vips-fw: ${PROMOTABLE}`,

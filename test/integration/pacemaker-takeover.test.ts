@@ -1,51 +1,40 @@
 /** Follows docs/migration-pacemaker.md on hosts where a real Pacemaker runs an address, a file system and a unit. */
-import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startPacemaker } from '#test/lab/pacemaker.ts';
-import { PASSWORD, ROOT } from '#test/lab/picket.ts';
+import { PASSWORD } from '#test/lab/picket.ts';
 import { must, run } from '#test/lab/run.ts';
-import { createSystemdHosts, type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
+import {
+  commandsIn,
+  everywhere,
+  importEverywhere,
+  pacemakerMissing,
+  runsOn,
+  SLOW,
+  switchToPicket,
+} from './pacemaker-fixture.ts';
 
-const missing =
-  (await systemdMissing()) ??
-  ((await run(['test', '-x', '/usr/sbin/pacemakerd'])).code === 0 ? undefined : 'needs Pacemaker');
+const missing = await pacemakerMissing();
 
 const UNIT = `[Service]\nExecStart=/bin/sh -c 'hostname >>/srv/shop/starts; sync /srv/shop/starts; exec sleep infinity'\n`;
-const SLOW = { timeout: 90_000 };
-
-async function commandsIn(heading) {
-  const page = await readFile(`${ROOT}/docs/migration-pacemaker.md`, 'utf8');
-  const [section] = page.split(`\n## ${heading}\n`)[1].split('\n## ');
-  return section.split('```').filter((_, index) => index % 2 === 1);
-}
 
 describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, () => {
   let hosts: SystemdHosts;
   let device = '';
   let address = '';
   let before = '';
-  const everywhere = (lines) => Promise.all(['n1', 'n2'].map((node) => hosts.shell(node, lines, SLOW)));
   /** Changes if the unit, the mount or the address is stopped and started again. */
-  const fingerprint = (node) =>
+  const fingerprint = (node: string) =>
     hosts.shell(
       node,
       `systemctl show shop --property=InvocationID,ActiveState; cat /srv/shop/starts
        dumpe2fs -h ${device} 2>/dev/null | grep 'Mount count'; ip -o address show to ${address}; cat /run/removed`,
     );
-  const runsOn = (observer, node) =>
-    hosts.statusWhen(observer, `shop on ${node}`, ({ services }) =>
-      services.some(({ state, owner }) => state === 'started' && owner === node),
-    );
 
-  async function switchToPicket() {
-    const [maintenance, stop, adopt, start] = await commandsIn('Switch without downtime');
-    await hosts.shell('n1', maintenance, SLOW);
-    await everywhere(stop);
-    const lists = await everywhere(adopt);
-    expect(lists.map((text) => /service:shop +(\w+)/.exec(text)?.[1])).toEqual(['running', 'stopped']);
-    await everywhere(start);
-    await runsOn('n2', 'n1');
+  async function takeOver() {
+    expect(await switchToPicket(hosts)).toEqual(['running', 'stopped']);
+    await runsOn(hosts, 'n1');
   }
 
   beforeAll(async () => {
@@ -60,7 +49,7 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
       await hosts.write(node, '/etc/systemd/system/shop.service', UNIT);
       await hosts.shell(node, `mkdir -p /etc/tmpfiles.d; printf '${makeDevice}' >/etc/tmpfiles.d/shop.conf`);
     }
-    await everywhere('systemd-tmpfiles --create shop.conf; systemctl daemon-reload');
+    await everywhere(hosts, 'systemd-tmpfiles --create shop.conf; systemctl daemon-reload');
     await startPacemaker(
       hosts,
       `<group id="shop">
@@ -76,7 +65,7 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
     );
     await until(
       'Pacemaker to start the group',
-      async () => (await hosts.unit('n1', 'shop', 'ActiveState')).ActiveState === 'active' || undefined,
+      async () => (await hosts.unit('n1', 'shop', 'ActiveState'))['ActiveState'] === 'active' || undefined,
       90_000,
       () => hosts.lastOutput(),
     );
@@ -95,27 +84,23 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
   });
 
   test('is imported through cibadmin, and is not adopted while Pacemaker runs', async () => {
-    const [command] = await commandsIn('Import the configuration');
-    const output = await hosts.shell('n1', `exec 2>&1; ${command}`, SLOW);
+    const output = await importEverywhere(hosts);
     expect(output).toContain('wrote /etc/picket/cluster.xml');
     expect(output + (await hosts.shell('n1', 'cat /etc/picket/cluster.xml'))).not.toContain(PASSWORD);
-    await hosts.shell('n1', `tar -C /etc -cf ${hosts.lab.shared}/picket.tar picket`);
-    await hosts.shell('n2', `tar -C /etc -xpf ${hosts.lab.shared}/picket.tar`);
-    await everywhere('picket check');
     await expect(hosts.shell('n1', 'picket adopt')).rejects.toThrow('Pacemaker is still running');
   });
 
   test('is taken over without a restart', async () => {
-    await switchToPicket();
+    await takeOver();
     expect(before).toMatch(/ActiveState=active\n.*n1\nMount count: +1\n.*inet /s);
     expect(await fingerprint('n1')).toBe(before);
   });
 
   test('can be handed back to Pacemaker', async () => {
-    const [stop, start, manage] = await commandsIn('Switch back');
+    const [stop = '', start = '', manage] = await commandsIn('Switch back');
     await hosts.shell('n1', 'picket shutdown --yes', SLOW);
-    await everywhere(stop);
-    await everywhere(start);
+    await everywhere(hosts, stop);
+    await everywhere(hosts, start);
     const isKnown = async () => {
       const { stdout } = await hosts.lab.exec('n1', ['crm_mon', '-1r']);
       return (/Online: \[ n1 n2 \]/.test(stdout) && /server.*Stopped/.test(stdout)) || undefined;
@@ -127,11 +112,11 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
   });
 
   test('survives a host crash under Picket, with the imported fence device', async () => {
-    await switchToPicket();
+    await takeOver();
     expect(await fingerprint('n1')).toBe(before);
     await hosts.lab.setBootDelay('n1', 'never');
     await hosts.lab.kill('n1');
-    await runsOn('n2', 'n2');
+    await runsOn(hosts, 'n2');
     expect((await hosts.lab.orders('n1')).map(({ order }) => order)).toContain('set power 0');
     expect(await hosts.shell('n2', `cat /srv/shop/starts; ip -o address show to ${address}`)).toMatch(
       /^n1\nn1\nn2\n.*inet /,

@@ -9,10 +9,10 @@ import { brokenConstraints } from './constraints.ts';
 import { cib, importCib, pairs, primitive } from './samples.ts';
 
 const SECRET = 'hunter2-of-the-pdu';
-const dummies = (...ids) => ids.map((id) => primitive(id)).join('');
-const set = (id, members, more = '') =>
+const dummies = (...ids: string[]) => ids.map((id) => primitive(id)).join('');
+const set = (id: string, members: string[], more = '') =>
   `<resource_set id="${id}" ${more}>${members.map((one) => `<resource_ref id="${one}"/>`).join('')}</resource_set>`;
-const pdu = (id) =>
+const pdu = (id: string) =>
   primitive(id, 'stonith:fence_apc', {
     ip: `${id}.example.org`,
     username: 'apc',
@@ -44,10 +44,10 @@ describe('a DRBD cluster', () => {
   test('becomes one service with the order, preference, timeout and ping rule of the CIB', async () => {
     const { services, domains, health } = imported(await importCib(WEB));
     expect(services).toMatchObject([{ id: 'service:web', needs: ['gateway'], autoFailback: 'on' }]);
-    const resources = startOrder(services[0]);
+    const resources = services.flatMap(startOrder);
     expect(resources.map(({ type }) => type)).toEqual(['drbd', 'ip', 'fs', 'systemd']);
-    expect(resources[3].actions).toMatchObject([{ name: 'start', timeout: 300_000 }]);
-    expect(domains[0].members).toEqual([
+    expect(resources[3]?.actions).toMatchObject([{ name: 'start', timeout: 300_000 }]);
+    expect(domains[0]?.members).toEqual([
       { node: 2, priority: 1 },
       { node: 1, priority: 2 },
     ]);
@@ -56,7 +56,7 @@ describe('a DRBD cluster', () => {
 
   test('switches off both power supplies before it switches one on, and keeps the password in a file', async () => {
     const result = await importCib(WEB, { bmcs: [] });
-    const lines = [...result.xml.matchAll(/<device name="(\w+)" port="1" action="(\w+)"/g)];
+    const lines = [...(result.xml ?? '').matchAll(/<device name="(\w+)" port="1" action="(\w+)"/g)];
     expect(lines.map(([, name, action]) => `${name} ${action}`)).toEqual([
       'left off',
       'right off',
@@ -101,7 +101,7 @@ test.for([
     `<clone id="c">${primitive('it', 'ocf:heartbeat:Filesystem', { device: '/dev/sdb', directory: '/srv', fstype: 'ext4' })}</clone>`,
     '',
   ],
-])('unsupported construct %# is refused by its ID', async ([resources, constraints]) => {
+])('unsupported construct %# is refused by its ID', async ([resources = '', constraints]) => {
   expect(problemsOf(await importCib(cib(resources, constraints)))).toEqual([
     expect.stringMatching(/^cib\.xml:\d+: it: /),
   ]);
@@ -113,7 +113,7 @@ test.for([
   [`<cib>${'<a>'.repeat(100_000)}`, 'nested more than'],
   [`<cib><configuration>${'<a/>'.repeat(300_000)}`, 'more than 200000 elements'],
   [cib('<group id="g"><group id-ref="g"/></group>'), 'circular'],
-])('bad input %# gets one clear error', async ([text, message]) => {
+])('bad input %# gets one clear error', async ([text = '', message = '']) => {
   const problems = problemsOf(await importCib(text));
   expect(problems).toEqual([expect.stringContaining(message)]);
   expect(problems[0]).not.toContain(SECRET);
@@ -172,7 +172,7 @@ test('random constraints either hold in the result or are refused', async () => 
 });
 
 test('damaged files are converted or refused, and no finding contains a password', async () => {
-  const check = (result) => {
+  const check = (result: Awaited<ReturnType<typeof importCib>>) => {
     expect(result.xml === undefined).toBe(result.problems.length > 0);
     expect([...notesOf(result), ...problemsOf(result)].join()).not.toContain(SECRET);
   };
@@ -181,7 +181,8 @@ test('damaged files are converted or refused, and no finding contains a password
 });
 
 describe('a fence device that could report a running node as off', () => {
-  const ban = (id, node) => `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="-INFINITY"/>`;
+  const ban = (id: string, node: string) =>
+    `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="-INFINITY"/>`;
   const hosts = { ip: 'x', username: 'x', pcmk_host_list: 'alpha beta' };
   test.for([
     [

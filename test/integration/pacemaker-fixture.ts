@@ -1,0 +1,49 @@
+/** Runs the commands of docs/migration-pacemaker.md on two hosts. */
+import { readFile } from 'node:fs/promises';
+import { ROOT } from '#test/lab/picket.ts';
+import { run } from '#test/lab/run.ts';
+import { type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
+
+export const SLOW = { timeout: 90_000 };
+
+export async function pacemakerMissing(): Promise<string | undefined> {
+  const { code } = await run(['test', '-x', '/usr/sbin/pacemakerd']);
+  return code === 0 ? systemdMissing() : 'needs Pacemaker';
+}
+
+/** Returns all code blocks of a section. */
+export async function commandsIn(heading: string): Promise<readonly string[]> {
+  const page = await readFile(`${ROOT}/docs/migration-pacemaker.md`, 'utf8');
+  const [section = ''] = page.split(`\n## ${heading}\n`)[1]?.split('\n## ') ?? [];
+  return section.split('```').filter((_, index) => index % 2 === 1);
+}
+
+export function everywhere(hosts: SystemdHosts, lines: string): Promise<string[]> {
+  return Promise.all(hosts.lab.nodes.map((node) => hosts.shell(node, lines, SLOW)));
+}
+
+/** Resolves with the output of the import. */
+export async function importEverywhere(hosts: SystemdHosts): Promise<string> {
+  const [command] = await commandsIn('Import the configuration');
+  const output = await hosts.shell('n1', `exec 2>&1; ${command}`, SLOW);
+  await hosts.shell('n1', `tar -C /etc -cf ${hosts.lab.shared}/picket.tar picket`);
+  await hosts.shell('n2', `tar -C /etc -xpf ${hosts.lab.shared}/picket.tar`);
+  await everywhere(hosts, 'picket check');
+  return output;
+}
+
+/** Resolves with the state that `picket adopt` reported for the first service on each node. */
+export async function switchToPicket(hosts: SystemdHosts): Promise<(string | undefined)[]> {
+  const [maintenance = '', stop = '', adopt = '', start = ''] = await commandsIn('Switch without downtime');
+  await hosts.shell('n1', maintenance, SLOW);
+  await everywhere(hosts, stop);
+  const lists = await everywhere(hosts, adopt);
+  await everywhere(hosts, start);
+  return lists.map((text) => /^\w+:\w+ +(\w+)/m.exec(text)?.[1]);
+}
+
+export function runsOn(hosts: SystemdHosts, node: string): Promise<unknown> {
+  return hosts.statusWhen('n2', `the service on ${node}`, ({ services }) =>
+    services.some(({ state, owner }) => state === 'started' && owner === node),
+  );
+}
