@@ -78,7 +78,7 @@ export function createCommandHandler(
     const queue = job.steps.values();
     const begun = new Map<string, Promise<Outcome>>();
     const perform = async ({ order, from, after = [], follows }: Step): Promise<Outcome> => {
-      await Promise.all(after.map((id) => begun.get(id)));
+      await Promise.all(after.flatMap((id) => begun.get(id) ?? []));
       const followed = follows && (await followDependency(client, clock, order, follows));
       return followed ?? execute(client, order, job.who, from);
     };
