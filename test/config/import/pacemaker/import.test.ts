@@ -214,7 +214,7 @@ describe('a fence device that could report a running node as off', () => {
   });
 });
 
-test('kdump alone does not count as fencing', async () => {
+test('kdump alone is not sufficient for fencing', async () => {
   const text = cib(primitive('dump', 'stonith:fence_kdump', { pcmk_host_list: 'alpha beta' }));
   expect(problemsOf(await importCib(text, { bmcs: [] }))).toEqual([
     expect.stringContaining('no usable fence device'),
