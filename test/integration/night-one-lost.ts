@@ -81,7 +81,8 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
     const { lab } = night;
     await lab.setBootDelay('n2', 'never');
     await lab.powerOff('n2');
-    await night.reports('n1', /^n2 fenced: /);
+    // The BMC failed in the previous test, so its off reading is accepted only once it has been stable for 30 s.
+    await night.reports('n1', /^n2 fenced: /, 60_000);
     await lab.cutLinks('n2');
     await lab.setBootDelay('n2', 0);
     await lab.boot('n2');
