@@ -83,17 +83,25 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
     if (device) await run(['losetup', '--detach', device]);
   });
 
-  test('is imported through cibadmin, and is not adopted while Pacemaker runs', async () => {
+  test('is imported through cibadmin, and Picket refuses to start while Pacemaker runs', async () => {
     const output = await importEverywhere(hosts);
     expect(output).toContain('wrote /etc/picket/cluster.xml');
     expect(output + (await hosts.shell('n1', 'cat /etc/picket/cluster.xml'))).not.toContain(PASSWORD);
     await expect(hosts.shell('n1', 'picket adopt')).rejects.toThrow('Pacemaker is still running');
+    await expect(hosts.shell('n1', 'systemctl start picket')).rejects.toThrow('exit code 1');
+    expect(await hosts.unit('n1', 'picket', 'ExecMainStatus')).toEqual({ ExecMainStatus: '78' });
   });
 
   test('is taken over without a restart', async () => {
     await takeOver();
     expect(before).toMatch(/ActiveState=active\n.*n1\nMount count: +1\n.*inet /s);
     expect(await fingerprint('n1')).toBe(before);
+  });
+
+  test('cannot be started again while Picket runs', async () => {
+    await hosts.shell('n2', 'systemctl unmask pacemaker corosync');
+    await expect(hosts.shell('n2', 'systemctl start pacemaker')).rejects.toThrow('Assertion failed');
+    await hosts.shell('n2', 'systemctl stop corosync');
   });
 
   test('can be handed back to Pacemaker', async () => {

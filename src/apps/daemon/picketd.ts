@@ -10,6 +10,7 @@ import { LaterFormatError } from '#src/wire/stored.ts';
 import { lockCode } from './lock-code.ts';
 import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
+import { excludePacemaker } from './pacemaker-guard.ts';
 import { type Daemon, runDaemon } from './run.ts';
 import { SettingsError } from './settings.ts';
 import { createSpawner } from './spawner.ts';
@@ -151,6 +152,7 @@ process.on('SIGHUP', () => {
 flushCompileCache();
 
 try {
+  await excludePacemaker(host, chosen);
   const notRebooted = process.env[NOT_REBOOTED];
   delete process.env[NOT_REBOOTED];
   const starting: Promise<Daemon> = runDaemon(chosen, host, {

@@ -14,18 +14,20 @@ import { createJournal } from '#src/resources/node/operation-journal.ts';
 import { columns } from '#src/views/columns.ts';
 import { CliError } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
-import { print, width } from '../terminal.ts';
+import { print, printError, width } from '../terminal.ts';
 import { readTestFile } from '../test-file.ts';
 import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test-run.ts';
 import { CONFIG_DIRECTORY } from './source.ts';
 
+const STATE_DIRECTORY = '/var/lib/picket';
+
 interface Found {
   readonly service: string;
-  readonly state: 'running' | 'stopped' | 'unclear';
+  readonly state: 'running' | 'stopped' | 'partly running' | 'running but disabled';
   readonly resources: readonly Probe[];
 }
 
-/** Returns exit code 1, and records nothing, if any service is neither completely running nor completely stopped. */
+/** Returns exit code 1, and records nothing, if picketd would stop or restart any service. */
 export async function adoptCommand({
   json,
   socket,
@@ -37,9 +39,12 @@ export async function adoptCommand({
     .status()
     .then(
       () => false,
-      (error: unknown) => error instanceof ControlError && error.kind === 'no-daemon',
+      (error: unknown) => {
+        if (error instanceof ControlError && error.kind === 'no-daemon') return true;
+        throw error;
+      },
     );
-  if (!noDaemon) throw new CliError('run this command as root, before picketd is started on this host');
+  if (!noDaemon) throw new CliError('picketd is already running on this host, and manages its services');
   refuseIfPacemakerRemains();
   const files = createFiles();
   const path = `${CONFIG_DIRECTORY}/cluster.xml`;
@@ -59,13 +64,14 @@ export async function adoptCommand({
   )) {
     const resources = await bench.probe(service);
     const isStopped = resources.every(({ status, notInstalled }) => status === 'not-running' || notInstalled);
+    const running = service.autostart ? 'running' : 'running but disabled';
     found.push({
       service: service.id,
-      state: isStopped ? 'stopped' : resources.every(isRunning) ? 'running' : 'unclear',
+      state: isStopped ? 'stopped' : resources.every(isRunning) ? running : 'partly running',
       resources,
     });
   }
-  const ok = found.every(({ state }) => state !== 'unclear');
+  const ok = found.every(({ state }) => state === 'running' || state === 'stopped');
   if (ok)
     await record(
       files,
@@ -78,7 +84,7 @@ export async function adoptCommand({
   const rows = found.map(({ service, state, resources }) => [
     service,
     state,
-    state === 'unclear' ? resources.map(probeText).join('; ') : '',
+    state === 'partly running' ? resources.map(probeText).join('; ') : '',
   ]);
   for (const line of columns(
     [['SERVICE', `ON ${node}`, ''], ...rows].map((row) => row.map((text) => ({ text }))),
@@ -88,10 +94,14 @@ export async function adoptCommand({
     print(line);
   if (!ok)
     throw new CliError(
-      'nothing was adopted, because picketd would restart the unclear services. Start or stop all of their resources, or correct cluster.xml, and run this command again',
+      'nothing was adopted. Do not start picketd yet, because it would restart the services on this host. Start or stop all resources of a partly running service, and remove autostart="no" from a running one. Then run this command again',
+    );
+  if ((await files.list(STATE_DIRECTORY).catch(() => [])).length > 0)
+    printError(
+      `warning: picketd has run here before, and will stop any service that was disabled then. To discard that state, empty ${STATE_DIRECTORY} on all nodes`,
     );
   print(
-    'picketd will keep the running services. It starts any service that runs on no node, so compare this list with the status of the old cluster manager.',
+    'picketd will keep the running services, and start the enabled services that run on no node. Compare this list with the status of the old cluster manager.',
   );
   return 0;
 }
@@ -105,7 +115,7 @@ function refuseIfPacemakerRemains(): void {
     )
   )
     throw new CliError(
-      'Pacemaker is still running or enabled on this host. Put it into maintenance mode, and then run: systemctl mask --now pacemaker corosync',
+      'Pacemaker is still running or enabled on this host. Do not start picketd yet. Put Pacemaker into maintenance mode, and then run: systemctl mask --now pacemaker corosync',
     );
 }
 

@@ -4,6 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { type Finding, formatFinding } from '#src/config/import/findings.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
+import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -44,13 +45,15 @@ export async function importCommand(options: ImportCommandOptions): Promise<numb
   const problems = [...result.problems];
   const name = output ?? 'cluster.xml';
   if (result.xml !== undefined) check(result.xml, name, notes, problems, cib !== undefined);
-  const created = result.xml === undefined ? [] : newFiles(output, result.xml, result, withKey);
+  const created =
+    result.xml === undefined ? [] : newFiles(output, result.xml, result, withKey, cib !== undefined);
   for (const { path } of created)
     if ((await files.stat(path)) !== undefined)
       problems.push({
         file: path,
         line: undefined,
-        message: 'the file already exists and will not be overwritten',
+        message:
+          'the file already exists and will not be overwritten. Remove it, or choose another directory',
       });
   const ok = problems.length === 0;
   if (ok) for (const file of created) await write(files, file);
@@ -74,6 +77,7 @@ function newFiles(
   xml: string,
   { secrets, secretInside }: ImportResult,
   withKey: boolean,
+  isPacemaker: boolean,
 ): readonly NewFile[] {
   if (output === undefined) return [];
   const directory = dirname(output);
@@ -81,7 +85,11 @@ function newFiles(
   return [
     // cluster.xml is written last, so that all files it refers to already exist.
     ...(withKey ? [key] : []),
-    ...secrets.map(({ name, text }) => ({ path: join(directory, name), text, mode: ONLY_OWNER })),
+    ...[...secrets, ...(isPacemaker ? [REPLACES_PACEMAKER] : [])].map(({ name, text }) => ({
+      path: join(directory, name),
+      text,
+      mode: ONLY_OWNER,
+    })),
     { path: output, text: xml, mode: secretInside ? ONLY_OWNER : WORLD_READABLE },
   ];
 }

@@ -46,7 +46,7 @@ Examples:
       done(await importCommand(options));
     });
 
-  subcommand(program, 'adopt', 'let picketd take over the services that are running on this host')
+  subcommand(program, 'adopt', 'take over the services that another cluster manager started on this host')
     .addHelpText('after', '\nExample:\n  picket adopt')
     .action(async (_: unknown, command: Command) => {
       const { adoptCommand } = await import('./adopt.ts');

@@ -95,7 +95,7 @@ function readNodes(section: Element, report: Report): readonly CibNode[] {
     if (isTrue(own.get('standby')))
       report.note(
         element,
-        `${name} is in standby, which is not converted. Run picket standby ${name} after the switch`,
+        `${name} is in standby, but Picket will start services on it. Bring it online before the switch`,
       );
     if (isTrue(own.get('maintenance')))
       report.note(
