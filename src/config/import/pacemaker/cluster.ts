@@ -32,7 +32,7 @@ const SECTIONS = [
 const OTHER_SECTIONS: Readonly<Record<string, string>> = {
   alerts:
     'not converted, because alert agents expect the variables of Pacemaker. Use <notify> (docs/notify.md)',
-  acls: 'not converted. Every user can read the status, and members of the group picket can run all commands',
+  acls: 'not converted. Every user can read the status, and members of the "picket" group can run all commands',
 };
 
 /** The properties that other files convert, and those that only record facts. */
