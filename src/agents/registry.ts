@@ -1,6 +1,7 @@
 /** The resource types that this release supports. */
 import type { Agent, AgentRegistry } from './agent.ts';
 import { createDrbdAgent } from './drbd/drbd.ts';
+import { detectingForeignMounts } from './mapped/foreign-mounts.ts';
 import { detectingReadOnly } from './mapped/read-only.ts';
 import { createOcfAgent } from './ocf.ts';
 import { createProcessAgent } from './process.ts';
@@ -20,7 +21,7 @@ const ocf = detectingReadOnly(provingAddresses(createOcfAgent()));
 
 export const agents: AgentRegistry = createRegistry([
   createProcessAgent(),
-  ocf,
+  detectingForeignMounts(ocf),
   createSystemdAgent(),
   createVmAgent(),
   createDrbdAgent(),

@@ -9,16 +9,23 @@ import type { Agent, Operation } from '../agent.ts';
 import { blockDevice } from './block-device.ts';
 import { type Mount, parseMounts, readMounts } from './mount-table.ts';
 
+/** A file system that hangs can block fuser. */
+const FUSER_MS = 5_000;
+
 export function detectingForeignMounts(agent: Agent): Agent {
   return {
     ...agent,
     stop: (operation) =>
       catchHostError(async () => {
         const result = await agent.stop(operation);
-        const reason = result.ok ? await findForeignMount(operation) : undefined;
+        const reason = result.ok && isFileSystem(operation) ? await findForeignMount(operation) : undefined;
         return reason === undefined ? result : { ok: false, reason, timedOut: false };
       }),
   };
+}
+
+function isFileSystem({ resource: { type, attributes } }: Operation): boolean {
+  return type !== 'ocf' || (attributes['agent'] ?? attributes['type'])?.split(':').at(-1) === 'Filesystem';
 }
 
 async function findForeignMount(operation: Operation): Promise<string | undefined> {
@@ -37,7 +44,11 @@ async function findForeignMount(operation: Operation): Promise<string | undefine
     const name = (await readOfProcess(files, pid, 'comm')).trim();
     return `${device} is still mounted on ${mount.path} in the mount namespace of process ${pid} (${name}). Stop that container or unit, and add it to the service so that it stops first`;
   }
-  return undefined;
+  // After `umount --lazy`, no table lists the mount, but it remains until its last file is closed.
+  const users = await runProgram({ ...operation, timeout: FUSER_MS }, 'fuser', ['-m', device]);
+  return users.kind === 'exited' && users.code === 0
+    ? `${device} was unmounted lazily, and is still used by these processes: ${users.stdout.trim()}. Stop them`
+    : undefined;
 }
 
 /** The text is empty if the process has exited. */

@@ -102,12 +102,12 @@ describe('fs', () => {
     expect(mounts()).toEqual([]);
   });
 
-  it('does not stop while a container has it mounted', async () => {
-    const operation = of('fs', 'service:web', {
-      device: disk('a'),
-      mountpoint: fixture.path('srv'),
-      fstype: 'ext4',
-    });
+  it.each(['fs', 'ocf'])('as <%s>, does not stop while a container has it mounted', async (type) => {
+    const fs = agentOf(type);
+    const path = fixture.path('srv');
+    const own: Record<string, string> =
+      type === 'fs' ? { mountpoint: path } : { agent: 'ocf:heartbeat:Filesystem', directory: path };
+    const operation = of(type, 'service:web', { device: disk('a'), fstype: 'ext4', ...own });
     await fs.start(operation);
     const container = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec sleep 1000']);
     visitors.push(container);
@@ -117,6 +117,24 @@ describe('fs', () => {
     expect(await fs.stop(operation)).toMatchObject(failure);
     container.kill('SIGKILL');
     await once(container, 'exit');
+    expect(await fs.stop(operation)).toEqual({ ok: true });
+  });
+
+  it('does not stop while a process still uses it after a lazy unmount', async () => {
+    const operation = of('fs', 'service:web', {
+      device: disk('a'),
+      mountpoint: fixture.path('srv'),
+      fstype: 'ext4',
+    });
+    await fs.start(operation);
+    const user = visit('srv');
+    execFileSync('umount', ['--lazy', fixture.path('srv')]);
+    expect(await fs.stop(operation)).toMatchObject({
+      ok: false,
+      reason: expect.stringContaining(`${user.pid}`),
+    });
+    user.kill('SIGKILL');
+    await once(user, 'exit');
     expect(await fs.stop(operation)).toEqual({ ok: true });
   });
 
