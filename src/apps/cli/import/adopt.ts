@@ -98,7 +98,7 @@ export async function adoptCommand({
     );
   if ((await files.list(STATE_DIRECTORY).catch(() => [])).length > 0)
     printError(
-      `warning: picketd has run here before, and will stop any service that was disabled then. To discard that state, empty ${STATE_DIRECTORY} on all nodes`,
+      `warning: picketd has run here before, and will stop any service that was disabled then. If picketd is not running on any node, you can discard that state by emptying ${STATE_DIRECTORY} on all nodes`,
     );
   print(
     'picketd will keep the running services, and start the enabled services that run on no node. Compare this list with the status of the old cluster manager.',
