@@ -11,7 +11,7 @@ const PROGRAMS = [
   'test/config/{key-file,schema}.test.ts',
   'test/config/import/{fencing,haresources}.test.ts',
   'test/fencing/**/{access,all-agents,check-agents,existing-files,fence-ipmi,ipmi,ipmi-login}.test.ts',
-  'test/fencing/**/{management,metadata,own-client,pdu,small-bmc,virsh}.test.ts',
+  'test/fencing/**/{management,metadata,own-client,pdu,ping,small-bmc,virsh}.test.ts',
   'test/fencing/agents/redfish/*.test.ts',
   'test/host/{files,hung-storage,kernel,lost-routes}.test.ts',
   'test/monitoring/*.test.ts',

@@ -1,4 +1,4 @@
-/** In a two-node cluster, a node that can reach nothing does not fence. Uses real ping and real agents. */
+/** In a two-node cluster, a node that can reach nothing does not fence. Uses real agents; ping.test.ts covers the real ping. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -7,8 +7,7 @@ import { type AgentDirectory, agentDirectory } from './support/agents.ts';
 import { device, method, realPorts, request, watchFence } from './support/world.ts';
 
 const HERE = '127.0.0.1';
-/** A reserved address that no host has. */
-const UNREACHABLE = '240.0.0.1';
+const UNREACHABLE = '127.0.0.2';
 const never = new AbortController().signal;
 
 let agents: AgentDirectory;
@@ -19,9 +18,17 @@ beforeEach(async () => {
 });
 afterEach(() => agents.remove());
 
+const outcome = (fields: object): CommandOutcome => ({ stdout: '', stderr: '', ...fields }) as CommandOutcome;
+
 function isolation(targets: readonly string[], program: string): Promise<string | undefined> {
   const methods = [method('power', device({ name: 'outlet1', agent: program, attributes: { port: '1' } }))];
-  return findIsolation({ ports: realPorts(), targets, node: 'node2', methods }, never);
+  const real = realPorts();
+  const run: Commands['run'] = async (command, cancel) =>
+    command.file === 'ping'
+      ? outcome({ kind: 'exited', code: command.args.includes(HERE) ? 0 : 1 })
+      : real.commands.run(command, cancel);
+  const ports = { ...real, commands: { ...real.commands, run } };
+  return findIsolation({ ports, targets, node: 'node2', methods }, never);
 }
 
 test('one responding ping target is enough, and no device is queried', async () => {
@@ -46,7 +53,6 @@ test('a missing agent is not a response, and nothing is checked without ping tar
   expect(await isolation([], '/nowhere/agent')).toBeUndefined();
 });
 
-const outcome = (fields: object): CommandOutcome => ({ stdout: '', stderr: '', ...fields }) as CommandOutcome;
 test.each([
   ['a host without ping', outcome({ kind: 'not-started', reason: 'no such file' }), 'unknown'],
   [
