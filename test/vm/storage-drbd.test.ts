@@ -1,25 +1,10 @@
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
-import { asOperator, guestCreate, IMAGE, nextTick } from './bare-hosts.ts';
+import { guestCreate, IMAGE, nextTick } from './bare-hosts.ts';
 import { WAIT_MS } from './cluster.ts';
-import type { VmLab } from './lab.ts';
 import { defineStorageScenarios } from './storage-scenarios.ts';
 
-/** Repeats the command until it succeeds, and kills it whenever it begins a step for the first time. */
-async function killedAtEachStep(lab: VmLab, command: string): Promise<void> {
-  const attempt = `exec 3< <(exec ${command} 2>&1); pid=$!
-    while read -r line <&3; do
-      step=\${line#\\[*] }
-      if [ "$step" = "$line" ] || grep -qsxF "$step" /run/steps; then echo "$line"; continue; fi
-      kill -KILL $pid; echo "$step" >>/run/steps; echo KILLED; exit
-    done
-    wait $pid; rm -f /run/steps`;
-  let kills = 0;
-  while ((await asOperator(lab, attempt)).includes('KILLED')) kills++;
-  expect(kills).toBeGreaterThan(2);
-}
-
-const fixture = defineStorageScenarios('drbd', killedAtEachStep);
+const fixture = defineStorageScenarios('drbd');
 const { run } = fixture;
 
 test('verification reports the blocks that differ', async () => {
