@@ -67,7 +67,14 @@ export function outline(one: Condition): Outline {
 
 export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severity' | 'area'> {
   const { severity = 'error', area }: Definition = CATALOG[code];
-  return { code, kind: code in WAITS ? 'wait' : 'warning', severity, area };
+  const kind = code in WAITS ? 'wait' : 'warning';
+  return { code, kind, severity: severity === 'critical' ? 'error' : severity, area };
+}
+
+/** Whether the warning makes the status CRITICAL, even while all services are running. */
+export function isCritical({ code }: Pick<Condition, 'code'>): boolean {
+  const definition: Definition | undefined = isCode(code) ? CATALOG[code] : undefined;
+  return definition?.severity === 'critical';
 }
 
 export function isCode(code: unknown): code is Code {

@@ -83,8 +83,8 @@ export interface Cause {
 
 /** An entry of the catalog. The parameter of `render` declares the facts that the code requires. */
 export interface Definition {
-  /** Defaults to `error`. */
-  readonly severity?: Condition['severity'];
+  /** Defaults to `error`. A `critical` warning means that data is at risk, and has the severity `error` in the API. */
+  readonly severity?: Condition['severity'] | 'critical';
   readonly area: Area;
   /** One sentence for the reference. */
   readonly meaning: string;

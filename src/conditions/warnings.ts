@@ -111,6 +111,7 @@ export const WARNINGS = {
     },
   },
   'fence.false-proof': {
+    severity: 'critical',
     area: 'fencing',
     meaning: 'A node is recorded as off but still sends heartbeats.',
     title: ({ node }) => `${node} is recorded as off but still sends heartbeats`,

@@ -4,7 +4,9 @@
  */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { isCritical, outline } from '#src/conditions/catalog.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
+import { warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { newWarnings } from './problems.ts';
@@ -56,8 +58,13 @@ export function headlines(status: StatusDocument): readonly string[] {
   return state === 'OK' ? reasons : [...criticalReasons(status, true), ...warningReasons(status, true)];
 }
 
-/** A service is down although it should be running, or no service can be started. */
 function criticalReasons(status: StatusDocument, brief = false): readonly string[] {
+  const dangers = warningsOf(status).filter(isCritical);
+  return [...dangers.map((one) => (brief ? outline(one).title : one.text)), ...outages(status, brief)];
+}
+
+/** A service is down although it should be running, or no service can be started. */
+function outages(status: StatusDocument, brief: boolean): readonly string[] {
   const { view, waits, nodes, services } = status;
   const detail = (text: string): string => (brief ? '' : `: ${text}`);
   if (view === null) {
@@ -120,7 +127,7 @@ function warningReasons(status: StatusDocument, brief = false): readonly string[
     ...(none.length === 0 ? [] : [`${listed(none)} cannot be fenced`]),
     ...(some.length === 0 ? [] : [`${listed(some)} can only be fenced from some nodes`]),
     ...(brief ? [] : readinessProblems(status).map(({ text }) => text)),
-    ...(brief ? [] : newWarnings(status, thaws).map(({ text }) => text)),
+    ...(brief ? [] : newWarnings(status, thaws).flatMap((one) => (isCritical(one) ? [] : one.text))),
   ];
 }
 

@@ -2,7 +2,7 @@
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
-import { hasCode, type Outline, outline } from '#src/conditions/catalog.ts';
+import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
 import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -121,10 +121,10 @@ function conditionProblem({ first, others }: ProblemGroup<Condition>, status: St
     steps: first.steps,
   };
 }
-/** As in `picket status --check`, a problem is critical only if a service is down or none can be started. */
+/** As in `picket status --check`, a problem is critical only if data is at risk, a service is down, or none can be started. */
 function severityOf(one: Condition, { view, nodes, services }: StatusDocument): Severity {
   const state = services.find(({ id }) => id === one.service)?.state;
-  if (one.kind === 'warning') return 'WARNING';
+  if (one.kind === 'warning') return isCritical(one) ? 'CRITICAL' : 'WARNING';
   if (one.severity === 'info' || state === 'migrating') return 'INFO';
   const isLost = nodes.some(({ name, standing }) => name === one.node && standing === 'lost');
   const isDown = state === 'stopped' || state === 'uninitialized' || hasCode(one, 'service.undecided');
@@ -174,6 +174,7 @@ export function newWarnings(status: StatusDocument, suggested: readonly Step[] =
   const above = new Set([...(redundancy(status)?.steps ?? []), ...suggested].map(commandLine));
   return warningsOf(status).filter((warning) => {
     const { node, device, cause, steps } = warning;
+    if (isCritical(warning)) return true;
     if (listed.some((wait) => haveSameSteps(wait.steps, steps))) return false;
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
     // If the device reported a live node as off, the warning is kept because it has a remedy that the wait lacks.

@@ -5,6 +5,7 @@
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
+import { isCritical } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -126,7 +127,7 @@ function toneOf({ node, service }: Condition, { view, nodes, services }: StatusD
 
 function warnings(status: StatusDocument): readonly Trouble[] {
   return newWarnings(status).map(({ code, text, steps, since }, index) => ({
-    ...plain(`warning ${index} ${code}`, 'careful'),
+    ...plain(`warning ${index} ${code}`, isCritical({ code }) ? 'bad' : 'careful'),
     what: richTextOf(text, steps),
     since: since === undefined ? '' : sinceText(since, status.at),
   }));

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { findFalseFence, isConfirmedOff } from '#src/cluster/fencing/false-fence.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import { check } from '#src/views/status/check.ts';
 import {
   asked,
   confirmDown,
@@ -34,6 +35,7 @@ test('no services start and all nodes warn until the node has really been off', 
   expect(statusOf(world, 1).warnings.join()).toContain(
     'node2 is recorded as off but still sends heartbeats: confirmed down by root',
   );
+  expect(check(statusOf(world, 1)).state).toBe('CRITICAL');
   const enable = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'b' }));
   expect(enable).toMatchObject({
     code: 'FENCE',
