@@ -156,6 +156,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   // The demo simulates two hosts. This prefix also matches cli/demo.ts.
   'apps/cli/demo': ['*'],
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
+  'apps/storage/images/qcow.ts': ['node:zlib'],
   'api/': ['node:http', 'node:stream'],
   'wire/': ['node:crypto'],
   'fencing/drivers/ipmi/lan/': ['node:crypto'],

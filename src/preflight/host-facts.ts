@@ -15,6 +15,8 @@ export interface HostFacts {
   readonly missingProbes?: readonly MissingProbe[];
   /** The shared volumes in use. Absent if there are none, and in replies from older daemons. */
   readonly volumes?: readonly SharedVolume[];
+  /** Absent without DRBD, and in replies from older daemons. */
+  readonly backingDisks?: readonly BackingDisk[];
   /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
   /** The area of each entry in `silent`. Absent if `silent` is empty, and in replies from older daemons. */
@@ -36,6 +38,15 @@ export interface SharedVolume {
   readonly size: number;
   /** The commands that make this host detect a new size. */
   readonly refresh: readonly (readonly string[])[];
+}
+
+export interface BackingDisk {
+  readonly resource: string;
+  /** The position among the volumes of the DRBD resource. */
+  readonly index: number;
+  readonly path: string;
+  /** The logical sector size in bytes, or DRBD's `block-size` if that is larger. */
+  readonly sectorSize: number;
 }
 
 export interface SlowWrite {

@@ -6,6 +6,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Clock, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf } from './ask-host.ts';
+import { backingDisksHere } from './drbd/backing-disks.ts';
 import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from './host-facts.ts';
 import { sharedVolumes } from './lockspaces/volume-sizes.ts';
 import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
@@ -44,12 +45,13 @@ export async function inspectHost(
       silentAreas.push(area);
       return undefined;
     };
-  const [unit, clock, disk, missingProbes, volumes] = await Promise.all([
+  const [unit, clock, disk, missingProbes, volumes, backingDisks] = await Promise.all([
     unitHere(ports, askFor('daemon')),
     clockHere(ports, askFor('clocks')),
     diskHere(state, askFor('disk')),
     findMissingProbes(ports, services),
     sharedVolumes(ports.files),
+    backingDisksHere(ports, services),
   ]);
   return {
     ...(unit && { unit }),
@@ -57,6 +59,7 @@ export async function inspectHost(
     ...(disk && { disk }),
     ...(missingProbes.length > 0 && { missingProbes }),
     ...(volumes.length > 0 && { volumes }),
+    ...(backingDisks.length > 0 && { backingDisks }),
     silent,
     ...(silent.length > 0 && { silentAreas }),
   };

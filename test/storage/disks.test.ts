@@ -103,7 +103,9 @@ test('a guest uses the common bridge and no host cache, and every node has its C
     /bridge="br0".*cache="none".*install\.iso.*cloud-init\.iso/s,
   );
   for (const { files } of world.hosts) {
-    expect(files.get('/var/lib/libvirt/images/picket/new/install.iso')?.content).toBe('installer');
+    expect(files.get('/var/lib/libvirt/images/picket/new/install.iso')?.content).toBe(
+      world.hosts[0].files.get(CDROMS.cdrom)?.content,
+    );
     expect(files.get('/var/lib/libvirt/images/picket/new/cloud-init.iso')).toMatchObject({
       mode: 0o600,
       content: expect.stringContaining('#cloud-config'),

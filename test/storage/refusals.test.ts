@@ -70,6 +70,10 @@ const image =
 const fullGroup = onPeer((host) => addVolume(host, 'vg0/large', { size: 92.5 * GIB }));
 const splitSpare: Setup = (world) => splitBrain(world, 'spare');
 const primarySpare = onPeer((host, world) => promote(world, host, 'spare'));
+const largeSectors = onPeer(({ devices }) =>
+  Object.assign(devices.get('/dev/sdb') ?? {}, { sectorSize: 4096 }),
+);
+const SECTORS = /sector sizes differ: 512 bytes for \S+ on node1 and 4096 bytes for \S+ on node2/;
 const NO_SPACE = /vg0 on node2 has .* free, but .* is required/;
 
 describe('a bare cluster', () => {
@@ -81,6 +85,7 @@ describe('a bare cluster', () => {
       device({ content: 'ext4' }),
     ],
     ['a partitioned device', diskInit('drbd'), 'partitioned or in use', device({ children: [{}] })],
+    ['different sector sizes', diskInit('drbd'), SECTORS, largeSectors],
     ['a mounted device', diskInit('drbd'), 'partitioned or in use', device({ mountpoint: '/srv' })],
     ['a device of another group', diskInit('drbd', '/dev/sda'), 'is not empty (LVM2_member)'],
     ['a missing device', diskInit('drbd', '/dev/sdc'), 'is not a block device'],
@@ -150,6 +155,8 @@ describe('disk create', () => {
         'resource r9 { device minor 9; disk /dev/sdc; on other { address 192.0.2.9:7000; } }',
       ),
     ],
+    ['different sector sizes', diskCreate('new'), SECTORS, largeSectors],
+    ['groups with different sector sizes', diskInit('drbd'), SECTORS, largeSectors],
     ['an invalid DRBD configuration', diskCreate('new'), 'on node2 has errors', file('/etc/drbd.d/bad.res')],
   ]);
 });
@@ -210,10 +217,17 @@ describe('guest create', () => {
   const REFERS = 'refers to another file, /srv/other';
   refuses(populatedWorld, [
     ['a missing image', guestCreate('new', { image: '/root/typo' }), 'does not exist on node1'],
+    ['different sector sizes', create, SECTORS, largeSectors],
+    ['text as a CD', guestCreate('new', { cdrom: '/root/user-data' }), 'is a text file'],
     ['an empty image', create, 'is empty', image('')],
     ['a compressed image', create, 'is compressed', image('\xfd7zXZ\0')],
     ['an encrypted image', create, 'is encrypted', image({ encrypted: true })],
-    ['an image that does not fit', create, 'at least --disk 3072M', image({ 'virtual-size': 3 * GIB })],
+    [
+      'an image that does not fit',
+      create,
+      'at least --disk 3072M',
+      image({ format: 'qcow2', 'virtual-size': 3 * GIB }),
+    ],
     ['a backing file', create, REFERS, image({ 'backing-filename': '/srv/other' })],
     [
       'an external data file',
@@ -244,6 +258,19 @@ describe('node rebuild', () => {
     ['an unknown node', nodeRebuild('node3'), 'there is no node node3'],
     ['to guess the device', nodeRebuild('node2', []), 'with --device PATH', replaceDisk],
     ['a device with data', nodeRebuild(), 'is not empty (xfs)', replaceDisk, device({ content: 'xfs' })],
+    ['a device with another sector size', nodeRebuild(), SECTORS, replaceDisk, largeSectors],
+    ['volumes with another sector size', nodeRebuild(), SECTORS, cutLink, largeSectors],
+    [
+      'a group with another sector size',
+      nodeRebuild(),
+      SECTORS,
+      largeSectors,
+      onPeer(({ groups, resources }) => {
+        resources.clear();
+        groups.get('vg0')?.volumes.clear();
+      }),
+      cutLink,
+    ],
     ['a device that is too small', nodeRebuild(), NO_SPACE, replaceDisk, device({ size: 5 * GIB })],
     ['the node with the only copy', nodeRebuild('node1'), 'no other node has a usable copy', replaceDisk],
   ]);

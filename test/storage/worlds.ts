@@ -49,7 +49,7 @@ export function bareWorld(): World {
   const hosts: World['hosts'] = [installedHost('node1'), installedHost('node2')];
   const [{ files }] = hosts;
   putFile(files, IMAGE, JSON.stringify({ format: 'qcow2', 'virtual-size': GIB }));
-  putFile(files, CDROMS.cdrom, 'installer');
+  putFile(files, CDROMS.cdrom, `${'installer'.padEnd(510)}\x55\xaa`);
   putFile(files, CDROMS.userData, '#cloud-config\n');
   return {
     hosts,

@@ -48,6 +48,17 @@ const hostFacts = schemaOf<HostFacts>()(
         'Shared volumes in use, each with the commands that make the host detect a new size',
       ),
     ),
+    backingDisks: optional(
+      list(
+        object({
+          resource: text(),
+          index: integer(),
+          path: text(),
+          sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
+        }),
+        'The backing disk of each DRBD volume',
+      ),
+    ),
     silent: list(text(), 'Checks that timed out'),
     silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
   }),

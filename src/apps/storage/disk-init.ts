@@ -16,6 +16,13 @@ import { findDisk, type Inventory, takeInventory, usersOf } from './inventory.ts
 import { type Cluster, fail, UNLIMITED } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
 import { disableUnits, enableLvmLocking, hideGuestDisks, lvmSettingsOf, planGroup } from './prepare-hosts.ts';
+import {
+  commonBlockSize,
+  requireSameSectors,
+  type SectorSize,
+  sectorSizeOf,
+  sectorSizesIn,
+} from './sector-sizes.ts';
 import { applyEdit, checkEdit, waitUntilStarted } from './services.ts';
 import { planSshTrust } from './ssh-trust.ts';
 import { requireDrbd } from './tools/drbd.ts';
@@ -48,15 +55,18 @@ export async function planDiskInit(
   const paths = devicePaths(inventory, devices);
   const groupSteps: Step[] = [];
   const nodes: SurveyedNode[] = [];
+  const sectors: SectorSize[] = [];
   for (const node of inventory.nodes) {
     await requireDrbd(node);
     const device = paths.get(node.name) ?? paths.get('');
     if (groupOn(node, vg) !== undefined) {
       if (device !== undefined) await requireMember(node, vg, device);
+      sectors.push(...(await sectorSizesIn(node, vg)));
       nodes.push(node);
     } else if (device !== undefined) {
       const { group, steps } = await planGroup(node, vg, device);
       groupSteps.push(...steps);
+      sectors.push(await sectorSizeOf(node, device));
       nodes.push({ ...node, groups: [...node.groups, group] });
     }
   }
@@ -64,6 +74,9 @@ export async function planDiskInit(
     fail(
       `the volume group ${vg} must exist on at least two nodes. Specify an empty device, or select an existing group with --vg`,
     );
+  // In a larger cluster, each pair of nodes may have its own sector size.
+  if (!sectors.every((own) => sectors.some(({ node, bytes }) => node !== own.node && bytes === own.bytes)))
+    requireSameSectors(sectors, await commonBlockSize(nodes));
   // The filter would also hide a volume group that the hosts themselves keep on DRBD.
   const mayHoldGroups =
     inventory.disks.some((disk) => !hasTag(disk, OWNED)) ||

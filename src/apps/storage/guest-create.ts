@@ -148,11 +148,11 @@ async function planDisk(
   name: string,
   request: GuestRequest,
 ): Promise<PlannedDisk> {
-  const { disk: size, image, pool, link } = request;
+  const { disk: size, image, imageCheck, pool, link } = request;
   const existing = typeof size === 'string' ? requireDisk(inventory, size) : findDisk(inventory, name);
   const tag = reservationOf(request);
   if (typeof size === 'number' && (existing === undefined || isIncomplete(existing))) {
-    const fill = image === undefined ? undefined : await imageCopy(inventory, image, size);
+    const fill = image === undefined ? undefined : await imageCopy(inventory, image, size, imageCheck);
     return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, link, fill, tags: [tag] });
   }
   if (existing === undefined || (typeof size === 'number' && !hasTag(existing, tag)))

@@ -1,6 +1,10 @@
 /** The image, installer and cloud-init data of a new guest. CD images are copied to every node, so that the guest can move. */
 import { parseJson } from '#src/host/json.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import type { Survey } from './designs/design.ts';
+import { requireComplete } from './images/container-check.ts';
+import { COPY_AGAIN, type ImageFile } from './images/image-file.ts';
+import { requireRawImage, requireUnpacked } from './images/raw-check.ts';
 import { copyFile, fail, fileSystemAt, filesAt, type Node, UNLIMITED } from './node.ts';
 import { onEach, type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
@@ -12,6 +16,8 @@ export interface Media {
   readonly userData?: string;
   readonly metaData?: string;
   readonly networkConfig?: string;
+  /** False accepts an image or CD that is not recognized or appears incomplete. */
+  readonly imageCheck?: boolean;
 }
 
 const IMAGES = '/var/lib/libvirt/images';
@@ -44,16 +50,32 @@ interface ImageInfo {
   };
 }
 
-/** The magic numbers of gzip, xz, zstd, bzip2 and zip. qemu-img would treat such a file as a raw disk. */
-const COMPRESSED = /^(1f8b08|fd377a585a00|28b52ffd|425a68|504b0304)/;
+async function openImage(node: Node, path: string): Promise<ImageFile> {
+  const size = await sizeOfFile(node, path);
+  if (size === 0) fail(`${path} is empty. ${COPY_AGAIN}`);
+  const file = { node, path, size, head: Buffer.from((await node.read(path, 0)) ?? []) };
+  requireUnpacked(file);
+  return file;
+}
+
+async function readInfo({ node, path }: ImageFile): Promise<ImageInfo> {
+  await node.run(['qemu-img', '--version']);
+  const text = await node
+    .run(['qemu-img', 'info', '--output=json', path])
+    .catch((error: unknown) =>
+      fail(`${errorMessage(error)}. If the image is truncated or damaged, download or copy it again`),
+    );
+  return parseJson<ImageInfo>(text) ?? fail(`cannot parse the output of qemu-img info for ${path}`);
+}
 
 /** Checks the image, and returns a function that plans its copy to a zeroed disk. */
 export async function imageCopy(
   { local, guests }: Survey,
   image: string,
   size: number,
+  imageCheck = true,
 ): Promise<(path: string) => readonly Step[]> {
-  if ((await sizeOfFile(local, image)) === 0) fail(`${image} is empty`);
+  const file = await openImage(local, image);
   // QEMU's locks do not protect a raw image from readers, or any image from other nodes.
   const [actual = image] = (await local.run(['realpath', '-mz', '--', image])).split('\0');
   const writer = guests.find(({ disks }) =>
@@ -63,9 +85,7 @@ export async function imageCopy(
     fail(
       `${writer.name} is running on ${writer.node.name} and uses ${image}, so a copy would be inconsistent. Shut it down first`,
     );
-  const start = Buffer.from((await local.read(image, 0)) ?? []).toString('hex', 0, 6);
-  if (COMPRESSED.test(start)) fail(`${image} is compressed. Unpack it first`);
-  const info = parseJson<ImageInfo>(await local.run(['qemu-img', 'info', '--output=json', image])) ?? {};
+  const info = await readInfo(file);
   const { format = 'raw', 'virtual-size': needed = 0, 'format-specific': { data = {} } = {} } = info;
   // A downloaded image could otherwise copy any file of the host into the guest.
   const other =
@@ -77,10 +97,13 @@ export async function imageCopy(
       `${image} refers to another file, ${other}. If you trust the image, merge both with qemu-img convert first`,
     );
   if (info.encrypted === true) fail(`${image} is encrypted. Decrypt it with qemu-img convert first`);
+  if (needed === 0) fail(`${image} is truncated, or holds a disk of 0 bytes. ${COPY_AGAIN}`);
+  if (imageCheck && format === 'raw') await requireRawImage(file);
   if (needed > size)
     fail(
       `${image} holds a disk of ${sizeText(needed)}, which exceeds ${sizeText(size)}. Specify at least --disk ${Math.ceil(needed / MIB)}M`,
     );
+  if (imageCheck && format !== 'raw') await requireComplete(file, format, needed);
   const convert = [
     'qemu-img',
     'convert',
@@ -105,7 +128,7 @@ export async function planCdroms(
   guest: string,
   media: Media,
 ): Promise<{ readonly paths: readonly string[]; readonly steps: readonly Step[] }> {
-  const { cdrom, userData, metaData, networkConfig } = media;
+  const { cdrom, userData, metaData, networkConfig, imageCheck = true } = media;
   const { installer, seed } = mediaPaths(guest);
   const inputs = Object.entries({
     'user-data': userData,
@@ -119,6 +142,7 @@ export async function planCdroms(
   );
   if (sizes.length === 0) return { paths: [], steps: [] };
   if (cdrom === installer) fail(`${cdrom} would be overwritten. Move it to another directory`);
+  if (cdrom !== undefined && imageCheck) await requireRawImage(await openImage(local, cdrom));
   // picketd usually stores its state on the same file system.
   const needed = sizes.reduce((sum, size) => sum + size, 16 * MIB);
   for (const node of nodes) {

@@ -18,6 +18,7 @@ import { planGroup } from './prepare-hosts.ts';
 import { hostSettings, missingMedia } from './rebuild-settings.ts';
 import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts';
 import { followResync } from './resync.ts';
+import { sectorSizeOf, sectorSizesIn } from './sector-sizes.ts';
 import { planSshTrust } from './ssh-trust.ts';
 import { copyProblem, hostOf, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
 import { groupOn, requireSpace } from './tools/lvm.ts';
@@ -99,7 +100,7 @@ async function planJob(
   if (target === undefined || (isIncomplete({ tags }) && !isManaged)) return [];
   if (copyProblem(target.status) === undefined && !target.parts.some(isUnfinished)) return [];
   const source = await findSource(cluster, resource, target);
-  const volumes = await planVolumes(name, source, target, request.device ?? []);
+  const volumes = await planVolumes(resource, source, target, request.device ?? []);
   // DRBD itself compares two existing copies.
   const isDoubtful = source.isDoubtful && volumes.steps.length > 0;
   if (isDoubtful && isManaged && request.acceptOutdated?.includes(name) !== true)
@@ -153,6 +154,7 @@ async function missingGroups(
   const steps: Step[] = [];
   for (const [name, volumes] of needs) {
     let group = groupOn(node, name);
+    let sectors = await sectorSizesIn(node, name);
     if (group === undefined) {
       const device =
         devices.find((one) => one.startsWith(`${name}=/`))?.slice(name.length + 1) ??
@@ -165,7 +167,9 @@ async function missingGroups(
       // The group is kept after a failure, so that the rebuild can continue.
       steps.push(...planned.steps.map(({ text, run }) => ({ text, run })));
       group = planned.group;
+      sectors = [await sectorSizeOf(node, device)];
     }
+    for (const volume of volumes) volume.requireSectors(...sectors);
     requireSpace(node, group, ...volumes.map(({ size }) => size));
   }
   return steps;

@@ -29,7 +29,7 @@ export interface Node extends NodeConfig, Pick<RemoteHost, 'read' | 'append'> {
   run(argv: readonly string[], options?: RunOptions): Promise<string>;
   /** Like `run`, but returns undefined if the program is not installed. */
   runIfInstalled(argv: readonly string[]): Promise<string | undefined>;
-  attempt(argv: readonly string[]): Promise<Exit>;
+  attempt(argv: readonly string[], options?: RunOptions): Promise<Exit>;
   text(path: string): Promise<string | undefined>;
   write(path: string, data: string | Uint8Array, mode?: number): Promise<void>;
 }

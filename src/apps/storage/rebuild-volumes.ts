@@ -1,11 +1,13 @@
 /** Plans the new backing volumes of one DRBD resource on a node that is being rebuilt. An existing volume is never written. */
 
+import { blockSizeOf } from '#src/preflight/drbd/definitions.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
-import type { Copy } from './designs/replicas.ts';
+import type { Copy, Replicated } from './designs/replicas.ts';
 import { fail } from './node.ts';
 import { onEach, type Step } from './plan.ts';
 import { lvmSettingsOf, requireEmptyDevice } from './prepare-hosts.ts';
+import { requireSameSectors, type SectorSize, sectorSizeOf } from './sector-sizes.ts';
 import { createMetadata, forgetMetadata } from './tools/drbd.ts';
 import { createVolume, groupOn, requireSpace, zeroVolume } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
@@ -13,10 +15,17 @@ import { MIB, sizeText } from './values.ts';
 /** The tag of a new volume until it has DRBD metadata. */
 const REBUILDING = 'picket_rebuilding';
 
+interface Need {
+  readonly group: string;
+  readonly size: number;
+  /** Throws unless these disks can replicate the source's volume. */
+  requireSectors(...disks: readonly SectorSize[]): void;
+}
+
 export interface VolumePlan {
   readonly steps: readonly Step[];
   /** The space that the steps need. */
-  readonly needs: readonly { readonly group: string; readonly size: number }[];
+  readonly needs: readonly Need[];
   /** The size of the resource's volumes. */
   readonly size: number;
 }
@@ -29,13 +38,13 @@ export function isUnfinished({ volume }: Part): boolean {
 
 /** `devices` are the empty devices that the operator has named. */
 export async function planVolumes(
-  name: string,
+  { name, definition }: Replicated,
   source: Copy,
   target: Copy,
   devices: readonly string[],
 ): Promise<VolumePlan> {
   const steps: Step[] = [];
-  const needs: VolumePlan['needs'][number][] = [];
+  const needs: Need[] = [];
   let total = 0;
   for (const [index, part] of target.parts.entries()) {
     const original =
@@ -43,6 +52,10 @@ export async function planVolumes(
     const size =
       original.volume?.size ?? Number(await source.run(['blockdev', '--getsize64', original.disk]));
     total += size;
+    const sectors = await sectorSizeOf(source, original.disk);
+    const requireSectors: Need['requireSectors'] = (...disks) =>
+      requireSameSectors([sectors, ...disks], blockSizeOf(definition));
+    if (part.volume?.isActive === true) requireSectors(await sectorSizeOf(target, part.disk));
     const isAttached = !['Diskless', 'Failed', undefined].includes(target.status?.disks[index]);
     if (!isUnfinished(part) && (isAttached || (await isAttachable(name, target, part)))) continue;
     if (part.hasExternalMetadata)
@@ -50,11 +63,13 @@ export async function planVolumes(
         `it has external metadata. Create its volumes on ${target.name} manually, and run there: drbdadm create-md ${name}`,
       );
     const [, group, volume] = volumeOf(part.disk);
-    if (group === undefined || volume === undefined) await requireRawDevice(target, part.disk, size, devices);
-    else if (!isUnfinished(part)) {
+    if (group === undefined || volume === undefined) {
+      await requireRawDevice(target, part.disk, size, devices);
+      requireSectors(await sectorSizeOf(target, part.disk));
+    } else if (!isUnfinished(part)) {
       const creation = planVolume(target, group, volume, size, part.minor);
       steps.push(...creation.steps);
-      needs.push(...creation.needs);
+      needs.push({ group, size: creation.space, requireSectors });
     }
     const tags =
       original.volume?.tags.filter(
@@ -130,7 +145,7 @@ function planVolume(
   name: string,
   size: number,
   minor: number,
-): Omit<VolumePlan, 'size'> {
+): { readonly steps: readonly Step[]; readonly space: number } {
   const draft = `${name}.rebuilding`;
   const leftover = target.volumes.find(({ id }) => id === `${group}/${draft}`);
   if (leftover?.tags.includes(REBUILDING) === false)
@@ -142,5 +157,5 @@ function planVolume(
     await forgetMetadata(target, minor);
     await target.run(['lvm', 'lvrename', group, draft, name]);
   });
-  return { steps, needs: [{ group, size: size - (leftover?.size ?? 0) }] };
+  return { steps, space: size - (leftover?.size ?? 0) };
 }

@@ -178,6 +178,11 @@ export function valuesOf(
   return [...new Set(connections.map((options) => options.get(option) ?? fallback))];
 }
 
+/** The logical sector size that DRBD 9 is configured to use for its device, or 0. */
+export function blockSizeOf(definition: DrbdDefinition): number {
+  return Number(valuesOf(definition, 'disk/block-size', '0')[0]) || 0;
+}
+
 /** A hint to set the option for all resources, or to change it where this resource overrides it. */
 export function setOption(
   {

@@ -13,7 +13,7 @@ import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
 import { asStep, bytes, type Finding, type Well, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
-import { drbdFindings, healthyDrbd, sizeFindings } from './storage.ts';
+import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
@@ -42,6 +42,7 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...keyFindings(node, diagnostics, nodes),
       ...clockFindings(one, nodes),
       ...drbdFindings(node, diagnostics.drbd),
+      ...sectorFindings(one, nodes),
       ...sizeFindings(one, nodes),
       ...strayFindings(node, diagnostics),
       ...diagnostics.problems.map((problem) => {

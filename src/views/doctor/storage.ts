@@ -77,6 +77,22 @@ export function healthyDrbd(all: readonly DrbdResource[]): readonly Well[] {
   return [{ area: 'storage', text: `${what} connected and up to date` }];
 }
 
+/** Reports the DRBD backing disks of this node that would reject a peer's smallest write. */
+export function sectorFindings({ node, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
+  const everywhere = all.flatMap((peer) =>
+    (peer.look?.host.backingDisks ?? []).map((disk) => ({ ...disk, peer: peer.node })),
+  );
+  return (look?.host.backingDisks ?? []).flatMap(({ resource, index, path, sectorSize }) => {
+    const smaller = everywhere.find(
+      (other) => other.resource === resource && other.index === index && other.sectorSize < sectorSize,
+    );
+    if (smaller === undefined) return [];
+    const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in the manual`;
+    const steps = [asStep(['lsblk', '--inverse', '-o', 'NAME,LOG-SEC,MODEL,SERIAL', path], node)];
+    return { area: 'storage', severity: 'error', nodes: [node], text, steps };
+  });
+}
+
 /** Reports the shared volumes that are smaller on this node than on another, because it has missed their growth. */
 export function sizeFindings({ node, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
   const everywhere = all.flatMap((peer) =>

@@ -30,6 +30,9 @@ export const LIBVIRT_QUERIES: Programs = {
       <cpu mode="custom"><model>${model}</model>${featuresXml(features)}</cpu>
       <devices><interface type="bridge"><source bridge="${value('--network').replace('bridge=', '')}"/></interface></devices></domain>`;
   },
+  'qemu-img --version': () => '',
+  'qemu-img check': () => '',
+  'qemu-img map': () => '[]',
   'qemu-img info': (call) => fileAt(call, call.last).content,
 };
 

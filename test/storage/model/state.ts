@@ -41,7 +41,7 @@ export interface Resource {
 export interface Host {
   name: string;
   /** The content of a device is its signature. */
-  devices: Map<string, Medium & { mountpoint?: string; children?: object[] }>;
+  devices: Map<string, Medium & { mountpoint?: string; children?: object[]; sectorSize?: number }>;
   groups: Map<string, Group>;
   resources: Map<string, Resource>;
   files: Map<string, Medium & { mode: number }>;

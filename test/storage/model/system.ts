@@ -62,6 +62,10 @@ export const SYSTEM_QUERIES: Programs = {
     }),
   'wipefs --no-act': ({ host, last }) => host.devices.get(last)?.content,
   'blockdev --getsize64': ({ world, host, last }) => String(openDisk(world, host, last).size),
+  'blockdev --getss'({ host, last }) {
+    const path = host.groups.get(last.split('/')[2] ?? '')?.device ?? last;
+    return String((host.devices.get(path) ?? refuse(`cannot open ${last}`)).sectorSize ?? 512);
+  },
   'systemctl is-enabled': ({ host, last }) => (host.enabledUnits.includes(last) ? 'enabled\n' : refuse('')),
   'ssh-keygen -y': (call) => fileAt(call, call.value('-f')).content,
   'ssh-keyscan': ({ operands }) =>

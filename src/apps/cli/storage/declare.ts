@@ -206,6 +206,7 @@ function declareGuest(guest: Command, run: Run): void {
     .option('--disk <size>', 'size of the new disk, such as 20G', size)
     .option('--image <file>', 'disk image to copy, in any format that qemu-img reads', file)
     .option('--cdrom <file>', 'ISO image of an installer', file)
+    .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
     .addOption(
       new Option('--use-disk <name>', 'use an existing disk and its data').conflicts([
         'disk',

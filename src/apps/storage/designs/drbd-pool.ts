@@ -2,6 +2,7 @@
 import { listed } from '#src/conditions/format.ts';
 import { fail, namesOf } from '../node.ts';
 import { onEach, type Step, settled, waitFor } from '../plan.ts';
+import { commonBlockSize, requireSameSectors, sectorSizesIn } from '../sector-sizes.ts';
 import {
   createMetadata,
   installResourceFile,
@@ -41,6 +42,8 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
   if (!nodes.some((node) => node.id === local.id))
     fail(`run this command on one of the disk's nodes: ${namesOf(nodes)}`);
   for (const node of nodes) await requireRoom(node, group, disk);
+  const sectors = await settled(nodes.map((node) => sectorSizesIn(node, group)));
+  requireSameSectors(sectors.flat(), await commonBlockSize(nodes));
   const { minor, port, ips, text } = await planResourceFile(survey, group, disk);
   const path = `/dev/drbd${minor}`;
 

@@ -1,0 +1,109 @@
+/** The image checks of `picket guest create`, with the real qemu-img. A file stands in for the new disk. */
+import { createHash } from 'node:crypto';
+import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import type { Survey } from '#src/apps/storage/designs/design.ts';
+import { imageCopy } from '#src/apps/storage/guest-media.ts';
+import { must } from '#test/lab/run.ts';
+import { realNode } from './real-node.ts';
+
+const cwd = mkdtempSync(`${tmpdir()}/picket-images-`);
+const image = `${cwd}/image`;
+const survey = { local: realNode('n1'), guests: [] } as Partial<Survey> as Survey;
+const shell = (script: string) => must(['sh', '-ec', script], { cwd });
+const plan = (imageCheck?: boolean) => imageCopy(survey, image, 20 * 2 ** 30, imageCheck);
+
+async function expectCopyOf(original: string, imageCheck?: boolean): Promise<void> {
+  await shell('truncate -s 20G target');
+  for (const step of (await plan(imageCheck))(`${cwd}/target`)) await step.run(() => {});
+  expect(await shell(`qemu-img compare -f raw -F raw ${original} target`)).toContain('identical');
+}
+
+beforeAll(async () => {
+  writeFileSync(`${cwd}/noise`, createHash('shake256', { outputLength: 384 << 10 }).digest());
+  // The data is compressible, and its two parts need separate allocation tables.
+  await shell('base64 -w0 noise >disk; truncate -s 600M disk; base64 -w0 noise >>disk');
+});
+beforeEach(async () => void (await shell('rm -f image target')));
+afterAll(() => rmSync(cwd, { recursive: true }));
+
+test.for([
+  'qcow2',
+  'qcow2 -c',
+  'qcow2 -c -o compression_type=zstd,extended_l2=on',
+  'qcow',
+  'qed',
+  'vdi',
+  'vpc',
+  'vhdx',
+  'vmdk',
+  'vmdk -o subformat=streamOptimized',
+  'parallels',
+])('%s is copied, unless a truncation has removed data', async (format) => {
+  await shell(`qemu-img convert -f raw -O ${format} disk image`);
+  await expectCopyOf('disk');
+  const { size } = statSync(image);
+  for (const length of [size - 2000, size - 70_000, size >> 1, 66_000, 4096, 512, 24]) {
+    truncateSync(image, length);
+    // Some formats end with padding.
+    if (length > size >> 1 && (await plan().catch(() => false))) await shell('qemu-img compare disk image');
+    else await expect(plan(), `${length} bytes`).rejects.toThrow(/truncated.*copy it again|is a text file/);
+  }
+});
+
+test('a large image with a snapshot is checked to its end', async () => {
+  await shell(`qemu-img create -f qcow2 image 17G; qemu-io -c 'write 0 512' image
+    qemu-img snapshot -c before image; qemu-io -c 'write 16G 512' image`);
+  await plan();
+  await shell('truncate -s -65300 image');
+  await expect(plan()).rejects.toThrow('is truncated');
+});
+
+const partitioned = (label: string): string =>
+  `truncate -s 8M image; echo '2048,8192' | sfdisk -q --label ${label} image`;
+
+test.for([
+  ['MBR', partitioned('dos'), 'partition table requires at least 5242880'],
+  ['GPT', partitioned('gpt'), 'partition table requires at least 5242880'],
+  ['GPT without its backup', `${partitioned('gpt')}; truncate -s 5M image`, 'partition table'],
+  ['ext4', 'mkfs.ext4 -q image 8M', 'ext file system requires at least 8388608'],
+] as const)('a raw image with %s is copied only if it is complete', async ([, create, cause]) => {
+  await shell(create);
+  await expectCopyOf('image');
+  truncateSync(image, (5 << 20) - 512);
+  await expect(plan()).rejects.toThrow(`is truncated: it has 5242368 bytes, but its ${cause}`);
+});
+
+test.for([
+  ['only a boot sector', String.raw`head -c 510 noise >image; printf '\125\252' >>image`],
+  ['another signature', 'truncate -s 1M image; mkswap image'],
+  ['no data', 'truncate -s 8M image'],
+] as const)('a raw image with %s is copied', async ([, create]) => {
+  await shell(create);
+  await expectCopyOf('image');
+});
+
+test.for([
+  ['an OVA', 'tar --format=ustar -cf image noise', 'Unpack it with tar -xf'],
+  ['an unknown archive', 'tar --format=v7 -cf image noise', 'is not a recognized image'],
+  ['a compressed file', 'gzip <noise >image', 'Unpack it first with gunzip'],
+  ['a web page', "echo '<html>302 Found</html>' >image", 'is a text file'],
+  ['an OVF in UTF-16', "echo '<Envelope/>' | iconv -t UTF-16 >image", 'is a text file'],
+  [
+    'a download that lacks its beginning',
+    'truncate -s 8M image; cat noise >>image',
+    'is not a recognized image',
+  ],
+] as const)('%s is refused', async ([, create, message]) => {
+  await shell(create);
+  await expect(plan()).rejects.toThrow(message);
+});
+
+test('--no-image-check accepts unknown content, but no reference to another file', async () => {
+  await shell('cp noise image');
+  await expect(plan()).rejects.toThrow('specify --no-image-check');
+  await expectCopyOf('noise', false);
+  await shell('qemu-img create -f qcow2 -b noise -F raw image');
+  await expect(plan(false)).rejects.toThrow('refers to another file');
+});
