@@ -1,4 +1,4 @@
-/** A cluster of release eb1dfd59 and the current code. Both daemons and both CLIs must interoperate. */
+/** A cluster of a release and the current code. Both daemons and both CLIs must interoperate. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';
@@ -9,12 +9,14 @@ import { bothAreMembers, createCluster, type Daemon } from './harness.ts';
 const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({ owner }) => owner);
 
 test.each([
-  ['coordinator', 'n1'],
-  ['member', 'n2'],
-])('the %s runs the release', async (_, old) => {
+  ['coordinator', 'eb1dfd59', 'n1'],
+  ['member', 'eb1dfd59', 'n2'],
+  ['coordinator', 'd5b010b7', 'n1'],
+  ['member', 'd5b010b7', 'n2'],
+] as const)('the %s runs release %s', async (_, release, old) => {
   const cluster = await createCluster();
   const released = `${cluster.directory}/released`;
-  installReleased(released, 'eb1dfd59');
+  installReleased(released, release);
   const optionsOf = (node: string) => (node === old ? { picketd: `${released}/bin/picketd` } : {});
   const [n1, n2] = await cluster.startPair(optionsOf('n2'), optionsOf('n1'));
 
@@ -39,13 +41,6 @@ test.each([
   await picket('n2', 'enable', 'b', 'n1');
   for (const node of ['n1', 'n2'])
     expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
-  const upgraded = cluster.socket(old === 'n1' ? 'n2' : 'n1');
-  expect(
-    await run([`${PICKET_HOME}/bin/picket`, '--socket', upgraded, 'reboot', '--all', '--dry-run']),
-  ).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining(`requires a newer version of Picket on ${old}`),
-  });
 
   const next = `${cluster.directory}/next.xml`;
   const text = await readFile(cluster.config, 'utf8');
@@ -54,18 +49,33 @@ test.each([
   for (const node of ['n1', 'n2'])
     expect(await picket(node, 'config', 'show')).toContain('config_version="2"');
 
-  // Only changes that need no daemon restart work without the support of every node.
   const current = (node: string, ...args: string[]) =>
     run([`${PICKET_HOME}/bin/picket`, '--socket', cluster.socket(node), ...args, '--yes']);
   const newer = old === 'n1' ? 'n2' : 'n1';
-  await writeFile(next, text.replace('deadtime="4s"', 'deadtime="5s"'));
-  for (const args of [
-    ['key', 'rotate'],
-    ['config', 'apply', next],
-  ])
-    expect((await current(newer, ...args)).stderr).toContain(`${old} runs an older version`);
-  for (const args of [['key', 'rotate'], ['shutdown'], ['reboot', '--all']])
-    expect((await current(old, ...args, '--dry-run')).stderr).toContain('the running daemon is too old');
+  if (release === 'eb1dfd59') {
+    // Only changes that need no daemon restart work without the support of every node.
+    expect(
+      await run([
+        `${PICKET_HOME}/bin/picket`,
+        '--socket',
+        cluster.socket(newer),
+        'reboot',
+        '--all',
+        '--dry-run',
+      ]),
+    ).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`requires a newer version of Picket on ${old}`),
+    });
+    await writeFile(next, text.replace('deadtime="4s"', 'deadtime="5s"'));
+    for (const args of [
+      ['key', 'rotate'],
+      ['config', 'apply', next],
+    ])
+      expect((await current(newer, ...args)).stderr).toContain(`${old} runs an older version`);
+    for (const args of [['key', 'rotate'], ['shutdown'], ['reboot', '--all']])
+      expect((await current(old, ...args, '--dry-run')).stderr).toContain('the running daemon is too old');
+  } else for (const node of ['n1', 'n2']) await picket(node, 'shutdown', '--dry-run');
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 

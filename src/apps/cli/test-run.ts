@@ -145,7 +145,16 @@ export function createBench(options: {
       const work = { service: service.id, mark: 'test', cancel, started: () => {} };
       const result = await (op === 'start' ? startTree : stopTree)(deps, service, work);
       const steps = events.filter((event) => event.type === 'resource' && event.phase !== 'begin');
-      if (json) print(JSON.stringify({ ...result, service: service.id, op, steps }));
+      if (json)
+        print(
+          JSON.stringify({
+            ...result,
+            ...(!result.ok && { stopNeeded: true }),
+            service: service.id,
+            op,
+            steps,
+          }),
+        );
       else if (result.ok) print(`${service.id}: ${op === 'start' ? 'started' : 'stopped'}`);
       else {
         const reason = cancel.aborted ? 'was interrupted' : `failed: ${result.reason}`;

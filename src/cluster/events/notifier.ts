@@ -58,6 +58,8 @@ export interface Notification {
   readonly cluster: string;
   /** Name of the node that sends the notification. */
   readonly sender: string;
+  /** The same as `sender`. Both names have been released. */
+  readonly teller: string;
   /** Number of events before this one that could not be sent. */
   readonly dropped: number;
   readonly event: ClusterEvent;
@@ -139,6 +141,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       const problem = await send(receiver.config, {
         cluster: deps.config().name,
         sender: deps.nodeName,
+        teller: deps.nodeName,
         dropped,
         event,
         ...reportedBy(event, isProblem ? deps.conditions() : []),

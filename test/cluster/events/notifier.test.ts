@@ -210,7 +210,7 @@ test('a webhook is sent by POST and retried on server errors, and its path is hi
   }));
   events.emit(LOST, 'cluster');
   await until('it has been told', () => received.length === 2);
-  expect(received[1]).toMatchObject({ sender: 'node1', event: LOST });
+  expect(received[1]).toMatchObject({ sender: 'node1', teller: 'node1', event: LOST });
   expect(notifier.warnings()).toEqual([]);
 });
 
