@@ -77,6 +77,11 @@ function unknownGuest(name: string, hosts: readonly NodeGuests[]): Finding {
   const bare = name.replace(/^\w+:/, '');
   const meant = names.includes(bare) ? bare : nearest(bare, names);
   const silent = hosts.filter(({ problem }) => problem !== '').map(({ node }) => node);
+  if (silent.length === hosts.length)
+    return error(
+      `cannot look up guest ${name} on any node: ${hosts.map(({ node, problem }) => `${node}: ${problem}`).join('; ')}`,
+      'verify that libvirt is running, and retry',
+    );
   const where =
     silent.length === 0
       ? 'on any node'

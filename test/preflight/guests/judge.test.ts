@@ -132,6 +132,13 @@ describe('on any host', () => {
     );
   });
 
+  test('a guest is not reported as undefined if no node has responded', () => {
+    const hosts = ['n1', 'n2'].map((node) => ({ node, problem: 'timed out', guests: [] }));
+    expect(judge('web', null, hosts, []).findings[0]?.text).toBe(
+      'cannot look up guest web on any node: n1: timed out; n2: timed out',
+    );
+  });
+
   test('a node that does not respond cannot run the guest', () => {
     const hosts = [{ node: 'n1', problem: 'no answer within 15 s', guests: [] }];
     const report = judge('web', null, hosts, [{ node: 'n1', problem: '' }]);
