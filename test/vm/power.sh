@@ -39,6 +39,8 @@ case $do in
     for _ in $(seq 2000); do qemu >/dev/null && exit 0; sleep 0.01; done
     exit 1 ;;
   run)
+    # setsid has created a scheduling group, which would otherwise ignore the nice value of the test run.
+    nice 2>/dev/null >/proc/self/autogroup
     ip netns exec "$(cat "$lab/prefix")sw" bash "$dir/start.sh" &
     echo $! >"$dir/pid"
     wait $!
