@@ -7,7 +7,7 @@ import { LAB_ONLY_TESTS } from './test/thorough.ts';
 const PROGRAMS = [
   'test/agents/{ocf,systemd}.test.ts',
   'test/agents/mapped/{address,filesystem,metadata,servers}.test.ts',
-  'test/cli/{check-and-keygen,init-devices,manual,picket,report,test-command}.test.ts',
+  'test/cli/{check-and-keygen,init-devices,man-and-completion,report,test-command,unprivileged}.test.ts',
   'test/config/{key-file,schema}.test.ts',
   'test/config/import/{fencing,haresources}.test.ts',
   'test/fencing/**/{access,all-agents,check-agents,existing-files,fence-ipmi,ipmi,ipmi-login}.test.ts',
@@ -15,7 +15,7 @@ const PROGRAMS = [
   'test/fencing/agents/redfish/*.test.ts',
   'test/host/{files,hung-storage,kernel,lost-routes}.test.ts',
   'test/monitoring/*.test.ts',
-  'test/packages.test.ts',
+  'test/{packages,run}.test.ts',
   'test/preflight/guests/newer-images.test.ts',
   'test/resources/node/{local-services,local-strays}.test.ts',
   'test/storage/{images,sector-sizes}.test.ts',
@@ -24,7 +24,7 @@ const PROGRAMS = [
 /** Real daemons that need root or a Debian package. */
 const CLUSTERS = [
   'test/integration/**/*.test.ts',
-  'test/daemon/{bundle,drbd,ledger,released-state,signals,strangers,systemd}.test.ts',
+  'test/daemon/{bundle,drbd,ledger,monitoring,released-state,signals,strangers,systemd}.test.ts',
 ];
 const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
 /** Searches that take minutes of CPU time, but no real time. */

@@ -1,7 +1,10 @@
 /** The generated references are up to date, and examples/monitoring uses only existing metrics. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { agents } from '#src/agents/registry.ts';
 import { METRICS } from '#src/api/metrics/catalog.ts';
+import { TABLE_NAMES, withTables } from '#src/config/grammar/reference.ts';
+import { relaxNg } from '#src/config/grammar/relax-ng.ts';
 import { PAGES, withParts } from '../tools/reference/pages.ts';
 
 /** Labels that Prometheus or its configuration in examples/monitoring adds. */
@@ -10,6 +13,18 @@ const TARGET = ['instance', 'job', 'cluster'];
 it.each(PAGES)('%s is up to date (npm run reference)', (page) => {
   const text = readFileSync(page, 'utf8');
   expect(text).toBe(withParts(page, text));
+});
+
+describe('the files generated from the grammar', () => {
+  it('include an up-to-date schema (npm run grammar)', () => {
+    expect(readFileSync('schema/cluster.rng', 'utf8') === relaxNg(agents)).toBe(true);
+  });
+
+  it('include up-to-date reference tables (npm run grammar)', () => {
+    const text = readFileSync('docs/cluster-xml.md', 'utf8');
+    expect(withTables(text) === text).toBe(true);
+    expect(TABLE_NAMES.filter((name) => !text.includes(`<!-- table: ${name} -->`))).toEqual([]);
+  });
 });
 
 /** The errors in the metric selectors of an expression. */

@@ -279,31 +279,6 @@ test('a closed output pipe is not an error', async () => {
   expect(stderr).toBe('');
 });
 
-test.runIf(process.getuid?.() === 0)(
-  'an unprivileged user can read the status, and a denied command explains how to get access',
-  async () => {
-    const { chmodSync, symlinkSync } = await import('node:fs');
-    const write = await serve();
-    const read = await serve({ access: 'read', cluster: write.cluster });
-    const directory = await tempDirectory();
-    for (const each of [write.directory, read.directory, directory]) chmodSync(each, 0o755);
-    symlinkSync(write.socketPath, `${directory}/control.sock`);
-    symlinkSync(read.socketPath, `${directory}/status.sock`);
-    const user = { socket: `${directory}/control.sock`, uid: 65534 };
-    const check = await runCli('picket', ['status'], user);
-    expect(check).toMatchObject({ code: 0, stderr: '' });
-    const command = await runCli('picket', ['disable', 'web'], user);
-    expect(command.code).toBe(1);
-    expect(command.stderr).toContain('run as root or join the group picket');
-    const old = await runCli('clusvcadm', ['-d', 'web'], user);
-    expect(old).toMatchObject({
-      code: 238,
-      stdout: 'Local machine disabling service:web...Permissing denied\n',
-    });
-    expect(write.cluster.received).toEqual([]);
-  },
-);
-
 test('fences shows each fence in full, newest first, optionally for one node', async () => {
   const document = healthy({
     fences: [

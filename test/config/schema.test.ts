@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { agents as realAgents } from '#src/agents/registry.ts';
-import { TABLE_NAMES, withTables } from '#src/config/grammar/reference.ts';
 import { relaxNg } from '#src/config/grammar/relax-ng.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { formatProblem } from '#src/config/report.ts';
@@ -122,17 +121,5 @@ describe('the schema and the check', () => {
 
   it('agree about every mistake with another set of agents', { timeout: TIMEOUT_MS }, async () => {
     expect(await differences(mutations(SAMPLE), sampleAgents)).toEqual([]);
-  });
-});
-
-describe('the files generated from the grammar', () => {
-  it('include an up-to-date schema (npm run grammar)', () => {
-    expect(readFileSync('schema/cluster.rng', 'utf8') === relaxNg(realAgents)).toBe(true);
-  });
-
-  it('include up-to-date reference tables (npm run grammar)', () => {
-    const text = readFileSync('docs/cluster-xml.md', 'utf8');
-    expect(withTables(text) === text).toBe(true);
-    expect(TABLE_NAMES.filter((name) => !text.includes(`<!-- table: ${name} -->`))).toEqual([]);
   });
 });
