@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
+import { unroutedPackets } from './offline.ts';
 
 fc.configureGlobal({ seed: Number(process.env['PICKET_SEED'] ?? 1) });
 
@@ -37,6 +38,16 @@ beforeEach(({ signal, skip, task }) => {
     if (signal.reason instanceof Error) missedDeadline(signal.reason);
   });
 });
+
+if (process.env['PICKET_LOOPBACK_ONLY'] !== undefined) {
+  const before = unroutedPackets();
+  afterAll(() => {
+    if (unroutedPackets() > before)
+      throw new Error(
+        'This test file, or a concurrent one, tried to reach an address or a name server outside loopback',
+      );
+  });
+}
 
 // Hooks run in reverse order, so this one follows every teardown of the file.
 // biome-ignore lint/correctness/noEmptyPattern: vitest requires a destructuring pattern for the first argument

@@ -1,6 +1,6 @@
 /** Installs the Debian packages that tests require, if possible. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, openSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -13,15 +13,15 @@ function installed(name: string): boolean {
   }
 }
 
-/** Nothing is installed without root or on another distribution. The affected tests then report what is missing. */
-export function installPackages(packages: readonly string[]): void {
+/** Throws if apt-get fails. Returns false if packages are missing and there is no root or apt-get to install them. */
+export function installPackages(packages: readonly string[]): boolean {
   const missing = packages.filter((name) => !installed(name));
-  if (missing.length === 0) return;
-  if (process.getuid?.() !== 0) {
+  if (missing.length === 0) return true;
+  if (process.getuid?.() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined) {
     console.log(
-      `Not installed: ${missing.join(' ')}; tests with real components need them (run as root to install).`,
+      `Not installed: ${missing.join(' ')}; tests with real components need them (run as root on Debian to install).`,
     );
-    return;
+    return false;
   }
   const path = join(mkdtempSync(join(tmpdir(), 'picket-test-')), 'apt.log');
   console.log(`Installing ${missing.join(' ')} (log: ${path}) ...`);
@@ -34,7 +34,9 @@ export function installPackages(packages: readonly string[]): void {
   try {
     execFileSync('apt-get', ['update'], options);
     execFileSync('apt-get', ['install', '-y', '--no-install-recommends', ...missing], options);
-  } catch {
-    console.log(`The installation failed (see ${path}). Continuing without these packages.`);
+    return true;
+  } catch (cause) {
+    const tail = readFileSync(path, 'utf8').split('\n').slice(-20).join('\n');
+    throw new Error(`Cannot install the required packages. The last lines of ${path}:\n${tail}`, { cause });
   }
 }

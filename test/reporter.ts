@@ -1,6 +1,15 @@
-/** Ends every test run with one line that a script can read: `N passed, M failed`, and `, K skipped` if there are any. */
-import type { Reporter, TestModule } from 'vitest/node';
+/**
+ * Ends every test run with one line that a script can read: `N passed, M failed`, and `, K skipped` if there are any.
+ * A run in which no test has passed fails.
+ */
+import type { Reporter, TestCase, TestModule } from 'vitest/node';
 import { againLines } from './again.ts';
+
+function skipLine(test: TestCase): string {
+  const result = test.result();
+  const note = result.state === 'skipped' && result.note !== undefined ? `: ${result.note}` : '';
+  return `SKIPPED ${test.module.relativeModuleId} > ${test.fullName}${note}`;
+}
 
 export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
@@ -13,7 +22,10 @@ export default class CountReporter implements Reporter {
     }
     const failed = count.failed + count.pending; // A pending test never finished.
     const line = `${count.passed} passed, ${failed} failed${count.skipped > 0 ? `, ${count.skipped} skipped` : ''}`;
-    const lines = [...modules.flatMap(againLines), line, ''];
+    // The tests of a file are usually skipped for the same reason, so the first one is enough.
+    const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')].slice(0, 1));
+    if (count.passed === 0) process.exitCode = 1;
+    const lines = [...skipped.map(skipLine), ...modules.flatMap(againLines), line, ''];
     // The count must follow the output of all other reporters.
     process.once('exit', () => process.stdout.write(lines.join('\n')));
   }

@@ -3,12 +3,16 @@
  * packages. `integration` (`npm run test:integration`) installs those packages and runs the rest.
  *
  * Further arguments are passed to vitest, and select from all projects. The last line is always `N passed, M failed`, where a
- * failed check counts as one failure. A file that only missed deadlines is rerun alone (again.ts).
+ * failed check counts as one failure. A file that only missed deadlines is rerun alone (again.ts). A whole suite
+ * also fails if a test was skipped.
  */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { type Again, readAgain } from './again.ts';
+import { obtainLibvirtUnits } from './lab/libvirt-units.ts';
+import { obtainPrometheus } from './monitoring/prometheus.ts';
+import { canRunOffline, OFFLINE } from './offline.ts';
 import { installPackages } from './packages.ts';
 
 /** Real BMCs, fence agents and resource agents, and the network tools that the laboratory is built with. */
@@ -60,7 +64,7 @@ interface Result {
   readonly output: string;
 }
 
-const env = {
+const env: NodeJS.ProcessEnv = {
   ...process.env,
   // The tests start Node.js thousands of times.
   NODE_COMPILE_CACHE: join(process.cwd(), 'node_modules/.cache/picket'),
@@ -142,11 +146,14 @@ function sum(runs: readonly Counts[]): Counts {
 }
 
 async function vitest(...args: readonly string[]): Promise<Counts> {
-  return countsOf(await run(['vitest', 'run', ...args], true));
+  const command = ['vitest', 'run', ...args] as const;
+  return countsOf(await run(isOffline ? [OFFLINE, ...command] : command, true));
 }
 
 async function runQuick(): Promise<Counts> {
   const failures = await runChecks();
+  // An ordinary user runs these tests on the machine's network, so even an attempt to use it fails (each-file.ts).
+  if (isOffline) env['PICKET_LOOPBACK_ONLY'] = '1';
   const tests = await vitest('--project', 'unit', '--project', 'loopback');
   return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
 }
@@ -174,12 +181,27 @@ async function rerun(first: Counts): Promise<Counts> {
   return { ...first, passed, failed, skipped, failures };
 }
 
+/** Downloads all packages in advance, because the tests have no network. Exits if that fails. */
+async function obtainPackages(): Promise<void> {
+  try {
+    if (!installPackages(PACKAGES) || process.getuid?.() !== 0) return;
+    await obtainPrometheus();
+    await obtainLibvirtUnits();
+  } catch (error) {
+    console.log(`${error instanceof Error ? error.message : String(error)}\n0 passed, 1 failed`);
+    process.exit(1);
+  }
+}
+
 const [suite, ...args] = process.argv.slice(2);
-if (suite === 'integration') installPackages(PACKAGES);
+if (suite === 'integration') await obtainPackages();
+const isOffline = canRunOffline();
 const runSuite = suite === 'integration' ? runIntegration : runQuick;
 const first = await (args.length === 0 ? runSuite() : vitest(...args));
 const { passed, failed, skipped, again, failures } = await rerun(first);
-process.exitCode = failed === 0 ? 0 : 1;
+const isIncomplete = args.length === 0 && skipped > 0;
+process.exitCode = failed > 0 || isIncomplete ? 1 : 0;
 for (const line of failures) console.log(line);
+if (isIncomplete) console.log('FAILED because tests were skipped');
 console.log(`Reruns after a missed deadline: ${again.length}`);
 console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);

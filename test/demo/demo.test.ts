@@ -50,7 +50,8 @@ test('npm run demo runs the scenario, prints its times as JSON and cleans up', {
 }, async () => {
   const { code, stdout, stderr } = await run(['npm', 'run', '--silent', 'demo', '--', '--json'], {
     cwd: ROOT,
-    env: { TMPDIR: temporary },
+    // Otherwise npm queries its registry for a newer version of itself.
+    env: { TMPDIR: temporary, npm_config_update_notifier: 'false' },
     timeout: 120_000,
   });
   // A step has timed out, or a daemon was fenced because it stalled for the demo's deadtime of one second.

@@ -18,8 +18,8 @@ const inBrowser = areAll(['browser']);
 /** The first image build takes minutes, and tests that use only namespaces do not need it. */
 const withoutMachines = inBrowser || areAll([...LONG_TESTS, 'test/lab/']);
 
-installPackages(inBrowser ? ['chromium'] : [...HOST_PACKAGES, 'chromium']);
 try {
+  installPackages(inBrowser ? ['chromium'] : [...HOST_PACKAGES, 'chromium']);
   if (process.getuid?.() !== 0) throw new Error('the virtual machine lab requires root');
   if (!withoutMachines) await obtainImage(console.log);
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--config', 'vitest.vm.config.ts'];

@@ -8,7 +8,7 @@ import { cp, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, test } from 'vitest';
-import { withContext } from '#test/deadline.ts';
+import { missedDeadline, withContext } from '#test/deadline.ts';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { labMissing, type PowerEvent } from '#test/lab/lab.ts';
 import { until } from '#test/lab/until.ts';
@@ -164,7 +164,12 @@ describe.concurrent('after an episode, every service runs exactly once', () => {
       const directory = await keep(cluster, runner);
       console.log(`logs: ${directory}`);
       if (faults.length === 0) return;
-      skip(grave.length === 0 && still > episode.deadtime / 2, `the machine stalled for ${still} ms`);
+      if (grave.length === 0 && still > episode.deadtime / 2) {
+        const reason = `the machine stalled for ${still} ms`;
+        // CI accepts no skipped test, and reruns the file instead.
+        skip(thorough, reason);
+        throw missedDeadline(new Error([reason, ...faults].join('\n')));
+      }
       throw withContext(
         `${faults.join('\n')}\n\nto reproduce: PICKET_STEPS='${printEpisode(episode)}' npm run test:lab -- episodes\n` +
           `logs: ${directory}\n${runner.log.join('\n')}`,

@@ -20,7 +20,11 @@ export type OpenPage = (right: 'look' | 'command', options?: BrowserContextOptio
 export type AtEnd = (cleanUp: () => void | Promise<void>) => void;
 
 export function launchBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: process.env['PICKET_CHROMIUM'] ?? '/usr/bin/chromium' });
+  return chromium.launch({
+    executablePath: process.env['PICKET_CHROMIUM'] ?? '/usr/bin/chromium',
+    // Chromium looks up its vendor's hosts at every start.
+    args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost'],
+  });
 }
 
 /** Starts picket-web for this control socket, and returns a function that opens the page. */
