@@ -9,7 +9,8 @@ export default defineConfig({
   test: {
     include: [
       'test/{lab,vm}/**/*.test.ts',
-      'test/sim/sabotage-runs.test.ts',
+      'test/sim/{sabotage-runs,seeds}.test.ts',
+      'test/cluster/commands/commands-while-fencing.test.ts',
       'test/resources/rules/service-machine-walk.test.ts',
       ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
     ],

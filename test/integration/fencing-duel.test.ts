@@ -109,14 +109,14 @@ test.skipIf(missing).concurrent.each([
     ...IPMILAN,
     delay: 'computed',
     fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
-    rounds: thorough ? 20 : 6,
+    rounds: thorough ? 20 : 3,
     late: 0,
   },
   {
     ...IPMI,
     delay: 'computed',
     fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
-    rounds: thorough ? 20 : 6,
+    rounds: thorough ? 20 : 3,
     late: SLOW_BMC_S,
   },
   {

@@ -7,10 +7,12 @@ import { type Answer, virshAt } from '#src/libvirt/virsh.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
+import { ifThorough } from '#test/thorough.ts';
 import { type GuestFixture, makeGuestFixture } from './guest-agent-fixture.ts';
 
 const NODE = 'n1';
 const missing = await libvirtMissing();
+const thoroughTest = ifThorough(it.skipIf(missing));
 let fixture: GuestFixture;
 let guests = 0;
 
@@ -46,7 +48,7 @@ async function countOf(guest: Guest, word: string): Promise<number> {
 }
 
 describe('start and stop', () => {
-  it.skipIf(missing)(
+  thoroughTest(
     'starts from a definition and stops through the power button; both are idempotent',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
@@ -68,24 +70,21 @@ describe('start and stop', () => {
     },
   );
 
-  it.skipIf(missing)(
-    'a guest that ignores the power button is destroyed, unless no_kill is set',
-    async () => {
-      const { guest, start, stop, state } = await addGuest({ deaf: true });
-      expect(await start()).toEqual({ ok: true });
-      await guest.ticks();
-      expect(await stop({ attributes: { shutdown_timeout: '1s', no_kill: 'yes' } })).toEqual({
-        ok: false,
-        timedOut: false,
-        reason: 'the guest is running (booted) after 1 s, and no_kill prevents destroying it',
-      });
-      expect(await state()).toBe('running (booted)');
-      expect(await stop({ attributes: { shutdown_timeout: '1s' } })).toEqual({ ok: true });
-      expect(await state()).toBe('shut off (destroyed)');
-    },
-  );
+  thoroughTest('a guest that ignores the power button is destroyed, unless no_kill is set', async () => {
+    const { guest, start, stop, state } = await addGuest({ deaf: true });
+    expect(await start()).toEqual({ ok: true });
+    await guest.ticks();
+    expect(await stop({ attributes: { shutdown_timeout: '1s', no_kill: 'yes' } })).toEqual({
+      ok: false,
+      timedOut: false,
+      reason: 'the guest is running (booted) after 1 s, and no_kill prevents destroying it',
+    });
+    expect(await state()).toBe('running (booted)');
+    expect(await stop({ attributes: { shutdown_timeout: '1s' } })).toEqual({ ok: true });
+    expect(await state()).toBe('shut off (destroyed)');
+  });
 
-  it.skipIf(missing)('a start requires a definition of this guest', async () => {
+  thoroughTest('a start requires a definition of this guest', async () => {
     const { guest, start } = await addGuest();
     const other = await addGuest();
     expect(await start({ attributes: { xmlfile: '' } })).toMatchObject({
@@ -101,7 +100,7 @@ describe('start and stop', () => {
     });
   });
 
-  it.skipIf(missing)("a start disables libvirt's autostart", async () => {
+  thoroughTest("a start disables libvirt's autostart", async () => {
     const { guest, start } = await addGuest();
     await guest.define(NODE);
     await fixture.hosts.virsh(NODE, 'autostart', guest.name);
@@ -109,7 +108,7 @@ describe('start and stop', () => {
     expect((await fixture.hosts.virsh(NODE, 'dominfo', guest.name)).stdout).toMatch(/Autostart:\s+disable/);
   });
 
-  it.skipIf(missing)(
+  thoroughTest(
     'a manually paused guest is reported, is booted again by a start, and does not block a stop',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
@@ -154,7 +153,7 @@ describe('start and stop', () => {
     expect(await countOf(guest, 'UP')).toBe(2);
   });
 
-  it.skipIf(missing)(
+  thoroughTest(
     'a start waits until `status_program` succeeds, and a monitor at depth 10 also runs it',
     async () => {
       const { guest, start, monitor } = await addGuest();
@@ -177,8 +176,8 @@ describe('start and stop', () => {
   );
 });
 
-describe("libvirt's native protocol", () => {
-  it.skipIf(missing)('starts, monitors and stops a guest without running any program', async () => {
+ifThorough(describe)("libvirt's native protocol", () => {
+  thoroughTest('starts, monitors and stops a guest without running any program', async () => {
     const { operation } = await addGuest();
     const { ports, ...rest } = await operation();
     const run = vi.fn(ports.commands.run);
@@ -190,7 +189,7 @@ describe("libvirt's native protocol", () => {
     expect(run).not.toHaveBeenCalled();
   });
 
-  it.skipIf(missing)('returns the same results as virsh', async () => {
+  thoroughTest('returns the same results as virsh', async () => {
     const { guest, operation, start, stop } = await addGuest();
     const { ports } = await operation();
     const { dial } = virshPorts(ports.commands.run).commands;
@@ -236,7 +235,7 @@ function normalize(answer: Answer | undefined): string {
 }
 
 describe('changes outside Picket', () => {
-  it.skipIf(missing)('a killed QEMU process is detected immediately', async () => {
+  thoroughTest('a killed QEMU process is detected immediately', async () => {
     const { guest, operation, start, stop, monitor } = await addGuest();
     await start();
     let heard = 0;
@@ -257,7 +256,7 @@ describe('changes outside Picket', () => {
     expect(await stop()).toEqual({ ok: true });
   });
 
-  it.skipIf(missing)(
+  thoroughTest(
     'a hung QEMU leaves the state unknown at depth 10, and a stop does not wait for it',
     async () => {
       const { guest, start, stop, monitor, state } = await addGuest();
@@ -277,7 +276,7 @@ describe('changes outside Picket', () => {
     90_000,
   );
 
-  it.skipIf(missing)(
+  thoroughTest(
     'guests keep running when libvirtd dies, and a guest without a QEMU process is reported as stopped',
     async () => {
       const { guest, operation, start, stop, monitor } = await addGuest();
@@ -311,7 +310,7 @@ describe('changes outside Picket', () => {
     },
   );
 
-  it.skipIf(missing)('a hung libvirt is detected within the timeout', async () => {
+  thoroughTest('a hung libvirt is detected within the timeout', async () => {
     const { guest, start, stop, monitor } = await addGuest();
     const other = await addGuest();
     await start();

@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { lastOutput } from '#test/lab/picket.ts';
+import { ifThorough } from '#test/thorough.ts';
 import {
   bootAgain,
   crash,
@@ -17,6 +18,7 @@ import {
 } from './guest-states.ts';
 
 const missing = await libvirtMissing();
+const thoroughTest = ifThorough(test.skipIf(missing));
 const GUESTS = guestsXml(
   'name="web0" migrate_unsafe="1"',
   'name="filed" path="/run/definitions"',
@@ -107,7 +109,7 @@ test.skipIf(missing)('an old definition does not take a running guest back to it
   await warning(hosts, 'n2', /conflicting definition/, false);
 });
 
-test.skipIf(missing)(
+thoroughTest(
   'a guest with a definition file starts from its overlay, and status asks for an update',
   async () => {
     const filed = await hosts.libvirt.addGuest('filed');
@@ -147,27 +149,21 @@ test.skipIf(missing)('the TPM and the UEFI variables move with the guest', async
   await picketOk(hosts, 'n1', 'disable', 'vm:win');
 });
 
-test.skipIf(missing)(
-  'status warns of a definition that the peer cannot run, and a repair there lasts',
-  async () => {
-    const image = '/var/lib/libvirt/tools.iso';
-    await shell(
-      'n1',
-      `truncate -s 1M ${image}; virsh change-media web0 hdc ${image} --insert --live --config`,
-    );
-    const text = await warning(hosts, 'n1', /web0 cannot start on n2: disk hdc: \S+ does not exist/);
-    await crash(hosts, 'n1');
-    await shell('n2', /\((virsh [^)]+)\)/.exec(text)?.[1] ?? 'false');
-    await bootAgain(hosts, 'n1');
-    await virshShows(hosts, 'n1', ['domblklist', 'web0', '--inactive'], /hdc +-/);
-    await picketOk(hosts, 'n2', 'disable', 'vm:web0');
-    await picketOk(hosts, 'n2', 'enable', 'vm:web0', 'n2');
-    await expectWritesIntact(web);
-    await warning(hosts, 'n1', /cannot start/, false);
-  },
-);
+thoroughTest('status warns of a definition that the peer cannot run, and a repair there lasts', async () => {
+  const image = '/var/lib/libvirt/tools.iso';
+  await shell('n1', `truncate -s 1M ${image}; virsh change-media web0 hdc ${image} --insert --live --config`);
+  const text = await warning(hosts, 'n1', /web0 cannot start on n2: disk hdc: \S+ does not exist/);
+  await crash(hosts, 'n1');
+  await shell('n2', /\((virsh [^)]+)\)/.exec(text)?.[1] ?? 'false');
+  await bootAgain(hosts, 'n1');
+  await virshShows(hosts, 'n1', ['domblklist', 'web0', '--inactive'], /hdc +-/);
+  await picketOk(hosts, 'n2', 'disable', 'vm:web0');
+  await picketOk(hosts, 'n2', 'enable', 'vm:web0', 'n2');
+  await expectWritesIntact(web);
+  await warning(hosts, 'n1', /cannot start/, false);
+});
 
-test.skipIf(missing)(
+thoroughTest(
   'status warns of a secret, a console password and a managed save image that stay behind',
   async () => {
     const uuid = '0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f';

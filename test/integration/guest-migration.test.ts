@@ -3,9 +3,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { MigrationProgress, OperationResult } from '#src/agents/agent.ts';
 import { libvirtMissing, libvirtUri } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/thorough.ts';
 import { type GuestFixture, makeGuestFixture, TCP } from './guest-agent-fixture.ts';
 
 const missing = await libvirtMissing();
+const thoroughTest = ifThorough(it.skipIf(missing));
 let fixture: GuestFixture;
 let guests = 0;
 
@@ -52,7 +54,7 @@ async function begin(guest: string, operation: Awaited<ReturnType<GuestFixture['
   return { reports, end };
 }
 
-it.skipIf(missing)("migrates back and forth, and the guest's counter never decreases", async () => {
+thoroughTest("migrates back and forth, and the guest's counter never decreases", async () => {
   const { guest, operation, prepare, state } = await running(16);
   for (const [from, to] of [
     ['n1', 'n2'],
@@ -74,7 +76,7 @@ it.skipIf(missing)("migrates back and forth, and the guest's counter never decre
   expect(lines.some(({ word }) => word === 'SPLIT-BRAIN')).toBe(false);
 });
 
-it.skipIf(missing)('reports progress, and a canceled migration can be retried immediately', async () => {
+thoroughTest('reports progress, and a canceled migration can be retried immediately', async () => {
   const { guest, operation, prepare, begin: migrate, state } = await running();
   expect(await prepare('n2')).toEqual({ ok: true });
   const cancel = new AbortController();
@@ -95,7 +97,7 @@ it.skipIf(missing)('reports progress, and a canceled migration can be retried im
   await guest.ticks();
 });
 
-it.skipIf(missing)('is aborted after migrate_timeout', async () => {
+thoroughTest('is aborted after migrate_timeout', async () => {
   const { operation, state } = await running();
   const { migrate } = fixture.agent('n1').migration;
   const attributes = { ...SLOW, migrate_timeout: '2s' };
@@ -107,7 +109,7 @@ it.skipIf(missing)('is aborted after migrate_timeout', async () => {
   expect(await state('n1')).toMatch(/^running/);
 });
 
-it.skipIf(missing)(
+thoroughTest(
   'with postcopy, the guest switches to the target after half the timeout, and the source is not touched',
   async () => {
     const { guest, operation, begin: migrate, state } = await running();
@@ -135,7 +137,7 @@ it.skipIf(missing)(
   },
 );
 
-it.skipIf(missing)('an orphaned migration is aborted by the first probe on its source', async () => {
+thoroughTest('an orphaned migration is aborted by the first probe on its source', async () => {
   const { guest, operation, state } = await running();
   const uri = libvirtUri(fixture.lab.address('n2', 'lan0'));
   const way = ['--p2p', '--live', '--bandwidth', '5', '--domain', guest.name, '--desturi', uri];
@@ -153,7 +155,7 @@ it.skipIf(missing)('an orphaned migration is aborted by the first probe on its s
 const noJob = async (guest: string) =>
   (await fixture.hosts.virsh('n1', 'domjobinfo', guest)).stdout.includes('None') ? true : undefined;
 
-it.skipIf(missing)(
+thoroughTest(
   'a target whose libvirt hangs is abandoned, and the guest stays even after that libvirt recovers',
   async () => {
     const { guest, operation, state } = await running(0);
@@ -183,7 +185,7 @@ it.skipIf(missing)(
   90_000,
 );
 
-it.skipIf(missing)(
+thoroughTest(
   'a stop also cancels an abandoned start that libvirt has queued behind a migration',
   async () => {
     const { guest, operation, state } = await running(0);
@@ -212,7 +214,7 @@ it.skipIf(missing)(
   90_000,
 );
 
-it.skipIf(missing)('a stop aborts a migration that it was not aware of', async () => {
+thoroughTest('a stop aborts a migration that it was not aware of', async () => {
   const { operation, begin: migrate, state } = await running();
   const { end } = await migrate({ attributes: SLOW });
   expect(await fixture.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
@@ -221,7 +223,7 @@ it.skipIf(missing)('a stop aborts a migration that it was not aware of', async (
   expect(await fixture.agent('n2').stop(await operation('n2'))).toEqual({ ok: true });
 });
 
-it.skipIf(missing)('reports what prevents a migration', async () => {
+thoroughTest('reports what prevents a migration', async () => {
   const { guest, operation, prepare, state } = await running(0);
   const go = async (
     fields: Fields = {},
@@ -267,7 +269,7 @@ it.skipIf(missing)('reports what prevents a migration', async () => {
   expect(await state('n1')).toBe('running (booted)');
 });
 
-it.skipIf(missing)('tries the next address when the first one does not respond', async () => {
+thoroughTest('tries the next address when the first one does not respond', async () => {
   const { operation, state } = await running(0);
   // The lab's libvirts listen only on IPv4 addresses.
   const target = { nodeName: 'n2', addresses: ['::1', ...fixture.target('n2').addresses] };

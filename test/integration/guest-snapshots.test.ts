@@ -5,6 +5,7 @@ import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { cutMigrationAt } from '#test/lab/migration-cut.ts';
 import { lastOutput } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/thorough.ts';
 import {
   bootAgain,
   crash,
@@ -17,6 +18,7 @@ import {
 } from './guest-states.ts';
 
 const missing = await libvirtMissing();
+const thoroughTest = ifThorough(test.skipIf(missing));
 let hosts: BareHosts;
 let web: Guest;
 
@@ -46,7 +48,7 @@ test.skipIf(missing)('a relocation right after a snapshot starts from the overla
   expect(await hosts.virsh('n2', ...LIST)).toBe('first');
 });
 
-test.skipIf(missing)('a live migration takes the snapshots and checkpoints along', async () => {
+thoroughTest('a live migration takes the snapshots and checkpoints along', async () => {
   await snapshot(hosts, 'n2', 'web0', 'second');
   await hosts.virsh('n2', 'checkpoint-create-as', 'web0', 'monday');
   const before = await boots();
@@ -61,7 +63,7 @@ test.skipIf(missing)('a live migration takes the snapshots and checkpoints along
   await hosts.virsh('n1', 'checkpoint-delete', 'web0', 'monday');
 });
 
-test.skipIf(missing)('a torn migration leaves the guest and its snapshots on the source', async () => {
+thoroughTest('a torn migration leaves the guest and its snapshots on the source', async () => {
   const before = await boots();
   const cut = await cutMigrationAt(hosts.lab, 'finish-reply');
   expect((await hosts.picket('n1', 'migrate', 'vm:web0', 'n2')).code).not.toBe(0);
@@ -74,7 +76,7 @@ test.skipIf(missing)('a torn migration leaves the guest and its snapshots on the
   expect(await boots()).toBe(before);
 });
 
-test.skipIf(missing)('after a crash, the guest starts from its overlay with its snapshots', async () => {
+thoroughTest('after a crash, the guest starts from its overlay with its snapshots', async () => {
   await snapshot(hosts, 'n1', 'web0', 'third');
   await stored(hosts, 'n2', '"name":"third"');
   await until('the snapshots are recorded', async () => {
@@ -93,33 +95,30 @@ test.skipIf(missing)('after a crash, the guest starts from its overlay with its 
   await bootAgain(hosts, 'n1');
 });
 
-test.skipIf(missing)(
-  'a snapshot that was never recorded prevents a start from the image below it',
-  async () => {
-    const overlay = `${hosts.lab.shared}/web0.fourth`;
-    const create = `virsh snapshot-create-as web0 fourth --disk-only --atomic --diskspec vda,file=${overlay}`;
-    // The daemon is stopped so that it cannot record the snapshot.
-    await hosts.lab.setBootDelay('n2', 'never');
-    expect(
-      await hosts.lab.exec('n2', ['sh', '-c', `kill -STOP $(cat /run/picketd.pid) && ${create}`]),
-    ).toMatchObject({ code: 0 });
-    await web.ticks();
-    const before = await boots();
-    await crash(hosts, 'n2');
-    await until(
-      'the start is refused',
-      async () => {
-        const { services } = await hosts.status('n1');
-        return JSON.stringify(services).includes(`its overlay ${overlay} has newer data`) ? true : undefined;
-      },
-      60_000,
-    );
-    expect(await boots()).toBe(before);
+thoroughTest('a snapshot that was never recorded prevents a start from the image below it', async () => {
+  const overlay = `${hosts.lab.shared}/web0.fourth`;
+  const create = `virsh snapshot-create-as web0 fourth --disk-only --atomic --diskspec vda,file=${overlay}`;
+  // The daemon is stopped so that it cannot record the snapshot.
+  await hosts.lab.setBootDelay('n2', 'never');
+  expect(
+    await hosts.lab.exec('n2', ['sh', '-c', `kill -STOP $(cat /run/picketd.pid) && ${create}`]),
+  ).toMatchObject({ code: 0 });
+  await web.ticks();
+  const before = await boots();
+  await crash(hosts, 'n2');
+  await until(
+    'the start is refused',
+    async () => {
+      const { services } = await hosts.status('n1');
+      return JSON.stringify(services).includes(`its overlay ${overlay} has newer data`) ? true : undefined;
+    },
+    60_000,
+  );
+  expect(await boots()).toBe(before);
 
-    // The host that took the snapshot still has the right definition.
-    await bootAgain(hosts, 'n2');
-    await picketOk(hosts, 'n1', 'enable', 'vm:web0', 'n1');
-    await expectWritesIntact(web);
-    expect(await hosts.virsh('n1', ...LIST)).toBe('first\nsecond\nthird\nfourth');
-  },
-);
+  // The host that took the snapshot still has the right definition.
+  await bootAgain(hosts, 'n2');
+  await picketOk(hosts, 'n1', 'enable', 'vm:web0', 'n1');
+  await expectWritesIntact(web);
+  expect(await hosts.virsh('n1', ...LIST)).toBe('first\nsecond\nthird\nfourth');
+});

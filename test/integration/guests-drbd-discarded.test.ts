@@ -3,8 +3,10 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/thorough.ts';
 
 const missing = await drbdMissing();
+const thoroughTest = ifThorough(test.skipIf(missing));
 let hosts: GuestHosts;
 
 beforeAll(async () => {
@@ -62,20 +64,17 @@ test.skipIf(missing)(
   },
 );
 
-test.skipIf(missing)(
-  'the commands in status overwrite the discarded copy, which is then used again',
-  async () => {
-    const { lab, drbd } = hosts;
-    await hosts.statusShows('n1', /DRBD g1 has a split brain/);
-    const { advice = [] } = await hosts.status('n1');
-    drbd.setResyncTime(2_000);
-    const steps = advice.find(({ warning }) => warning.includes('split brain'))?.steps ?? [];
-    for (const { on = '', command } of steps.filter((step) => step.command[0] === 'drbdadm'))
-      expect((await lab.exec(on, command)).code).toBe(0);
-    await drbd.when('n1', 'g1', 'overwritten', ({ resync }) => resync?.state === 'SyncTarget');
-    await succeeds('n2', 'migrate', 'g1', 'n1');
-    await hosts.started('g1', 'n1');
-    expect((await hosts.status('n2')).warnings.join()).not.toContain('split brain');
-    await hosts.neverTwice();
-  },
-);
+thoroughTest('the commands in status overwrite the discarded copy, which is then used again', async () => {
+  const { lab, drbd } = hosts;
+  await hosts.statusShows('n1', /DRBD g1 has a split brain/);
+  const { advice = [] } = await hosts.status('n1');
+  drbd.setResyncTime(2_000);
+  const steps = advice.find(({ warning }) => warning.includes('split brain'))?.steps ?? [];
+  for (const { on = '', command } of steps.filter((step) => step.command[0] === 'drbdadm'))
+    expect((await lab.exec(on, command)).code).toBe(0);
+  await drbd.when('n1', 'g1', 'overwritten', ({ resync }) => resync?.state === 'SyncTarget');
+  await succeeds('n2', 'migrate', 'g1', 'n1');
+  await hosts.started('g1', 'n1');
+  expect((await hosts.status('n2')).warnings.join()).not.toContain('split brain');
+  await hosts.neverTwice();
+});

@@ -5,6 +5,7 @@ import { drbdMissing } from '#test/lab/drbd.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
+import { thorough } from '#test/thorough.ts';
 
 const missing = await drbdMissing();
 let hosts: GuestHosts;
@@ -41,10 +42,10 @@ async function closed(name: string, on: string, within = 10_000): Promise<void> 
   }
 }
 
-test.skipIf(missing)('after each of six migrations, two Primaries are forbidden again promptly', async () => {
+test.skipIf(missing)('after each migration, two Primaries are forbidden again promptly', async () => {
   await hosts.guest('g1').ticks();
   const places = ['n1'];
-  for (let round = 0; round < 6; round++) {
+  for (let round = 0; round < (thorough ? 6 : 2); round++) {
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
     await closed('g1', to);

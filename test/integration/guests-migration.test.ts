@@ -43,7 +43,7 @@ async function neverInterrupted(name: string): Promise<void> {
 test.skipIf(missing)('a guest migrates back and forth repeatedly', { timeout: 240_000 }, async () => {
   await hosts.guest('g1').ticks();
   const places = ['n1'];
-  const rounds = thorough ? 20 : 6;
+  const rounds = thorough ? 20 : 2;
   for (let round = 0; round < rounds; round++) {
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });

@@ -3,8 +3,13 @@ import { describe, expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { cutMigrationAt, MIGRATION_PHASES } from '#test/lab/migration-cut.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough, thorough } from '#test/thorough.ts';
 import { migrate, other } from './guest-deaths.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
+
+const thoroughTest = ifThorough(test);
+/** Without the reply to Finish, libvirt resumes the source although the target has the complete guest. */
+const PHASES = MIGRATION_PHASES.filter((phase) => thorough || phase === 'finish-reply');
 
 async function state(hosts: GuestHosts, node: string): Promise<string> {
   const { code, stdout } = await hosts.libvirt.virsh(node, 'domstate', '--reason', 'g1');
@@ -31,7 +36,7 @@ async function onlyCopy(hosts: GuestHosts): Promise<string> {
 describe('a live migration', () => {
   const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 8 } });
 
-  test.for(MIGRATION_PHASES)('that is cut at %s leaves one copy, which was not restarted', async (phase) => {
+  test.for(PHASES)('that is cut at %s leaves one copy, which was not restarted', async (phase) => {
     const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     const cut = await cutMigrationAt(hosts.lab, phase);
@@ -48,7 +53,7 @@ describe('a live migration', () => {
     expect(await onlyCopy(hosts)).toBe(other(owner));
   });
 
-  test('never resumes the copy on the target if the source ran on and then died', async () => {
+  thoroughTest('never resumes the copy on the target if the source ran on and then died', async () => {
     const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     await cutMigrationAt(hosts.lab, 'finish-reply');
@@ -62,7 +67,7 @@ describe('a live migration', () => {
     expect(await state(hosts, 'n2')).toBe('running (booted)');
   });
 
-  test('leaves a guest paused that an operator has paused', async () => {
+  thoroughTest('leaves a guest paused that an operator has paused', async () => {
     const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     await hosts.libvirt.virsh('n1', 'suspend', 'g1');
@@ -77,7 +82,7 @@ describe('a live migration', () => {
   });
 });
 
-describe('with postcopy="yes", a migration that converges without post-copy', () => {
+ifThorough(describe)('with postcopy="yes", a migration that converges without post-copy', () => {
   const fixture = freshGuestHosts({ g1: { home: 'n1', fill: 8, attributes: { postcopy: 'yes' } } });
 
   test('leaves one copy when the reply to Finish is lost', async () => {
@@ -91,7 +96,7 @@ describe('with postcopy="yes", a migration that converges without post-copy', ()
   });
 });
 
-describe('a post-copy migration', () => {
+ifThorough(describe)('a post-copy migration', () => {
   const attributes = {
     postcopy: 'yes',
     migrate_bandwidth: '4',

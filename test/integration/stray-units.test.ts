@@ -10,8 +10,10 @@ import {
   systemdMissing,
 } from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/thorough.ts';
 
 const missing = await systemdMissing();
+const thoroughTest = ifThorough(test);
 const TIMING = { keepalive: '500ms', warntime: '3s', deadtime: '10s', initdead: '40s' };
 const SLEEP = '[Service]\nExecStart=/bin/sleep infinity\n';
 
@@ -109,31 +111,34 @@ describe.skipIf(missing)('a managed unit', () => {
     await hosts.shell('n2', 'picket relocate shop n1');
   });
 
-  test('is protected again after systemctl revert has deleted the drop-in', async () => {
+  thoroughTest('is protected again after systemctl revert has deleted the drop-in', async () => {
     expect(await output('n2', 'systemctl revert shop')).toContain('50-managed-by-picket.conf');
     await expect
       .poll(() => hosts.shell('n2', 'systemctl show --property=DropInPaths shop'), { timeout: 60_000 })
       .toContain('50-managed-by-picket.conf');
   });
 
-  test('keeps running through an upgrade from a version without permits, and systemd can restart it', async () => {
-    const before = await pidOf('n1', 'shop');
-    await hosts.shell(
-      'n1',
-      'picket freeze shop; rm -rf /run/picket/start-allowed-here /etc/systemd/system/*.d/50-managed-by-picket.conf',
-    );
-    await hosts.shell('n1', 'picket thaw shop');
-    await restartDaemon('n1');
-    await inState('shop', 'started', 'n1');
-    expect(await pidOf('n1', 'shop')).toBe(before);
-    await hosts.shell('n1', 'systemctl restart shop');
-    const restarted = await pidOf('n1', 'shop');
-    await hosts.shell('n1', 'systemctl kill --signal=KILL shop');
-    await until('a restart by systemd', async () => {
-      const { NRestarts, MainPID } = await hosts.unit('n1', 'shop', 'NRestarts', 'MainPID');
-      return NRestarts === '1' && MainPID !== '0' && MainPID !== restarted ? true : undefined;
-    });
-  });
+  thoroughTest(
+    'keeps running through an upgrade from a version without permits, and systemd can restart it',
+    async () => {
+      const before = await pidOf('n1', 'shop');
+      await hosts.shell(
+        'n1',
+        'picket freeze shop; rm -rf /run/picket/start-allowed-here /etc/systemd/system/*.d/50-managed-by-picket.conf',
+      );
+      await hosts.shell('n1', 'picket thaw shop');
+      await restartDaemon('n1');
+      await inState('shop', 'started', 'n1');
+      expect(await pidOf('n1', 'shop')).toBe(before);
+      await hosts.shell('n1', 'systemctl restart shop');
+      const restarted = await pidOf('n1', 'shop');
+      await hosts.shell('n1', 'systemctl kill --signal=KILL shop');
+      await until('a restart by systemd', async () => {
+        const { NRestarts, MainPID } = await hosts.unit('n1', 'shop', 'NRestarts', 'MainPID');
+        return NRestarts === '1' && MainPID !== '0' && MainPID !== restarted ? true : undefined;
+      });
+    },
+  );
 
   test('is stopped before the file system is mounted under it', async () => {
     // The unit is started during the relocation, because the periodic probe could otherwise find it first.
@@ -152,7 +157,7 @@ describe.skipIf(missing)('a managed unit', () => {
     await hosts.shell('n2', 'picket relocate db n1');
   });
 
-  test('is reported as a second copy when it is forced to start on the passive node', async () => {
+  thoroughTest('is reported as a second copy when it is forced to start on the passive node', async () => {
     await forceStart('n2', 'shop');
     // The scan omits a node whose systemd is slow to respond.
     await expect
@@ -161,7 +166,7 @@ describe.skipIf(missing)('a managed unit', () => {
     await expectCritical('shop');
   });
 
-  test('is reported as a second copy when Picket cannot stop it on the passive node', async () => {
+  thoroughTest('is reported as a second copy when Picket cannot stop it on the passive node', async () => {
     await hosts.shell(
       'n2',
       String.raw`printf '[Unit]\nRefuseManualStop=yes\n' >>/etc/systemd/system/db.service; systemctl daemon-reload`,
@@ -175,7 +180,7 @@ describe.skipIf(missing)('a managed unit', () => {
       await hosts.shell('n1', `picket test stop ${service}; picket disable ${service}`, { timeout: 90_000 });
   });
 
-  test('can be started manually while its stopped service is frozen', async () => {
+  thoroughTest('can be started manually while its stopped service is frozen', async () => {
     const starts = async (): Promise<boolean> => (await output('n2', 'systemctl start shop')) === '';
     await hosts.shell('n2', 'picket freeze shop');
     await until('the start to be allowed', async () => (await starts()) || undefined);
@@ -186,7 +191,7 @@ describe.skipIf(missing)('a managed unit', () => {
     expect(await starts()).toBe(false);
   });
 
-  test('does not start at boot even if it is enabled', async () => {
+  thoroughTest('does not start at boot even if it is enabled', async () => {
     await hosts.shell('n2', 'systemctl enable shop');
     await hosts.reboot('n2', () =>
       hosts.statusWhen('n1', 'n2 to leave', ({ view }) => view?.members.length === 1),
@@ -200,26 +205,32 @@ describe.skipIf(missing)('a managed unit', () => {
     });
   });
 
-  test('stays protected through an upgrade, and is released by a downgrade to a version without permits', async () => {
-    const replace = `/var/lib/dpkg-lab/info/picket.postrm upgrade 0.0.1; find /etc/systemd/system -name '*-by-picket.conf'`;
-    expect(await hosts.shell('n1', replace)).toContain('shop.service.d');
-    await hosts.shell('n1', 'sed -i /PICKET_GUARD_UNITS/d /usr/lib/systemd/system/picket.service');
-    expect(await hosts.shell('n1', replace)).toBe('');
-  });
+  thoroughTest(
+    'stays protected through an upgrade, and is released by a downgrade to a version without permits',
+    async () => {
+      const replace = `/var/lib/dpkg-lab/info/picket.postrm upgrade 0.0.1; find /etc/systemd/system -name '*-by-picket.conf'`;
+      expect(await hosts.shell('n1', replace)).toContain('shop.service.d');
+      await hosts.shell('n1', 'sed -i /PICKET_GUARD_UNITS/d /usr/lib/systemd/system/picket.service');
+      expect(await hosts.shell('n1', replace)).toBe('');
+    },
+  );
 
-  test('is released when it is removed from cluster.xml, and when Picket is uninstalled', async () => {
-    await hosts.shell(
-      'n1',
-      `sed -e '/<service name="shop"/d' -e 's/config_version="1"/config_version="2"/' /etc/picket/cluster.xml >/root/next.xml
+  thoroughTest(
+    'is released when it is removed from cluster.xml, and when Picket is uninstalled',
+    async () => {
+      await hosts.shell(
+        'n1',
+        `sed -e '/<service name="shop"/d' -e 's/config_version="1"/config_version="2"/' /etc/picket/cluster.xml >/root/next.xml
        chmod 600 /root/next.xml; picket config push /root/next.xml`,
-      { timeout: 90_000 },
-    );
-    await until(
-      'shop to be released',
-      async () => (await output('n2', 'systemctl start shop')) === '' || undefined,
-    );
-    expect(await output('n2', 'systemctl start back')).toContain('Assertion failed');
-    await hosts.dpkg('n2', '--remove picket');
-    expect(await output('n2', 'systemctl start back')).toBe('');
-  });
+        { timeout: 90_000 },
+      );
+      await until(
+        'shop to be released',
+        async () => (await output('n2', 'systemctl start shop')) === '' || undefined,
+      );
+      expect(await output('n2', 'systemctl start back')).toContain('Assertion failed');
+      await hosts.dpkg('n2', '--remove picket');
+      expect(await output('n2', 'systemctl start back')).toBe('');
+    },
+  );
 });

@@ -10,8 +10,10 @@ import { thorough } from '#test/thorough.ts';
 import { SABOTAGES } from '../../tools/sabotage/list.ts';
 import { runSabotages } from '../../tools/sabotage/run.ts';
 
-/** All of them take a quarter of an hour, so CI runs a sample and `npm run test:lab` runs the rest. */
-const NAMES = SABOTAGES.map(({ name }) => name).filter((_, index) => thorough || index % 5 === 0);
+/** All of them take a quarter of an hour, so CI runs only the first one for each rule. */
+const NAMES = SABOTAGES.filter(
+  (one) => thorough || one === SABOTAGES.find(({ rules }) => rules[0] === one.rules[0]),
+).map(({ name }) => name);
 
 describe('the simulator', () => {
   test('detects every sabotage as a violation of an expected rule', { timeout: 3_000_000 }, async () => {
