@@ -5,8 +5,9 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { thorough } from '#test/thorough.ts';
 
-const SEEDS = process.env['PICKET_SEEDS'] ?? '80';
+const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '30');
 const FIRST = process.env['PICKET_FIRST_SEED'] ?? '1';
 const DEADLINE_MS = 3_000_000;
 
