@@ -3,7 +3,7 @@
  * packages. `integration` (`npm run test:integration`) installs those packages and runs the rest.
  *
  * Further arguments are passed to vitest, and select from all projects. The last line is always `N passed, M failed`, where a
- * failed check counts as one failure. A file that only missed deadlines is rerun alone (again.ts). A whole suite
+ * failed check is one failure. A file that only missed deadlines is rerun alone (again.ts). A whole suite
  * also fails if a test was skipped.
  */
 import { spawn } from 'node:child_process';
