@@ -2,7 +2,9 @@
  * The agent interface. An agent starts, stops and monitors one resource type, using only host ports and the resource's
  * attributes. Most types are tables in mapped/; `registry.ts` lists all of them.
  */
+
 import type { Clock, Commands, Files, Log, Millis, ProcessId } from '#src/host/ports.ts';
+import type { DiskUse } from '#src/libvirt/disk-uses.ts';
 
 export interface Agent {
   readonly type: string;
@@ -49,6 +51,11 @@ export interface Agent {
   share?(operation: Operation): Promise<OperationResult>;
   /** Releases any lock on the migration's source that would block `share` on the target. */
   lend?(operation: Operation): Promise<OperationResult>;
+  /**
+   * The disks that the resource opens. It starts only if they have no conflicting user (S1). If its attributes do not
+   * name them, the agent returns none, and calls `claimDisks` during the start.
+   */
+  readonly disks?: (resource: Operation['resource']) => readonly DiskUse[];
   /** Whether the resource has a DLM lockspace, which requires a controlling daemon. */
   readonly hasLockspace?: (attributes: Readonly<Record<string, string>>) => boolean;
   /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
@@ -248,6 +255,8 @@ export interface Operation {
   readonly passive?: boolean;
   /** The cluster records no migration of the service, so no other node is sending it to this host. */
   readonly migrationEnded?: boolean;
+  /** With a start in a cluster: fails if one of the disks has a conflicting user. See `Agent.disks`. */
+  readonly claimDisks?: (disks: readonly DiskUse[]) => Promise<OperationResult>;
   /** With a start: the systemd units of all resources that start together with this one. */
   readonly units?: readonly string[];
   /** With `probe`: the target of a migration from this host that was in progress. */
@@ -275,6 +284,8 @@ export type OperationResult =
       readonly needsReset?: true;
       /** The resource was moved without Picket, possibly out of the cluster, so fencing this host would not stop it. */
       readonly movedAway?: true;
+      /** A disk is locked or has another user. A start on another node could bypass that, so none is tried. */
+      readonly diskInUse?: true;
       /** DRBD refused a promotion because its fence-peer handler did not report a missing peer as off. */
       readonly peerNotFenced?: true;
     };

@@ -14,6 +14,7 @@ import type {
   Unable,
 } from './agent.ts';
 import { lastLine } from './attributes.ts';
+import { ocfDiskUses } from './disk-uses.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
 import { reviewPacemakerUse } from './ocf-pacemaker.ts';
@@ -83,6 +84,7 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
     summary: 'Any OCF resource agent. Attributes not listed here are passed to the agent as OCF_RESKEY_name.',
     attributes: ATTRIBUTES,
     openAttributes: true,
+    disks: ({ attributes }) => ocfDiskUses(attributes),
     review: reviewPacemakerUse,
     timing: TIMING,
     start: (operation) => perform(root, operation, 'start'),

@@ -363,6 +363,15 @@ const TABLE = {
       args: ['name', 'coming'],
       reply: json(guests.GuestVerdict),
     }),
+    claimDisks: operation({
+      route: 'POST /v1/guests/{name}/claim',
+      access: 'operators',
+      summary: "Claim the disks of a guest that is starting on this node, for libvirt's hook",
+      request: { name: guests.guestName, disks: guests.diskUses },
+      args: ['name', 'disks'],
+      reply: json(guests.GuestVerdict),
+      timeout: () => 30_000,
+    }),
     add: operation({
       route: 'POST /v1/guests/{name}/add',
       access: 'operators',

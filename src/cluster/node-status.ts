@@ -85,6 +85,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.watches.warnings(),
       ...parts.quorum.warnings(),
       ...parts.configManager.warnings(),
+      ...parts.disks.warnings(),
       ...parts.drbd.warnings(),
       ...parts.lockspaces.warnings(),
     ],

@@ -117,6 +117,7 @@ export class Node implements ClusterControl {
     this.drbd.stop();
     lockspaces.stop();
     this.guests.stop();
+    this.#parts.disks.stop();
     watches.stop();
     this.#parts.readiness.stop();
     this.#parts.shutdown.deadline.clear();
@@ -214,6 +215,7 @@ export class Node implements ClusterControl {
     watches.reloaded();
     this.#parts.readiness.follow();
     this.guests.follow();
+    this.#parts.disks.follow();
   }
 
   #merge(input: MergeInput): Ledger {
@@ -272,6 +274,7 @@ export class Node implements ClusterControl {
     parts.configManager.follow();
     // 3. Update what runs on this host: guest definitions, monitoring and fence agents.
     parts.guests.follow();
+    parts.disks.follow();
     parts.orderExecutor.follow();
     parts.fences.follow();
     // 4. As coordinator, complete the commands and departures that were waiting for this change.

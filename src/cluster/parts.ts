@@ -12,6 +12,7 @@ import type { DirectiveCommands } from './commands/directive-commands.ts';
 import type { NodeCommands } from './commands/node-commands.ts';
 import type { ConfigManager } from './config/manager.ts';
 import type { Departure } from './departure.ts';
+import type { DiskManager } from './disks/manager.ts';
 import type { DrbdController } from './drbd/controller.ts';
 import type { Replication } from './drbd/replication.ts';
 import type { FenceAgentRuns } from './fencing/agent-runs.ts';
@@ -48,6 +49,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly reboots: PlannedReboots;
   readonly drbd: DrbdController;
   readonly lockspaces: NodeLockspaces;
+  readonly disks: DiskManager;
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
   readonly replication: Replication;

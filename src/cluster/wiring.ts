@@ -4,6 +4,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   DEVICES_QUESTION,
+  DISKS_QUESTION,
   DOCTOR_QUESTION,
   LOCKSPACES_QUESTION,
   type MemberQuestion,
@@ -19,6 +20,7 @@ import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { createShutdownCommands } from '#src/cluster/commands/shutdown-commands.ts';
 import { createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { createDiskManager } from '#src/cluster/disks/manager.ts';
 import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
 import { localEvent } from '#src/cluster/events/local-events.ts';
 import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
@@ -107,11 +109,18 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     hosts: (): NodeParts['watches']['hosts'] => watches.hosts,
   };
 
-  const configManager = createConfigManager({ ...shared, use: hooks.configChanged });
-  const agents = guardDrbd(
-    guardGuests(node, () => guests.lifecycle),
-    () => drbd,
-  );
+  const disks: NodeParts['disks'] = createDiskManager({
+    ...shared,
+    definitionOf: (guest) => guests.definitionOf(guest),
+    store: (users) => guests.storeDiskUsers(users),
+    doubt: () => orderExecutor.doubts(),
+  });
+  const configManager = createConfigManager({
+    ...shared,
+    use: hooks.configChanged,
+    diskObjections: disks.objections,
+  });
+  const agents = guardDrbd(disks.guard(guardGuests(node, () => guests.lifecycle)), () => drbd);
   const local = createNodeServices({ ...node, agents }, configManager, context, {
     reported,
     mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
@@ -231,6 +240,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const guests = createGuestManager({
     ...shared,
     configManager: () => configManager,
+    disks,
     tests: () => watches.tests,
     warn: hooks.warn,
     checked: (guest, findings) => watches.guestChecked(guest, findings),
@@ -318,6 +328,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
     if (question === YIELD_QUESTION) return drbd.yielded(argument);
     if (question === REPLICATION_QUESTION) return replication.answer();
+    if (question === DISKS_QUESTION) return disks.answer(argument);
     if (question === REPORT_QUESTION) return report.answer(argument);
     // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
     if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
@@ -348,6 +359,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     drbd,
     lockspaces,
     guests,
+    disks,
     doctor,
     replication,
     report,

@@ -578,6 +578,23 @@ export const WARNINGS = {
       summary: `Disk ${disk} of ${guest} is not in its definition, and will be missing after a failover or restart. Detach the disk, or add it ${path === undefined ? `with: virsh edit ${guest}` : `to ${path}`}`,
     }),
   },
+  'disk.conflict': {
+    severity: 'critical',
+    area: 'storage',
+    meaning: 'Two guests or file systems use one writable disk, or are configured to.',
+    title: ({ resource }) => `Disk ${resource} has two users`,
+    impact: () => 'two writers corrupt the disk, so Picket starts neither while the other is using it',
+    render: ({ stops, fix }: Named<'resource' | 'cause' | 'fix'> & { stops: readonly Step[] }) => ({
+      remedies: [
+        stops.length === 0
+          ? advise`${fix}`
+          : advise`stop the one that does not own the disk immediately (${joined(
+              stops.map((step) => advise`${step}`),
+              ' or ',
+            )}), and check the file systems on it. Then ${fix}`,
+      ],
+    }),
+  },
   'guest.disk-reverted': {
     severity: 'error',
     area: 'guests',

@@ -22,6 +22,18 @@ export function isSilence(stderr: string): boolean {
   return /failed to connect to the hypervisor|Disconnected from \S+ due to/.test(stderr);
 }
 
+/** The errors of QEMU's image locks, virtlockd and sanlock. */
+const LOCKED =
+  /Failed to get (?:shared )?"[\w ]+" lock|Failed to lock byte|Lockspace resource '.*' is locked|Failed to acquire lock/;
+
+/** Explains a start that failed because another process has locked a disk. Undefined for any other failure. */
+export function lockConflict(stderr: string): string | undefined {
+  const error = LOCKED.exec(stderr)?.[0];
+  if (error === undefined) return undefined;
+  const image = /Is another process using the image \[(.*)\]/.exec(stderr)?.[1];
+  return `another process has locked ${image === undefined ? 'one of its disks' : `disk ${image}`} (${error}); find it with fuser and stop it. On NFS, the lock of a failed host lasts until its lease expires`;
+}
+
 /** Explanations for failed migrations. The first match wins, and `$1` refers to a capture group. */
 const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = [
   [/operation aborted.*cance(?:l|ll)ed|migration was cance(?:l|ll)ed/, 'the migration was canceled'],

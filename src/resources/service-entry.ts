@@ -121,6 +121,8 @@ export interface Failure {
   readonly why: string;
   /** The failure happened during a start. Older versions add a prefix to `why` instead. */
   readonly atStart?: true;
+  /** A start found a disk locked or in use on this node, and none has succeeded since. See `diskConflict`. */
+  readonly diskInUse?: true;
   /** Other nodes are preferred, but this one can be retried immediately, because conditions may have changed. */
   readonly worthATry?: true;
 }

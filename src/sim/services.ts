@@ -2,9 +2,11 @@
  * Simulated services, the program that starts, stops and monitors them, and the agent that calls that program. Tests
  * can inject faults for a service on a node.
  */
+
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Manner } from './action.ts';
+import { createDiskInvariants } from './disk-invariants.ts';
 import type { Guest, GuestParts, Guests } from './guests.ts';
 import type { Invariants } from './invariants.ts';
 import type { Program, Run } from './processes.ts';
@@ -116,6 +118,7 @@ export function createServiceWorld(
   /** Resources of each service, including those of later configurations. */
   const known = new Map([...ids].map(([service, names]) => [service, new Set(names)]));
   const attributes = new Map<string, string>();
+  const disks = createDiskInvariants(invariants.report);
   const of = (service: string, node: number, resource = ''): Manners =>
     manners.get(`${service}@${node}/${resource}`) ?? manners.get(`${service}@${node}`) ?? {};
 
@@ -133,6 +136,11 @@ export function createServiceWorld(
   function setActive(service: string, node: number, is: boolean, resource: string): void {
     const before = invariants.where(service).includes(node);
     invariants.active(service, node, is, resource);
+    disks.changed(
+      `${service}/${resource}`,
+      node,
+      is ? attributes.get(`${service}@${node}/${resource}`) : undefined,
+    );
     const after = invariants.where(service).includes(node);
     if (before !== after) witness.activeChanged(service, node, after);
   }
@@ -388,6 +396,7 @@ export const simAgent: Agent = {
     stopTimeout: 20_000,
     monitors: [{ depth: 0, interval: 10_000, timeout: 5_000 }],
   },
+  disks: ({ attributes: { disk } }) => (disk === undefined ? [] : [{ source: disk, access: 'exclusive' }]),
   start: (operation) => change(operation, 'start'),
   stop: (operation) => change(operation, 'stop'),
   async monitor(operation) {

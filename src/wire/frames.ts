@@ -117,6 +117,8 @@ export type Reply =
       readonly migrating?: true;
       /** With a failed stop: the guest was migrated without Picket, and may run outside the cluster. */
       readonly movedAway?: true;
+      /** With a failed start: a disk is locked or has another user. */
+      readonly diskInUse?: true;
       /** With `may-run`: the service runs, and its last stop failed. */
       readonly stillRuns?: true;
       /** With `stopped`, on the source of a successful migration: the state to restore on the target. */
@@ -338,6 +340,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       ...(wire.performed.migrating && { migrating: true }),
       ...((handover === 'running' || handover === 'paused') && { handover }),
       ...readFacts({ ...wire.performed, reason }),
+      ...(wire.performed.diskInUse && { diskInUse: true }),
       ...(wire.performed.active && { active: true }),
       ...(wire.performed.partlyRuns && { partlyRuns: true }),
       ...(wire.performed.unresponsive && { unresponsive: true }),

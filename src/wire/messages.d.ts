@@ -1686,6 +1686,9 @@ export namespace picket {
         /** Performed unresponsive. */
         unresponsive: boolean;
 
+        /** Performed diskInUse. */
+        diskInUse: boolean;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1742,6 +1745,9 @@ export namespace picket {
 
             /** Performed unresponsive */
             unresponsive?: (boolean|null);
+
+            /** Performed diskInUse */
+            diskInUse?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

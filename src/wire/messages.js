@@ -4238,6 +4238,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [active] Performed active
          * @property {boolean|null} [partlyRuns] Performed partlyRuns
          * @property {boolean|null} [unresponsive] Performed unresponsive
+         * @property {boolean|null} [diskInUse] Performed diskInUse
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4358,6 +4359,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.unresponsive = false;
 
         /**
+         * Performed diskInUse.
+         * @member {boolean} diskInUse
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.diskInUse = false;
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4395,6 +4404,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.partlyRuns);
             if (message.unresponsive != null && $Object.hasOwnProperty.call(message, "unresponsive") && message.unresponsive !== false)
                 writer.uint32(/* id 11, wireType 0 =*/88).bool(message.unresponsive);
+            if (message.diskInUse != null && $Object.hasOwnProperty.call(message, "diskInUse") && message.diskInUse !== false)
+                writer.uint32(/* id 13, wireType 0 =*/104).bool(message.diskInUse);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -4533,6 +4544,15 @@ export const picket = $root.picket = (() => {
                             message.unresponsive = value;
                         else
                             delete message.unresponsive;
+                        continue;
+                    }
+                case 13: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.diskInUse = value;
+                        else
+                            delete message.diskInUse;
                         continue;
                     }
                 }

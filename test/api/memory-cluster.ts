@@ -91,6 +91,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },
     guests: {
       devices: () => Promise.resolve({ nodes: [] }),
+      claimDisks: async (name) => ({ allowed: name === 'mine', message: `a disk of ${name} is in use` }),
       mayStart: async (name, coming) => ({
         allowed: (name === 'mine') !== coming,
         message: `${name} is vm:${name}`,

@@ -23,8 +23,8 @@ export const ORDERS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/services/order-outcome.ts',
-        find: "return ok ? { type: 'started', node } : { type: 'start-failed', node, reason };",
-        replace: "return ok ? { type: 'started', node } : { type: 'owner-fenced', node, why: reason };",
+        find: "return { type: 'start-failed', node, reason, ",
+        replace: "return { type: 'owner-fenced', node, why: reason, ",
       },
     ],
     seeds: 20,

@@ -10,6 +10,20 @@ export const NOT_PROBED: Patch = {
 
 export const STRAYS: readonly Sabotage[] = [
   {
+    name: 'disk-not-claimed',
+    what: 'A resource starts on a disk that another service is using.',
+    rules: ['S1'],
+    patches: [
+      {
+        file: 'cluster/disks/admission.ts',
+        find: 'if (user.disks.length === 0) return { ok: true };',
+        replace: 'if (user.disks.length >= 0) return { ok: true };',
+      },
+    ],
+    seeds: 1,
+    scenario: 'two-guests-on-one-disk',
+  },
+  {
     name: 'passive-node-not-probed',
     what: 'A node does not report a service that is active on it although another node owns the service.',
     rules: ['S1'],

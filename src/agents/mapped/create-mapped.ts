@@ -10,7 +10,7 @@ const MARGIN_MS = 10_000;
 /** The types share `ocf` because it caches the agents' metadata. */
 export function createMapped(table: MappedType, ocf: Agent): Agent {
   const { review, hasLockspace } = table;
-  const { objection } = ocf;
+  const { objection, disks } = ocf;
   return {
     type: table.type,
     aliases: [],
@@ -21,6 +21,7 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
     timing: ocf.timing,
     ...(review && { review }),
     ...(hasLockspace && { hasLockspace }),
+    ...(disks && { disks: (resource) => disks(asOcf(table, { resource }).resource) }),
     start: (operation) => ocf.start(asOcf(table, operation)),
     stop: (operation) => ocf.stop(asOcf(table, operation)),
     monitor: (operation, depth) => ocf.monitor(asOcf(table, operation), depth),
@@ -34,7 +35,7 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
 }
 
 /** Translates the operation into one on the underlying OCF resource. */
-export function asOcf(table: MappedType, operation: Operation): Operation {
+export function asOcf<T extends Pick<Operation, 'resource'>>(table: MappedType, operation: T): T {
   const { name, attributes } = operation.resource;
   const parameters = Object.entries(parametersOf(table, attributes, name));
   // The prefix keeps parameter names from clashing with the attributes of the ocf type.

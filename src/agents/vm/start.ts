@@ -2,7 +2,9 @@
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { isActive } from '#src/libvirt/refusal.ts';
+import { lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { defineGuest } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
@@ -29,15 +31,35 @@ export async function startGuest(operation: Operation): Promise<OperationResult>
   if (typeof observation === 'string') return failed(observation);
   await removeHandoverNote(operation);
   if (!isRunning(observation)) {
-    const why =
-      (await strayGuest(guest)) ??
-      (await defineGuest(guest, observation.kind === 'known')) ??
-      (guest.cancelled() ? 'canceled' : ((await restoreGuest(guest)) ?? (await boot(guest))));
-    if (typeof why === 'string') return guest.left() <= 0 ? timedOutResult(why) : failed(why);
+    const launched = await launch(guest, observation.kind === 'known');
+    if (typeof launched === 'string') return guest.left() <= 0 ? timedOutResult(launched) : failed(launched);
+    if (launched !== true) return launched;
     const running = await untilRunning(guest);
     if (!running.ok) return running;
   }
   return untilHealthy(guest);
+}
+
+/** True on success. Otherwise an error message, or the complete result if the cluster needs its details. */
+type Launch = true | string | OperationResult;
+
+async function launch(guest: Guest, isDefined: boolean): Promise<Launch> {
+  return (
+    (await strayGuest(guest)) ??
+    (await defineGuest(guest, isDefined)) ??
+    (await claimDisks(guest)) ??
+    (guest.cancelled() ? 'canceled' : ((await restoreGuest(guest)) ?? (await boot(guest))))
+  );
+}
+
+/** Claims the disks in libvirt's definition, which is the one that boots. Returns the failure, if any. */
+async function claimDisks(guest: Guest): Promise<Launch | undefined> {
+  const { claimDisks: claim } = guest.operation;
+  if (claim === undefined) return undefined;
+  const defined = await guest.call(['dumpxml', '--inactive', guest.name], guest.left());
+  if (defined.kind !== 'done') return defined.message;
+  const result = await claim(guestDiskUses(defined.stdout));
+  return result.ok ? undefined : result;
 }
 
 /** Returns the state after aborting any outgoing migration, or an error if the guest may be running elsewhere. */
@@ -83,7 +105,7 @@ function isRunning(observation: Observation): boolean {
 }
 
 /** Boots the guest. Any managed save image is discarded, because the disk may have changed on another node. */
-async function boot(guest: Guest): Promise<true | string> {
+async function boot(guest: Guest): Promise<Launch> {
   const fresh = guest.driver.forcesBoot ? ['--force-boot'] : [];
   if (fresh.length === 0) {
     const removed = await guest.call(['managedsave-remove', guest.name]);
@@ -94,6 +116,8 @@ async function boot(guest: Guest): Promise<true | string> {
     const answer = await guest.call(['start', guest.name, ...fresh], guest.left());
     if (answer.kind === 'done') return true;
     if (answer.kind === 'silent') return answer.message;
+    const reason = lockConflict(answer.stderr);
+    if (reason !== undefined) return { ok: false, reason, timedOut: false, diskInUse: true };
     if (!isActive(answer) || attempt > 2) return answer.message;
     // Either the guest was started concurrently, or a migration copy is in the way and could still disappear.
     const observation = await clearObstacles(guest, await guest.observe());

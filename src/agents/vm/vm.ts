@@ -87,6 +87,7 @@ export function createVmAgent(): Agent {
       },
       timeout: migrationTimeout,
     },
+    disks: () => [],
     timingOf: async (operation) => timingOf(operation),
   };
 }

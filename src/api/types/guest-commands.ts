@@ -27,6 +27,7 @@ const finding = schemaOf<Finding>()(
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
     text: text(),
     fix: text(),
+    unsafe: optional(flag('The guest would destroy data, so `force` does not override the finding')),
     steps: optional(steps),
   }),
 );
@@ -83,6 +84,13 @@ export const GuestDevicesResult = object({
 });
 
 export const guestName = text('Name of the guest in libvirt');
+
+export const diskUses = list(
+  object({
+    source: text('A path, `volume:POOL/VOLUME`, or `PROTOCOL:NAME`'),
+    access: oneOf(['exclusive', 'host', 'shared'], '`shared` for a read-only or shareable disk'),
+  }),
+);
 
 // Valibot's record would also accept an array.
 const attributes = v.pipe(

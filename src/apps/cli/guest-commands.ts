@@ -1,11 +1,8 @@
 /** `picket guest list|add` and `picket doctor GUEST`: the guests on all nodes, and where they can run. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
 import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { createClock } from '#src/host/clock.ts';
-import { pause } from '#src/host/ports.ts';
 import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { question } from './node-commands.ts';
@@ -61,14 +58,14 @@ export function declareGuest(program: Command, end: End): void {
     .option('--coming', 'the guest is arriving by live migration')
     .option('--wait', 'retry while picketd does not respond')
     .action(
-      (
-        name: string,
-        { coming, wait }: { readonly coming?: boolean; readonly wait?: boolean },
-        command: Command,
-      ) =>
-        end(command, (client) =>
-          mayStart(client, name, coming === true, wait === true ? MAY_START_ATTEMPTS : 1),
-        ),
+      (name: string, options: { readonly coming?: boolean; readonly wait?: boolean }, command: Command) =>
+        end(command, async (client) => (await import('./hook-commands.ts')).mayStart(client, name, options)),
+    );
+  guest
+    .command('claim-disks <name> <list>', { hidden: true })
+    .description("exit with 0 if the guest's disks have no other user (used by the libvirt hook)")
+    .action((name: string, list: string, _: object, command: Command) =>
+      end(command, async (client) => (await import('./hook-commands.ts')).claimDisks(client, name, list)),
     );
   subcommand(
     program,
@@ -81,29 +78,6 @@ export function declareGuest(program: Command, end: End): void {
       names.length === 0 ? doctorCommand(client, options) : doctor(client, names, options),
     );
   });
-}
-
-const MAY_START_ATTEMPTS = 10;
-const MAY_START_PAUSE_MS = 1_000;
-
-/** Exits with code 3 if the daemon does not respond, which the hook distinguishes from a denial. */
-async function mayStart(
-  client: ControlClient,
-  name: string,
-  coming: boolean,
-  attempts: number,
-): Promise<number> {
-  try {
-    const { allowed, message } = await client.guests.mayStart(name, coming);
-    if (!allowed) printError(oneLine(message));
-    return allowed ? 0 : 1;
-  } catch (error) {
-    if (!(error instanceof ControlError && ['no-daemon', 'gone', 'timeout'].includes(error.kind)))
-      throw error;
-    if (attempts === 1) throw new CliError(error.message, 3);
-    await pause(createClock(), MAY_START_PAUSE_MS);
-    return mayStart(client, name, coming, attempts - 1);
-  }
 }
 
 async function list(client: ControlClient, { json }: { readonly json?: boolean }): Promise<number> {

@@ -15,6 +15,8 @@ export const DEFINITION_QUESTION = 'guest-definition';
 export const STORE_QUESTION = 'guest-store';
 /** Asks a member to record its changes to a guest now; see guests/peers.ts. */
 export const SYNC_QUESTION = 'guest-sync';
+/** Asks which disks are in use on that member; see disks/survey.ts. */
+export const DISKS_QUESTION = 'disk-users';
 /** Passes an operator's decision about DRBD data to the node that has the copy; see drbd/use-data.ts. */
 export const USE_DATA_QUESTION = 'drbd-use-data';
 /** Asks a member to have the sender fenced, because it has lost most DRBD copies; see drbd/lost-majority.ts. */
@@ -36,6 +38,7 @@ const MEMBER_QUESTIONS = [
   ...(['fence-test-from-here', 'who-are-you', ...GUEST_QUESTIONS] as const),
   ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
   ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, DEVICES_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
+  DISKS_QUESTION,
   YIELD_QUESTION,
   REPLICATION_QUESTION,
 ] as const;

@@ -194,6 +194,7 @@ function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
     case 'health':
     case 'memory':
     case 'failed':
+    case 'disk':
     case undefined:
       return 'NODE';
   }

@@ -51,6 +51,7 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
   >;
   readonly rpc: () => ClusterRpc;
   readonly use: LocalConfigDeps['use'];
+  readonly diskObjections: LocalConfigDeps['hostObjections'];
 }
 
 export interface ConfigManager extends HandlersOf<'config'> {
@@ -109,7 +110,8 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         localConfig.config.services,
         next.services,
       );
-      return found.map(({ service, resource, why }) => `${service}: ${resource.id}: ${why}`);
+      const own = found.map(({ service, resource, why }) => `${service}: ${resource.id}: ${why}`);
+      return [...own, ...(await deps.diskObjections(next))];
     },
     use: (...next) => {
       redactor.learn(localConfig.current.secrets ?? []);

@@ -280,6 +280,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     leaving: () => new Set([...deps.leaving(), ...gone]),
     toLeave: deps.toLeave,
     standby: directives.standbyText,
+    hasLeft: (node) => nodeRecord(ledger, node).standing === 'left',
     // For an absent node, the absence is the only relevant reason.
     behind: (node) =>
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),

@@ -57,8 +57,9 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   const change = await deps.configManager().diff(edited.text, 'cluster.xml');
   const wrong = [...(change.errors ?? []), ...change.objections];
   const all = [...problems, ...wrong];
-  if (wrong.length > 0 || (problems.length > 0 && command.force !== true)) {
-    const remedy = wrong.length > 0 ? '' : '; use --force to add it anyway';
+  const isFinal = wrong.length > 0 || report?.findings.some(({ unsafe }) => unsafe) === true;
+  if (isFinal || (problems.length > 0 && command.force !== true)) {
+    const remedy = isFinal ? '' : '; use --force to add it anyway';
     return refuse(`${name} was not added${remedy}`, { ...found, problems: all });
   }
   if (command.dryRun)

@@ -15,6 +15,7 @@ import {
   isGuestQuestion,
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import { memoryWarnings } from '#src/cluster/readiness/new-guest.ts';
 import { createSurvey } from '#src/cluster/readiness/survey.ts';
@@ -47,6 +48,7 @@ export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
     Pick<NodeContext, 'config' | 'membership' | 'log'> {
   readonly self: NodeId;
+  readonly disks: Pick<DiskManager, 'checker'>;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   /** The fence tests, which handle the remaining queries from members. */
@@ -54,7 +56,7 @@ export interface GuestCommandsDeps
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
 
-export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart'> {
+export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks'> {
   /** Handles a query from another member, including queries about fencing. Never rejects. */
   answer(question: GuestQuestion | FenceQuestion, argument: unknown): Promise<object>;
   waits(): readonly Condition[];
@@ -161,6 +163,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       FIT_TIMEOUT,
       {},
     );
+    const checkDisks = await deps.disks.checker();
+    const conflicts = new Map<string, readonly Finding[]>();
+    for (const name of wanted)
+      conflicts.set(name, await checkDisks(name, definedBy(name, hosts)?.definition ?? ''));
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,
@@ -170,7 +176,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       })),
       guests: wanted.map((name) => {
         const definition = definedBy(name, hosts)?.definition ?? '';
-        const report = judge(name, services.get(name)?.service ?? null, hosts, fits);
+        const alone = judge(name, services.get(name)?.service ?? null, hosts, fits);
+        const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
         if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
         return isUnwatched(services.get(name), definition) ? { ...report, unwatched: true } : report;
       }),

@@ -1,17 +1,21 @@
 /**
- * Writes notes that let libvirt's hook decide without querying the daemon. The list of managed guests is kept on disk,
- * because libvirt may start before this daemon. Other notes mark the guests that are being started or migrated to this
- * node. Each of those contains the daemon's /proc stat line, so it becomes void when the process exits.
+ * Writes notes that let libvirt's hook decide without querying the daemon. The lists of managed guests and of disks are
+ * persistent, because libvirt may start before this daemon. Other notes mark the guests that are being started or migrated
+ * here. Each of those contains the daemon's /proc stat line, so it becomes void when the process exits.
  */
+
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Files, Log } from '#src/host/ports.ts';
+import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
 
 export interface GuestNotes {
   /** Removes stale start notes. Must be called before anything is started. Never rejects. */
   begin(): Promise<void>;
   /** Stores the list of guests in the current configuration. Never rejects. */
   managed(config: Pick<ClusterConfig, 'services'>): Promise<void>;
+  /** Stores the users of disks. Without any, the hook does not check disks. Never rejects. */
+  diskUsers(users: readonly DiskUser[] | undefined): Promise<void>;
   /** Allows libvirt to start the guest. Never rejects, because the hook queries the daemon if the note is missing. */
   admit(guest: string, what: GuestNote): Promise<void>;
   /** Revokes what `admit` allowed. Never rejects. */
@@ -30,13 +34,12 @@ export function createGuestNotes(
   directories: { readonly state: string; readonly run: string },
   log: Log,
 ): GuestNotes {
-  const list = `${directories.state}/managed`;
   /** Number of operations in progress, by the path of their note. */
   const counts = new Map<string, number>();
   let own: Uint8Array = new Uint8Array();
   let last: Promise<void> = Promise.resolve();
-  /** Text of the list as last written. */
-  let listed: string | undefined;
+  /** The text of each list as last written. */
+  const listed = new Map<string, string>();
   /** Serializes the writes, so that the last one wins. */
   const enqueue = (what: string, work: () => Promise<void>): Promise<void> => {
     last = last.then(work).catch((error: unknown) => log.warn({ error }, `cannot record ${what}`));
@@ -45,6 +48,15 @@ export function createGuestNotes(
   const path = (guest: string, what: GuestNote): string => `${directories.run}/${guest}.${what}`;
   /** Whether the name is unusable as a file name. */
   const isInvalidName = (guest: string): boolean => guest.includes('/');
+
+  async function keep(name: string, text: string): Promise<void> {
+    if (text === listed.get(name)) return;
+    const list = `${directories.state}/${name}`;
+    await files.makeDirectory(directories.state, 0o755);
+    if (new TextDecoder().decode(await files.read(list)) !== text)
+      await files.writeDurably(list, Buffer.from(text), 0o644);
+    listed.set(name, text);
+  }
 
   return {
     begin: () =>
@@ -57,13 +69,12 @@ export function createGuestNotes(
     managed: (config) =>
       enqueue('which guests are managed', async () => {
         const lines = [...guestsOf(config)].map(([guest, { service }]) => `${guest}\t${service}\n`);
-        const text = [FORMAT, ...lines.toSorted()].join('');
-        if (text === listed) return;
-        await files.makeDirectory(directories.state, 0o755);
-        const there = await files.read(list);
-        if (there === undefined || Buffer.from(there).toString('utf8') !== text)
-          await files.writeDurably(list, Buffer.from(text), 0o644);
-        listed = text;
+        await keep('managed', [FORMAT, ...lines.toSorted()].join(''));
+      }),
+    diskUsers: (all) =>
+      enqueue('which disks the services use', () => {
+        const users = all?.map(({ id, service, stage, disks }) => ({ id, service, stage, disks }));
+        return keep('disks.json', users === undefined ? '' : JSON.stringify({ format: 1, users }));
       }),
     admit(guest, what) {
       const note = path(guest, what);

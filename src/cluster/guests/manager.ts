@@ -11,6 +11,7 @@ import {
   SYNC_QUESTION,
 } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   guestName,
   guestRecord,
@@ -21,15 +22,16 @@ import {
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
+import type { ResourceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
+import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/definition-here.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
-import { createGuestNotes } from './hook-notes.ts';
+import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
@@ -43,6 +45,7 @@ export interface GuestManagerDeps
   extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'>,
     Pick<GuestWarningsDeps, 'warn' | 'checked'> {
   readonly node: NodeDeps;
+  readonly disks: Pick<DiskManager, 'checker' | 'claimForHook'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
@@ -59,6 +62,9 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
+  /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
+  definitionOf(guest: ResourceConfig): Promise<string | undefined>;
+  readonly storeDiskUsers: GuestNotes['diskUsers'];
   /** Call this before anything is started. Never rejects. */
   begin(): Promise<void>;
   /** On the coordinator, handles a member's report of a guest's state. */
@@ -195,6 +201,16 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       if (!verdict.allowed || coming || !kept().has(guest)) return verdict;
       return objectionOf(guest, await askOthers(guest, HOOK_TIMEOUT)) ?? verdict;
     },
+    claimDisks: deps.disks.claimForHook,
+    async definitionOf(guest) {
+      const record = guestRecord(agreement().ledger, guest.name);
+      if (record !== undefined) return store.obtain(record.digest);
+      const file = await definitionFile(ports, guest);
+      if (file !== undefined) return file.xml;
+      const local = await readGuest(await libvirtOf(ports, guest.attributes), guest.name);
+      return local.kind === 'known' ? local.definition : undefined;
+    },
+    storeDiskUsers: async (users) => (state === undefined ? undefined : notes.diskUsers(users)),
     async answer(question, argument) {
       const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;
       const guest = String(fields['guest']);

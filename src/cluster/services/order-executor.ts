@@ -101,7 +101,16 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (!result.ok && result.dropped) return refuse(result.reason, operation === 'start');
     const reason = result.ok ? '' : result.reason;
     const moved = !result.ok && result.movedAway && { movedAway: true as const };
-    return { type: 'performed', epoch, ok: result.ok, reason, state: local.localState(service), ...moved };
+    const inUse = !result.ok && result.diskInUse && { diskInUse: true as const };
+    return {
+      type: 'performed',
+      epoch,
+      ok: result.ok,
+      reason,
+      state: local.localState(service),
+      ...moved,
+      ...inUse,
+    };
   }
 
   function executeQueued(

@@ -37,7 +37,7 @@ export function readOutcome(
   performed: Extract<Performed, { kind: 'done' }>,
 ): ServiceEvent {
   const { node } = order;
-  const { ok, reason, state, movedAway } = performed;
+  const { ok, reason, state, movedAway, diskInUse } = performed;
   if (operation === 'probe' && order.type === 'start') {
     if (state === 'running') return { type: 'started', node };
     return {
@@ -48,7 +48,8 @@ export function readOutcome(
   }
   switch (order.type) {
     case 'start':
-      return ok ? { type: 'started', node } : { type: 'start-failed', node, reason };
+      if (ok) return { type: 'started', node };
+      return { type: 'start-failed', node, reason, ...(diskInUse && { diskInUse }) };
     case 'stop':
       if (ok) return { type: 'stopped', node };
       return { type: 'stop-failed', node, reason, ...(movedAway && { outside: true }) };

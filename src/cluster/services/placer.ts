@@ -40,6 +40,8 @@ import type { MemoryBudget } from './memory-budget.ts';
 export interface NodeFacts {
   readonly nodes: () => readonly { readonly id: NodeId; readonly name: string }[];
   readonly members: ReadonlySet<NodeId>;
+  /** Whether the node has left the cluster cleanly. */
+  readonly hasLeft?: (node: NodeId) => boolean;
   /** The members that are leaving, and whose services must move. */
   readonly leaving: () => ReadonlySet<NodeId>;
   /** The members whose leave is postponed. They take only services that would otherwise be down. */
@@ -130,6 +132,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       id,
       name,
       member: deps.members.has(id),
+      hasLeft: !deps.members.has(id) && deps.hasLeft?.(id) === true,
       notReady: behind ?? waits,
       standby: stays !== undefined && !leaving.has(id),
       passing,

@@ -86,6 +86,8 @@ export interface Finding {
   readonly text: string;
   /** The suggested remedy. */
   readonly fix: string;
+  /** The guest would destroy data, so `--force` does not override the finding. */
+  readonly unsafe?: boolean;
   /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
   readonly steps?: readonly Step[];
 }

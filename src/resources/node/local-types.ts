@@ -135,6 +135,7 @@ export type TreeResult =
       readonly dropped: boolean;
       /** See OperationResult. */
       readonly movedAway?: true;
+      readonly diskInUse?: true;
     };
 
 export interface ProbeResult {

@@ -35,7 +35,8 @@ export async function startTree(
     if (work.cancel.aborted) return interrupted();
     if (result.ok) continue;
     const root = roots.find((around) => around.resource.independent === 'non-critical');
-    if (root === undefined || leave === undefined) return failed(resource, undefined, result.reason);
+    if (root === undefined || leave === undefined)
+      return { ...failed(resource, undefined, result.reason), ...(result.diskInUse && { diskInUse: true }) };
     left.add(root.name);
     await leave(root, describeFailure(resource, 'start', result.reason));
   }

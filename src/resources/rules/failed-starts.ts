@@ -38,6 +38,14 @@ export function lastFailedStarts({
   return [...new Map(starts.map((failure) => [failure.node, failure])).values()];
 }
 
+/**
+ * The failure that confines the service to one node, if any. A lock on a block device protects it only on the host that
+ * holds the lock, so a start on another node would succeed and add a second writer.
+ */
+export function diskConflict({ failedOn }: Pick<ServiceEntry, 'failedOn'>): Failure | undefined {
+  return failedOn.findLast(({ diskInUse }) => diskInUse === true);
+}
+
 /** How the service moves to the node. Failed migrations only affect `live`. */
 export type Way = 'start' | 'live';
 

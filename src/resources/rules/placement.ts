@@ -5,6 +5,7 @@ import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import {
+  diskConflict,
   FAILURE_TIMEOUT,
   type FailureStanding,
   failureReason,
@@ -19,6 +20,8 @@ export interface PlacementNode {
   readonly name: string;
   /** Whether the node is a member of the current view. */
   readonly member: boolean;
+  /** Whether the node left the cluster cleanly, so that its host may still be running. */
+  readonly hasLeft?: boolean;
   /** Why the node cannot run the service now, such as a pending fence or a missing agent. */
   readonly notReady?: string | undefined;
   /** Whether the reason in `notReady` is the node's standby. */
@@ -161,7 +164,8 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
   const preference = preferenceOf(node.id, domain);
   const failure = failureStanding(entry, node.id, now, input.failureTimeout ?? FAILURE_TIMEOUT, input.way);
   const lastResort = failure?.recent === true;
-  const own = ownObjections(node, input, domain, failure);
+  const confined = diskObjections(node, input);
+  const own = ownObjections(node, input, domain, failure).concat(confined);
   // Further objections are irrelevant if the node is not a member or the instance belongs to another node.
   const isOut = own.some(({ kind }) => kind === 'only' || kind === 'member');
   const around = isOut || input.around === undefined ? ALONE : input.around(node.id);
@@ -262,6 +266,21 @@ function ownObjections(
     found.push({ kind: 'failed', message, summary, identity: failureReason(failure), passing: false });
   }
   return found;
+}
+
+/** See `diskConflict`. The restriction ends if that node is fenced, because its locks and their holders are then gone. */
+function diskObjections(
+  node: PlacementNode,
+  { service, entry, nodes }: PlacementInput,
+): readonly Objection[] {
+  const conflict = entry.state === 'started' ? undefined : diskConflict(entry);
+  if (conflict === undefined || conflict.node === node.id) return NONE;
+  const there = nodes.find(({ id, member, hasLeft }) => id === conflict.node && (member || hasLeft));
+  if (there === undefined) return NONE;
+  const summary = `not tried, because a disk was in use during the start on ${there.name}`;
+  const override = commandLine(picket('enable', service.id, node.name));
+  const message = `${summary} (once you have verified that the disk is free: ${override})`;
+  return [{ kind: 'disk', message, summary, passing: false }];
 }
 
 function failureText(failure: FailureStanding, now: Millis, reason: typeof failureReason): string {

@@ -14,6 +14,7 @@ export type Obstacle =
   | 'only'
   | 'domain'
   | 'failed'
+  | 'disk'
   | 'health'
   | 'depend'
   | 'exclusive'

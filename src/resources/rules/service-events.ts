@@ -16,7 +16,12 @@ export type ServiceEvent = OutcomeEvent | FactEvent | PlacementEvent | OperatorE
 /** The outcome of a command. The sender must ensure that it belongs to the current command, not an earlier view. */
 export type OutcomeEvent =
   | { readonly type: 'started'; readonly node: number }
-  | { readonly type: 'start-failed'; readonly node: number; readonly reason: string }
+  | {
+      readonly type: 'start-failed';
+      readonly node: number;
+      readonly reason: string;
+      readonly diskInUse?: true;
+    }
   | { readonly type: 'stopped'; readonly node: number }
   /** `outside`: the service may be running on a host outside the cluster, even if the node is fenced. */
   | {

@@ -7,7 +7,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
-import { failureReason, lastFailedStarts } from './failed-starts.ts';
+import { diskConflict, failureReason, lastFailedStarts } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
 import { byOperator, causeOf, pausedOn } from './service-record.ts';
 
@@ -200,11 +200,14 @@ export function oneLeft(entry: Context, event: EventOf<'owner-fenced' | 'reporte
 }
 
 export function startFailed(entry: Context, event: EventOf<'start-failed' | 'resource-failed'>): Patch {
+  // A failure for another reason does not show that the disk has been released.
+  const isInUse = 'diskInUse' in event || diskConflict(entry)?.node === event.node;
+  const flags = { atStart: true, ...(isInUse && { diskInUse: true as const }) } as const;
   return {
     after: 'next-node',
     target: 0,
     targetBy: undefined,
-    failedOn: withFailure(entry.failedOn, event, event.node, event.reason, { atStart: true }),
+    failedOn: withFailure(entry.failedOn, event, event.node, event.reason, flags),
     why: `start failed on ${name(event, event.node)}: ${event.reason}; cleaning up`,
   };
 }
@@ -244,7 +247,9 @@ function worthATry(failures: readonly Failure[], but: number): readonly Failure[
 export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry'>): Patch {
   const retry = (failure: Failure): Failure =>
     target === 0 || failure.node === target ? { ...failure, worthATry: true } : failure;
-  return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry) };
+  // An operator who names another node overrides a disk conflict.
+  const kept = failedOn.filter(({ node, diskInUse }) => !diskInUse || target === 0 || target === node);
+  return { failedOn: kept.map(retry), notTo: notTo?.map(retry) };
 }
 
 export function evacuating(_: Context, { evacuation }: EventOf<'evacuation'>): Patch {
@@ -349,7 +354,7 @@ export function enabled(entry: Context, event: EventOf<'enable' | 'restart' | 'r
     targetBy,
     held: false,
     restarts: [],
-    failedOn: [],
+    failedOn: lastingFailures(entry),
     clearedFailures: lastFailedStarts(entry),
     unsteady: undefined,
     stoppedFor: undefined,
@@ -383,9 +388,16 @@ export function heldBack(): Patch {
   return { held: true, target: 0, unsteady: undefined, ...byOperator('stop') };
 }
 
-export function triedAgain({ held, why, unsteady: flapping }: Context, event: EventOf<'changed'>): Patch {
+/** A disk conflict outlasts other failures, but its node is retried immediately. */
+function lastingFailures(entry: Context): readonly Failure[] {
+  const conflict = diskConflict(entry);
+  return conflict === undefined ? [] : [{ ...conflict, worthATry: true }];
+}
+
+export function triedAgain(entry: Context, event: EventOf<'changed'>): Patch {
+  const { held, why, unsteady: flapping } = entry;
   const series = flapping === undefined ? {} : { unsteady: { ...flapping, next: event.by.now } };
-  return { held: false, failedOn: [], ...series, why: held ? event.why : why };
+  return { held: false, failedOn: lastingFailures(entry), ...series, why: held ? event.why : why };
 }
 
 export function frozen(): Patch {
@@ -402,7 +414,7 @@ function worksOn(entry: Context, node: number): Patch {
   return {
     after: undefined,
     target: 0,
-    failedOn: entry.failedOn.filter((failure) => failure.node !== node),
+    failedOn: entry.failedOn.filter((failure) => failure.node !== node && failure.diskInUse !== true),
     clearedFailures: entry.clearedFailures?.filter((failure) => failure.node !== node),
     // The drain ends the evacuation. A service that runs on another node no longer needs to move back.
     evacuation: evacuation === undefined || evacuation.from === node ? evacuation : { from: evacuation.from },
@@ -414,7 +426,7 @@ function withFailure(
   event: MachineEvent,
   node: number,
   why: string,
-  flags: Pick<Failure, 'atStart' | 'worthATry'> = {},
+  flags: Pick<Failure, 'atStart' | 'worthATry' | 'diskInUse'> = {},
 ): readonly Failure[] {
   const there = failures.filter((failure) => failure.node === node);
   const elsewhere = failures.filter((failure) => failure.node !== node);

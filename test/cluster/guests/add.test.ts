@@ -117,6 +117,7 @@ function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly objec
     ...depsWith([]),
     membership: () => ({ agreement: { activeView: { members }, ledger } }),
     rpc: () => ({ ask }),
+    disks: { checker: async () => async () => [] },
     ports: { clock: { now: () => 0, wall: () => 0 }, files: { read: async () => undefined } },
   };
   return createGuestCommands(deps as never).add({

@@ -19,6 +19,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
     config: () => ({ services: [] }),
     notes: {
       begin: async () => {},
+      diskUsers: async () => {},
       managed: async () => {},
       admit: async (guest, what) => void done.push(`${guest} may ${what}`),
       done: async (guest, what) => void done.push(`${guest} may not ${what}`),

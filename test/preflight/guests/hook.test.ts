@@ -180,11 +180,25 @@ test('a guest with another name and the same UUID is the same guest', async () =
   expect(await hook('web0', 'prepare begin')).toEqual(PASSED);
 });
 
+test('the disks of every manual start are claimed once a service uses any', async () => {
+  await put('state/guests/disks.json', '{"users":[]}');
+  answer = [1, 'its disk is in use'];
+  expect(await hook('copy', 'prepare begin')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('its disk is in use'),
+  });
+  answer = [0, ''];
+  for (const guest of ['copy', 'web0']) expect((await hook(guest, 'prepare begin')).code).toBe(0);
+  expect(await asked()).toContain(
+    `guest may-start -- web0\nguest claim-disks -- web0 ${directory}/state/guests/disks.json`,
+  );
+});
+
 test('the packaged hook has the version that doctor expects, and a change in behavior requires a new one', async () => {
   const text = await readFile(PACKAGED, 'utf8');
   const code = text.replaceAll(/^\s*#.*\n/gm, '');
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 8);
   // Doctor reports another version as unsafe. If only messages change, keep the version and update the digest.
-  expect([HOOK_VERSION, digest]).toEqual([5, '39e82a36']);
+  expect([HOOK_VERSION, digest]).toEqual([6, '747669cd']);
   expect(text).toContain(`\nversion=${HOOK_VERSION}\n`);
 });

@@ -1,0 +1,71 @@
+/** The hidden commands with which libvirt's hook asks whether a guest may start. Exit code 1 is a denial. */
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createCommands } from '#src/host/commands.ts';
+import { createFiles } from '#src/host/files.ts';
+import { pause } from '#src/host/ports.ts';
+import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';
+import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
+import { CliError } from './run.ts';
+import { printError } from './terminal.ts';
+
+const MAY_START_ATTEMPTS = 10;
+const MAY_START_PAUSE_MS = 1_000;
+
+/** Exits with code 3 if the daemon does not respond, which the hook distinguishes from a denial. */
+export async function mayStart(
+  client: ControlClient,
+  name: string,
+  { coming = false, wait = false }: { readonly coming?: boolean; readonly wait?: boolean },
+): Promise<number> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return exitCode(await client.guests.mayStart(name, coming));
+    } catch (error) {
+      if (!(error instanceof ControlError && ['no-daemon', 'gone', 'timeout'].includes(error.kind)))
+        throw error;
+      if (!wait || attempt === MAY_START_ATTEMPTS) throw new CliError(error.message, 3);
+      await pause(createClock(), MAY_START_PAUSE_MS);
+    }
+  }
+}
+
+/** Reads the guest's definition from standard input. `list` is the file in which picketd stores the users of disks. */
+export async function claimDisks(client: ControlClient, name: string, list: string): Promise<number> {
+  const disks = guestDiskUses(Buffer.concat(await process.stdin.toArray()).toString());
+  try {
+    return exitCode(await client.guests.claimDisks(name, disks));
+  } catch (error) {
+    if (!(error instanceof ControlError)) throw error;
+    return exitCode(await withoutDaemon(name, disks, list));
+  }
+}
+
+/** Any service may be running on another node, but a guest with its own disks must not depend on picketd. */
+async function withoutDaemon(name: string, disks: readonly DiskUse[], list: string): Promise<GuestVerdict> {
+  const refused = (reason: string) => ({ allowed: false, message: `Cannot start ${name}: ${reason}` });
+  const ports = { clock: createClock(), commands: createCommands(), files: createFiles() };
+  const owners = await ports.files
+    .read(list)
+    .then(
+      (json) =>
+        (JSON.parse(new TextDecoder().decode(json)) as { readonly users?: readonly DiskUser[] }).users,
+    )
+    .catch(() => undefined);
+  if (owners === undefined)
+    return refused(`${list} is unreadable. Start picketd, which rewrites it: systemctl start picket`);
+  const user: DiskUser = { id: `vm:${name}`, stage: 'claiming', disks };
+  const identities = createDiskIdentities({ ...ports, nodeName: '', volumePath: async () => undefined });
+  await identities.refresh(sourcesOf([user, ...owners]), 0);
+  const [conflict] = findConflicts([user], owners, identities.of);
+  return conflict === undefined ? { allowed: true, message: '' } : refused(refusalText(conflict));
+}
+
+function exitCode({ allowed, message }: GuestVerdict): number {
+  if (!allowed) printError(oneLine(message));
+  return allowed ? 0 : 1;
+}

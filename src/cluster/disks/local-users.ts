@@ -1,0 +1,113 @@
+/** Tracks the users of disks on this host: the starts in progress, the started resources, and all guests in libvirt. */
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';
+import { type ConfiguredUser, isRecordedOn, recordedOn } from './recorded-users.ts';
+
+export interface LocalUsersDeps {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly clock: Pick<Clock, 'now'>;
+  readonly ledger: () => Ledger;
+  /** Resolves with undefined if this host has no guests. */
+  readonly libvirt: () => Promise<Virsh | undefined>;
+}
+
+export interface LocalUsers {
+  /** Queries libvirt, unless the last result is younger than `maxAge`. Never rejects. */
+  scan(maxAge: Millis): Promise<void>;
+  /** Records a start in progress. */
+  claim(user: DiskUser): void;
+  /** Records that the start ends at that time. From then on, libvirt shows whether a guest is running. */
+  settle(id: string, at: Millis): void;
+  /** Records that a start was refused, or that the user has stopped. */
+  release(user: Pick<DiskUser, 'id' | 'service'>, hasStopped?: boolean): void;
+  /** Call this when the ledger has changed. */
+  follow(): void;
+  list(configured: readonly ConfiguredUser[]): readonly DiskUser[];
+}
+
+interface Claim {
+  /** A released claim has no disks. It overrides the ledger until the service has left this node. */
+  readonly user: DiskUser;
+  readonly settledAt?: Millis;
+}
+
+export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDeps): LocalUsers {
+  const claims = new Map<string, Claim>();
+  let running = new Map<string, readonly DiskUse[]>();
+  /** When the last complete scan began. */
+  let scannedAt = Number.NEGATIVE_INFINITY;
+  let scanning: Promise<void> | undefined;
+
+  /** If libvirt does not respond, its guests are assumed to keep running. */
+  async function scanLibvirt(): Promise<void> {
+    const began = clock.now();
+    const virsh = await libvirt();
+    const listed = await virsh?.(['list', '--name']);
+    if (listed !== undefined && listed.kind !== 'done') return;
+    const found: typeof running = new Map();
+    for (const guest of listed?.stdout.split('\n').filter(Boolean) ?? []) {
+      const dumped = await virsh?.(['dumpxml', '--domain', guest]);
+      if (dumped?.kind === 'silent') return;
+      if (dumped?.kind === 'done') found.set(`vm:${guest}`, guestDiskUses(dumped.stdout));
+    }
+    running = found;
+    scannedAt = began;
+    prune();
+  }
+
+  function prune(): void {
+    for (const [id, { user, settledAt }] of claims) {
+      if (settledAt === undefined) continue;
+      const isOver =
+        guestOf(user) !== undefined && user.disks.length > 0
+          ? scannedAt > settledAt
+          : !isRecordedOn(ledger(), user.service ?? '', self.id);
+      if (isOver) claims.delete(id);
+    }
+  }
+
+  return {
+    async scan(maxAge) {
+      if (clock.now() - scannedAt < maxAge) return;
+      scanning ??= scanLibvirt().finally(() => {
+        scanning = undefined;
+      });
+      await scanning;
+    },
+    claim: (user) => void claims.set(user.id, { user }),
+    settle(id, at) {
+      const { user } = claims.get(id) ?? {};
+      if (user === undefined) return;
+      const stage = guestOf(user) === undefined ? 'running' : 'assumed';
+      claims.set(id, { user: { ...user, stage }, settledAt: at });
+    },
+    release({ id, service }, hasStopped = false) {
+      claims.set(id, { user: { id, service, stage: 'assumed', disks: [] }, settledAt: clock.now() });
+      if (hasStopped) running.delete(id);
+      prune();
+    },
+    follow: prune,
+    list(configured) {
+      const services = new Map(configured.map(({ id, service }) => [id, service]));
+      const guests = [...running].map(
+        ([id, disks]): DiskUser => ({
+          id,
+          service: services.get(id),
+          node: self.name,
+          stage: 'running',
+          disks,
+        }),
+      );
+      // This covers what an earlier daemon has started, and a guest that has arrived since the last scan.
+      const recorded = recordedOn(configured, ledger(), self).filter(
+        ({ id, service }) =>
+          !running.has(id) && !claims.has(id) && serviceEntry(ledger(), service)?.state !== 'starting',
+      );
+      return [...guests, ...[...claims.values()].map(({ user }) => user), ...recorded];
+    },
+  };
+}

@@ -1,0 +1,143 @@
+/** Keeps each writable disk to one user (S1): when the configuration changes, at each start, and in libvirt's hook. */
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import {
+  conflictRemedy,
+  type DiskConflict,
+  type DiskUser,
+  describeConflict,
+  pairOf,
+  refusalText,
+} from '#src/preflight/disks/conflicts.ts';
+import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
+import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { error, type Finding } from '#src/preflight/guests/guest-types.ts';
+import { admit, guardDisks } from './admission.ts';
+import { createLocalUsers } from './local-users.ts';
+import { createConfiguredUsers } from './recorded-users.ts';
+import { createDiskSurvey, type DiskSurvey } from './survey.ts';
+import { createDiskWatch, currentUsers, type DiskWatch, type DiskWatchDeps } from './watch.ts';
+
+export interface DiskManagerDeps
+  extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'rpc'>,
+    Pick<DiskWatchDeps, 'store'> {
+  readonly node: Pick<NodeDeps, 'self' | 'agents' | 'ports' | 'guestsDirectory'>;
+  readonly definitionOf: (guest: ResourceConfig) => Promise<string | undefined>;
+  /** Why this node's ledger may be outdated. Undefined if it is current. */
+  readonly doubt: () => string | undefined;
+}
+
+/** No method rejects. */
+export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
+  guard(agents: AgentRegistry): AgentRegistry;
+  /** Admits a start that libvirt's hook has intercepted. */
+  claimForHook(guest: string, disks: readonly DiskUse[]): Promise<GuestVerdict>;
+  /** Describes the conflicts that the configuration would introduce. */
+  objections(next: ClusterConfig): Promise<readonly string[]>;
+  /** Collects the current users, and returns a function that checks a guest's definition against them. */
+  checker(): Promise<(guest: string, definition: string) => Promise<readonly Finding[]>>;
+}
+
+const HOOK_TIMEOUT: Millis = 10_000;
+/** The time within which libvirt lists a guest that its hook has admitted. */
+const HOOK_GRACE: Millis = 2_000;
+
+export function createDiskManager(deps: DiskManagerDeps): DiskManager {
+  const { clock, config } = deps;
+  const { self, agents, ports, guestsDirectory } = deps.node;
+  const ledger = (): Ledger => deps.membership().agreement.ledger;
+  const hasLibvirt = guestsDirectory !== undefined;
+
+  /** A query would activate libvirt's socket, so a cluster without guests makes none while no guest is running. */
+  async function libvirt(): Promise<Virsh | undefined> {
+    if (!hasLibvirt) return undefined;
+    const [managed] = guestsOf(config()).values();
+    if (managed !== undefined) return libvirtOf(ports, managed.resource.attributes);
+    const files = await ports.files.list('/run/libvirt/qemu').catch(() => []);
+    return files.some((name) => name.endsWith('.xml')) ? libvirtOf(ports, {}) : undefined;
+  }
+
+  async function volumePath(pool: string, volume: string): Promise<string | undefined> {
+    const found = await (await libvirtOf(ports, {}))(['vol-path', '--pool', pool, '--vol', volume]);
+    return found.kind === 'done' ? found.stdout.trim() : undefined;
+  }
+
+  const definitionOf = hasLibvirt ? deps.definitionOf : undefined;
+  const configured = createConfiguredUsers({ self: self.id, agents, ledger, definitionOf });
+  const local = createLocalUsers({ self, clock, ledger, libvirt });
+  const identities = createDiskIdentities({ ...ports, nodeName: self.name, volumePath });
+  const sources = { ...deps, self: self.id, ledger, configured, local, identities };
+  const survey = createDiskSurvey(sources);
+  const parts = { ...sources, survey };
+  const watch = createDiskWatch({
+    ...parts,
+    isMember: () => deps.membership().agreement.activeView !== undefined,
+  });
+  const eligible = (of: ClusterConfig) => configured.list(of).filter(({ isEligible }) => isEligible);
+
+  async function configuredConflicts(of: ClusterConfig): Promise<readonly DiskConflict[]> {
+    await configured.load(of, true);
+    const users = eligible(of).filter(({ isEnabled }) => isEnabled);
+    return survey.compare(users, users);
+  }
+
+  return {
+    ...watch,
+    follow() {
+      local.follow();
+      watch.follow();
+    },
+    answer: survey.answer,
+    guard: (registry) => guardDisks(registry, parts),
+    async claimForHook(guest, disks) {
+      const service = guestsOf(config()).get(guest)?.service;
+      const user: DiskUser = { id: `vm:${guest}`, service, node: self.name, stage: 'claiming', disks };
+      const refused = (reason: string) => ({ allowed: false, message: `Cannot start ${guest}: ${reason}` });
+      if (deps.doubt() !== undefined) {
+        // Even a service that this node has recorded as disabled may be running elsewhere.
+        await configured.load(config());
+        const [conflict] = await survey.compare([user], eligible(config()));
+        if (conflict !== undefined) return refused(refusalText(conflict));
+      }
+      const result = await admit(parts, user, { timeout: HOOK_TIMEOUT, inHook: true });
+      local.settle(user.id, clock.now() + HOOK_GRACE);
+      return result.ok ? { allowed: true, message: 'Its disks have no other user' } : refused(result.reason);
+    },
+    async objections(next) {
+      const found = await configuredConflicts(next);
+      if (found.length === 0) return [];
+      // A conflict that exists already must not block other changes.
+      const known = new Set((await configuredConflicts(config())).map(pairOf));
+      const isNew = ({ id }: DiskUser): boolean => !configured.list(config()).some((one) => one.id === id);
+      return found
+        .filter((conflict) => !known.has(pairOf(conflict)))
+        .map((one) => (isNew(one.other) ? reversed(one) : one))
+        .map((conflict) => `${conflict.user.id}: ${refusalText(conflict)}`);
+    },
+    async checker() {
+      const current = await currentUsers(parts);
+      const disabled = eligible(config()).filter(({ isEnabled }) => !isEnabled);
+      return async (guest, definition) => {
+        const id = `vm:${guest}`;
+        const user: DiskUser = { id, service: id, stage: 'configured', disks: guestDiskUses(definition) };
+        const others = guestsOf(config()).has(guest) ? current : [...current, ...disabled];
+        return (await survey.compare([user], others)).map((conflict) => ({
+          ...error(describeConflict(conflict), conflictRemedy(conflict)),
+          ...(current.includes(conflict.other) && { unsafe: true }),
+        }));
+      };
+    },
+  };
+}
+
+function reversed({ user, disk, other, otherDisk }: DiskConflict): DiskConflict {
+  return { user: other, disk: otherDisk, other: user, otherDisk: disk };
+}

@@ -1,0 +1,104 @@
+/** Collects the users of disks from all nodes, and compares their disks on this host. */
+import { askMembers } from '#src/cluster/base/ask-members.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { DISKS_QUESTION } from '#src/cluster/base/member-questions.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import {
+  type DiskConflict,
+  type DiskUser,
+  findConflicts,
+  sourcesOf,
+} from '#src/preflight/disks/conflicts.ts';
+import { type DiskIdentities, portable } from '#src/preflight/disks/identity.ts';
+import type { LocalUsers } from './local-users.ts';
+import { type ConfiguredUsers, recordedOn } from './recorded-users.ts';
+
+export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'rpc'> {
+  readonly self: NodeId;
+  readonly ledger: () => Ledger;
+  readonly configured: ConfiguredUsers;
+  readonly local: LocalUsers;
+  readonly identities: DiskIdentities;
+}
+
+interface Reply {
+  readonly users?: readonly DiskUser[];
+}
+
+/** `maxAge` is the age up to which an earlier result is reused. No method rejects. */
+export interface DiskSurvey {
+  /** Returns this node's users to another member. */
+  answer(argument: unknown): Promise<Reply>;
+  /** The users that may be running anywhere. With `inHook`, the local libvirt is blocked and is not queried. */
+  active(maxAge?: Millis, inHook?: boolean): Promise<readonly DiskUser[]>;
+  compare(
+    users: readonly DiskUser[],
+    others: readonly DiskUser[],
+    maxAge?: Millis,
+  ): Promise<readonly DiskConflict[]>;
+}
+
+/** Concurrent starts share their results. Claims cover whatever Picket or its hook has admitted in the meantime. */
+const RECENT: Millis = 1_000;
+/** After this, the last known state applies, so that a hung libvirt or storage blocks no other service. */
+const REFRESH_WAIT: Millis = 2_000;
+const REPLY_WAIT: Millis = 6_000;
+
+export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
+  const { clock, config, configured, local, identities } = deps;
+  const here = (): readonly DiskUser[] => local.list(configured.list(config()));
+  const lastReplies = new Map<NodeId, readonly DiskUser[]>();
+
+  async function briefly(...work: readonly Promise<void>[]): Promise<void> {
+    const waiting = new AbortController();
+    await Promise.race([Promise.all(work), pause(clock, REFRESH_WAIT, waiting.signal)]);
+    waiting.abort();
+  }
+
+  return {
+    async answer(argument) {
+      const maxAge = Number((argument as { readonly maxAge?: unknown } | undefined)?.maxAge) || 0;
+      await briefly(configured.load(config()), local.scan(maxAge));
+      await briefly(identities.refresh(sourcesOf(here()), maxAge));
+      const users = here().map((user) => ({
+        ...user,
+        disks: user.disks.map((disk) => ({ ...disk, identity: portable(identities.of(disk.source)) })),
+      }));
+      return { users };
+    },
+    async active(maxAge = RECENT, inHook = false) {
+      const query = { question: DISKS_QUESTION, argument: { maxAge }, timeout: REPLY_WAIT } as const;
+      const [replies] = await Promise.all([
+        askMembers<Reply>(deps, { ...query, empty: {}, local: async () => ({}) }),
+        briefly(configured.load(config()), ...(inHook ? [] : [local.scan(maxAge)])),
+      ]);
+      const all = configured.list(config());
+      const eligible = new Set(all.filter(({ isEligible }) => isEligible).map(({ service }) => service));
+      const peers = config().nodes.filter(({ id }) => id !== deps.self);
+      const elsewhere = peers.flatMap((node): readonly DiskUser[] => {
+        const { users, absence } = replies.find((reply) => reply.node === node.name) ?? {};
+        if (absence !== 'no-response') lastReplies.set(node.id, users ?? []);
+        // The node is lost, is not responding, or runs an earlier release.
+        if (users === undefined)
+          return [
+            ...recordedOn(all, deps.ledger(), node),
+            ...(lastReplies.get(node.id) ?? []).filter(({ service }) => service === undefined),
+          ];
+        return users.map((user) => (eligible.has(user.service ?? '') ? withLocalPaths(user) : user));
+      });
+      return [...here(), ...elsewhere];
+    },
+    async compare(users, others, maxAge = RECENT) {
+      if (new Set([...users, ...others].map(({ id, service }) => `${id} ${service}`)).size < 2) return [];
+      await identities.refresh(sourcesOf([...users, ...others]), maxAge);
+      return findConflicts(users, others, identities.of);
+    },
+  };
+}
+
+/** The paths of a service that can fail over to this node refer to the same disks here, even under other IDs. */
+function withLocalPaths(user: DiskUser): DiskUser {
+  const identified = user.disks.filter(({ identity }) => identity !== undefined);
+  return { ...user, disks: [...identified, ...user.disks.map(({ source, access }) => ({ source, access }))] };
+}

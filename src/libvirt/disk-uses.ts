@@ -1,0 +1,49 @@
+/** Lists the disks that a domain opens, and whether it tolerates other users of each. */
+import { diskOf } from './domain-xml.ts';
+import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
+
+export interface DiskUse {
+  /** An absolute path, `volume:POOL/VOLUME`, or `PROTOCOL:NAME` for a network disk. */
+  readonly source: string;
+  /**
+   * `exclusive` tolerates no other user. `host` tolerates only other mounts by the same kernel. `shared` is read-only,
+   * or declared safe for several writers.
+   */
+  readonly access: 'exclusive' | 'host' | 'shared';
+}
+
+export const guestDiskUses: (xml: string) => readonly DiskUse[] = memoized((xml) =>
+  find(readTree(xml), 'devices', 'disk').flatMap((disk) => {
+    // A transient disk receives its writes in a private overlay.
+    const isShared =
+      disk.attributes['device'] === 'cdrom' ||
+      ['readonly', 'shareable', 'transient'].some((flag) => find(disk, flag).length > 0);
+    return chainUses(disk, isShared ? 'shared' : 'exclusive');
+  }),
+);
+
+function chainUses(image: XmlNode, access: DiskUse['access']): readonly DiskUse[] {
+  const source = sourceName(image);
+  const written = [...find(image, 'mirror'), ...find(image, 'source', 'dataStore')];
+  return [
+    ...(source === '' ? [] : [{ source, access }]),
+    ...written.flatMap((one) => chainUses(one, access)),
+    ...find(image, 'backingStore').flatMap((one) => chainUses(one, 'shared')),
+  ];
+}
+
+/** These protocols have several servers for one disk, so only the name identifies it. */
+const MANY_SERVERS = /^(?:rbd|gluster|iscsi):/;
+
+/** Empty for a drive without a medium, and for a device that only one host can reach, such as its own NVMe disk. */
+function sourceName(image: XmlNode): string {
+  const { type = 'file' } = image.attributes;
+  const { kind, source } = diskOf({ ...image, attributes: { type } });
+  if (kind === 'volume') return `volume:${source}`;
+  if (kind !== 'network') return source;
+  if (type !== 'network') return '';
+  // libvirt adds the default LUN to an iSCSI target.
+  if (MANY_SERVERS.test(source)) return source.replace(/^iscsi:[^/]*$/, '$&/0');
+  const { name, port, socket } = find(image, 'source', 'host')[0]?.attributes ?? {};
+  return `${source}@${socket ?? [name, port].filter(Boolean).join(':')}`;
+}

@@ -1,0 +1,130 @@
+/** Determines which disk a path refers to on this host, however it is spelled. */
+import { isOwnStorage } from '#src/host/own-storage.ts';
+import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
+import { runScript } from '#src/libvirt/shell.ts';
+import { blockIdentifier, type DiskIdentity } from './block-identity.ts';
+
+export interface IdentityDeps {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly commands: Pick<Commands, 'run'>;
+  readonly files: Pick<Files, 'read' | 'list'>;
+  /** Distinguishes this host's local files from those of other hosts. */
+  readonly nodeName: string;
+  /** Returns the path of a libvirt storage volume, if libvirt reports it. Never rejects. */
+  readonly volumePath: (pool: string, volume: string) => Promise<string | undefined>;
+}
+
+export interface DiskIdentities {
+  /** Examines the disks whose last result is older than `maxAge`, except on storage that hangs. Never rejects. */
+  refresh(sources: readonly string[], maxAge: Millis): Promise<void>;
+  /** Examines the disks now. Returns the error if their storage does not respond in time. Never rejects. */
+  require(sources: readonly string[], timeout: Millis): Promise<Error | undefined>;
+  /** The last result. A disk that is missing or was never examined is identified by its name alone. */
+  of(source: string): DiskIdentity;
+}
+
+const SCRIPT = `realpath -m -- "$@" || exit
+stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" 2>/dev/null
+stat -f -c 'system|%T|%n' -- "$@" 2>/dev/null
+exit 0`;
+/** File systems that only one host mounts at a time, as stat names them. */
+const LOCAL = ['ext2/ext3', 'xfs', 'btrfs', 'zfs', 'f2fs', 'tmpfs'];
+/** Keeps the script's output within the limit for a command. */
+const BATCH_SIZE = 50;
+const TIMEOUT: Millis = 3_000;
+/** A process that hangs on dead storage may be unkillable, so such storage is left alone for this long. */
+const HUNG_PAUSE: Millis = 5 * 60_000;
+const FORGET_AFTER: Millis = 24 * 3_600_000;
+
+interface Result extends DiskIdentity {
+  readonly at: Millis;
+  readonly exists: boolean;
+}
+
+export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
+  const { clock } = deps;
+  const results = new Map<string, Result>();
+  const volumes = new Map<string, string>();
+  const hungUntil = new Map<string, Millis>();
+  const pathOf = (source: string): string => volumes.get(source) ?? source;
+
+  async function pathsOf(sources: readonly string[]): Promise<readonly string[]> {
+    const lookups = [...new Set(sources)].map(async (source) => {
+      const [, pool, volume] = /^volume:([^/]*)\/(.*)$/.exec(source) ?? [];
+      const path = pool && volume && (await deps.volumePath(pool, volume));
+      if (path) volumes.set(source, path);
+      return pathOf(source);
+    });
+    return (await Promise.all(lookups)).filter((path) => /^\/[^\n\0]*$/.test(path));
+  }
+
+  async function examineBatch(paths: readonly string[], timeout: Millis): Promise<Error | undefined> {
+    const at = clock.now();
+    const output = await runScript(deps.commands, { script: SCRIPT, args: paths, timeout });
+    if (output instanceof Error) return output;
+    const real = output.split('\n');
+    const byPath = (line: RegExp) => new Map([...output.matchAll(line)].map((row) => [row.at(-1), row]));
+    const stats = byPath(/^file\|(.*?)\|(.*?)\|(.*?)\|(.*)$/gm);
+    const systems = byPath(/^system\|(.*?)\|(.*)$/gm);
+    const identifyBlock = blockIdentifier(deps.files);
+    for (const [index, path] of paths.entries()) {
+      const [, kind = '', inode, hex = ''] = stats.get(path) ?? [];
+      const device = hex.replace(/\w+/g, (digits) => String(Number.parseInt(digits, 16)));
+      const block = kind.startsWith('block') ? await identifyBlock(device) : undefined;
+      const scope = LOCAL.includes(systems.get(path)?.[1] ?? '') ? `id ${deps.nodeName} ` : '';
+      const own = block?.keys ?? (kind.startsWith('regular') ? [`${scope}inode ${inode}`] : []);
+      const keys = [nameKey(real[index] ?? path), ...own];
+      results.set(path, { keys, beneath: block?.beneath ?? [], at, exists: kind !== '' });
+    }
+    return undefined;
+  }
+
+  /** Each storage has its own process, so that one which hangs does not hide the others. */
+  async function examine(paths: readonly string[], timeout: Millis): Promise<Error | undefined> {
+    const errors = [...Map.groupBy(paths, storageOf)].map(async ([storage, all]) => {
+      let error: Error | undefined;
+      for (let at = 0; at < all.length; at += BATCH_SIZE)
+        error ??= await examineBatch(all.slice(at, at + BATCH_SIZE), timeout);
+      if (error === undefined) hungUntil.delete(storage);
+      else if (storage !== '') hungUntil.set(storage, clock.now() + HUNG_PAUSE);
+      return error;
+    });
+    return (await Promise.all(errors)).find((error) => error !== undefined);
+  }
+
+  return {
+    async refresh(sources, maxAge) {
+      const now = clock.now();
+      for (const [path, { at }] of results) if (now - at > FORGET_AFTER) results.delete(path);
+      const outdated = sources.filter((source) => {
+        const last = results.get(pathOf(source));
+        // A missing disk appears as soon as its service has activated the storage.
+        return last === undefined || !last.exists || now - last.at >= maxAge;
+      });
+      const paths = (await pathsOf(outdated)).filter((path) => now >= (hungUntil.get(storageOf(path)) ?? 0));
+      await examine(paths, TIMEOUT);
+    },
+    require: async (sources, timeout) => examine(await pathsOf(sources), timeout),
+    of(source) {
+      const { keys = [], beneath = [] } = results.get(pathOf(source)) ?? {};
+      return { keys: [nameKey(source), ...keys], beneath };
+    },
+  };
+}
+
+/** The part of an identity that other hosts can compare. Undefined if it would not identify the disk. */
+export function portable({ keys, beneath }: DiskIdentity): DiskIdentity | undefined {
+  const ids = (all: readonly string[]): readonly string[] => all.filter((key) => key.startsWith('id '));
+  return ids(keys).length === 0 ? undefined : { keys: ids(keys), beneath: ids(beneath) };
+}
+
+/** Approximates the mount point. Empty for storage that cannot hang. */
+function storageOf(path: string): string {
+  return isOwnStorage(path) ? '' : path.split('/').slice(0, -1).slice(0, 3).join('/');
+}
+
+/** Both paths of a logical volume have the same key, because neither exists while it is inactive. */
+function nameKey(source: string): string {
+  const names = /^\/dev\/mapper\/((?:[^-]|--)+)-((?:[^-]|--)+)$/.exec(source)?.slice(1);
+  return `path ${names === undefined ? source : `/dev/${names.join('/').replaceAll('--', '-')}`}`;
+}

@@ -1,0 +1,122 @@
+/** A copy of a guest's definition still names the original's disk. Each host has its own device, as with a SAN. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
+import { brokenCounts } from '#test/lab/guest-hosts.ts';
+import type { Guest } from '#test/lab/libvirt.ts';
+
+const RM = `  <rm>
+    <vm name="web0" autostart="0" migrate_transport="tcp"/>
+    <vm name="db0" autostart="0" migrate_transport="tcp"/>
+    <service name="files" autostart="0"><fs name="files" device="/run/luns/./web0" mountpoint="/run/files"/></service>
+  </rm>`;
+
+let hosts: BareHosts;
+let web: Guest;
+let db: Guest;
+let copy: Guest;
+
+async function shell(node: string, script: string): Promise<string> {
+  const { stdout, stderr } = await hosts.lab.exec(node, ['sh', '-c', script], { timeout: 60_000 });
+  return `${stdout}${stderr}`.trim();
+}
+
+async function picket(node: string, line: string): Promise<string> {
+  const { code, stdout, stderr } = await hosts.picket(node, ...line.split(' '));
+  return `exit ${code}: ${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
+}
+
+/** Defines the guest on n2 with web0's disk, under the name of its device there. */
+async function misdefine({ name, xmlFile }: Guest, disk = ''): Promise<void> {
+  const device = disk || (await shell('n2', 'realpath /run/luns/web0'));
+  await writeFile(`${xmlFile}.wrong`, (await readFile(xmlFile, 'utf8')).replace(`/run/luns/${name}`, device));
+  await hosts.virsh('n2', 'define', `${xmlFile}.wrong`);
+}
+
+const check = (node: string) => expect.poll(() => picket(node, 'status --check'), { interval: 1_000 });
+
+async function expectOneWriter(): Promise<void> {
+  await web.ticks();
+  expect(brokenCounts('web0', await web.console())).toEqual([]);
+}
+
+beforeAll(async () => {
+  hosts = await createBareHosts(RM);
+  web = await hosts.libvirt.addGuest('web0');
+  db = await hosts.libvirt.addGuest('db0');
+  copy = await hosts.libvirt.addGuest('copy');
+  await hosts.boot();
+  await web.define('n1');
+  await db.define('n2');
+  expect(await picket('n1', 'enable vm:web0 n1')).toContain('exit 0');
+  expect(await picket('n1', 'enable vm:db0 n2')).toContain('exit 0');
+});
+afterAll(() => hosts.lab.destroy());
+
+test('the copy can be neither added nor started manually', async () => {
+  await misdefine(copy);
+  expect(await picket('n2', 'guest add copy --yes --force')).toMatch(/^exit 1.* is in use by vm:web0 on n1/);
+  expect(await shell('n2', 'virsh start copy')).toMatch(
+    /Cannot start copy: disk \/dev\/loop\d+ is in use by vm:web0 on n1 \(as \/run\/luns\/web0\)/,
+  );
+  await expectOneWriter();
+});
+
+test('a file system is not mounted from the disk of a guest', async () => {
+  expect(await picket('n2', 'enable files n2')).toContain('is in use by vm:web0 on n1');
+  expect(await picket('n2', 'disable files')).toContain('exit 0');
+});
+
+test('an edit that names the disk is CRITICAL, and the guest does not start with it', async () => {
+  await misdefine(db, '/run/luns//web0');
+  for (const node of hosts.lab.nodes)
+    await check(node).toMatch(/^exit 2: PICKET CRITICAL.*vm:db0 is configured to use/);
+  expect(await picket('n2', 'restart vm:db0')).toContain('is in use by vm:web0 on n1');
+  await expectOneWriter();
+  await db.define('n2');
+  expect(await picket('n2', 'enable vm:db0')).toContain('exit 0');
+  await check('n1').not.toContain('CRITICAL');
+});
+
+test('attaching the disk to a running guest is CRITICAL', async () => {
+  await hosts.virsh('n2', 'attach-disk', 'db0', '/run/luns/web0', 'vdb', '--live');
+  await check('n1').toMatch(/^exit 2: PICKET CRITICAL.*vm:db0 on n2 is using .*picket disable vm:db0/);
+  expect(await picket('n1', 'disable vm:db0')).toContain('exit 0');
+  await check('n1').not.toContain('CRITICAL');
+});
+
+test('a disk that another process has locked is not bypassed through the other node', async () => {
+  expect(
+    await shell(
+      'n2',
+      'qemu-nbd --fork --pid-file /run/nbd.pid -k /run/nbd -f raw /run/luns/db0 >/dev/null 2>&1',
+    ),
+  ).toBe('');
+  const before = await db.console();
+  for (const line of ['enable vm:db0 n2', 'enable vm:db0'])
+    expect(await picket('n1', line)).toMatch(
+      /another process has locked disk \/run\/luns\/db0.*n1: not eligible: not tried/,
+    );
+  expect(await db.console()).toEqual(before);
+  await shell('n2', 'kill $(cat /run/nbd.pid)');
+  expect(await picket('n1', 'enable vm:db0')).toContain('is now running on n2');
+  expect(await picket('n1', 'disable vm:db0')).toContain('exit 0');
+});
+
+test('an unmanaged guest may use the disk of a disabled one, which then cannot start', async () => {
+  await misdefine(copy, '/run/luns/db0');
+  await hosts.virsh('n2', 'start', 'copy');
+  expect(await picket('n1', 'enable vm:db0 n1')).toContain('is in use by the unmanaged guest copy on n2');
+  await hosts.virsh('n2', 'destroy', 'copy');
+  expect(await picket('n1', 'enable vm:db0')).toContain('exit 0');
+});
+
+test('without picketd, the hook refuses the copy, but not a guest with its own disk', async () => {
+  await shell('n2', 'touch /run/held; kill $(cat /run/picketd.pid)');
+  await expect.poll(() => shell('n2', 'kill -0 $(cat /run/picketd.pid)')).not.toBe('');
+  await misdefine(copy);
+  expect(await shell('n2', 'virsh start copy')).toContain('belongs to vm:web0');
+  await copy.define('n2');
+  await hosts.virsh('n2', 'start', 'copy');
+  await expectOneWriter();
+});
