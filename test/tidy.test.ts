@@ -99,6 +99,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'host/',
     'agents/registry.ts',
     'libvirt/disk-uses.ts',
+    'libvirt/xml-tree.ts',
     'preflight/',
     'resources/node/',
     'views/',

@@ -284,6 +284,8 @@ export type OperationResult =
       readonly needsReset?: true;
       /** The resource was moved without Picket, possibly out of the cluster, so fencing this host would not stop it. */
       readonly movedAway?: true;
+      /** A stop has found the resource in use in a way that its monitor cannot detect. */
+      readonly stillActive?: true;
       /** A disk is locked or has another user. A start on another node could bypass that, so none is tried. */
       readonly diskInUse?: true;
       /** DRBD refused a promotion because its fence-peer handler did not report a missing peer as off. */

@@ -14,9 +14,9 @@ import type {
   Unable,
 } from './agent.ts';
 import { lastLine } from './attributes.ts';
-import { ocfDiskUses } from './disk-uses.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
+import { ocfDiskUses } from './ocf-disks.ts';
 import { reviewPacemakerUse } from './ocf-pacemaker.ts';
 import { explainOutcome, resultOf } from './outcome-messages.ts';
 

@@ -1,5 +1,7 @@
 /** Lists the disks that a domain opens, and whether it tolerates other users of each. */
+import type { Commands, Millis } from '#src/host/ports.ts';
 import { diskOf } from './domain-xml.ts';
+import { findSkippedBacking } from './newer-images.ts';
 import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
 
 export interface DiskUse {
@@ -12,6 +14,9 @@ export interface DiskUse {
   readonly access: 'exclusive' | 'host' | 'shared';
 }
 
+/** libvirt's own limit. */
+const MAX_CHAIN = 200;
+
 export const guestDiskUses: (xml: string) => readonly DiskUse[] = memoized((xml) =>
   find(readTree(xml), 'devices', 'disk').flatMap((disk) => {
     // A transient disk receives its writes in a private overlay.
@@ -21,6 +26,27 @@ export const guestDiskUses: (xml: string) => readonly DiskUse[] = memoized((xml)
     return chainUses(disk, isShared ? 'shared' : 'exclusive');
   }),
 );
+
+/** Adds the backing files that only the images' headers name, as is usual for a guest that is not running. */
+export async function diskUsesAtBoot(
+  commands: Pick<Commands, 'run'>,
+  xml: string,
+  timeout: Millis,
+): Promise<readonly DiskUse[] | Error> {
+  const overlays = find(readTree(xml), 'devices', 'disk')
+    .filter((disk) => find(disk, 'driver')[0]?.attributes['type'] === 'qcow2')
+    .filter((disk) => find(disk, 'backingStore').length === 0);
+  const uses = [...guestDiskUses(xml)];
+  for (let image of overlays.map(sourceName))
+    for (let depth = 0; depth < MAX_CHAIN; depth += 1) {
+      const source = await findSkippedBacking(commands, image, '', timeout);
+      if (source instanceof Error) return source;
+      if (source === undefined) break;
+      uses.push({ source, access: 'shared' });
+      image = source;
+    }
+  return uses;
+}
 
 function chainUses(image: XmlNode, access: DiskUse['access']): readonly DiskUse[] {
   const source = sourceName(image);

@@ -9,6 +9,7 @@ const RM = `  <rm>
     <vm name="web0" autostart="0" migrate_transport="tcp"/>
     <vm name="db0" autostart="0" migrate_transport="tcp"/>
     <service name="files" autostart="0"><fs name="files" device="/run/luns/./web0" mountpoint="/run/files"/></service>
+    <service name="data" autostart="0"><fs name="data" device="/run/luns/data" mountpoint="/run/data" fstype="ext2"/></service>
   </rm>`;
 
 let hosts: BareHosts;
@@ -45,6 +46,8 @@ beforeAll(async () => {
   web = await hosts.libvirt.addGuest('web0');
   db = await hosts.libvirt.addGuest('db0');
   copy = await hosts.libvirt.addGuest('copy');
+  // Only its disk is used.
+  await hosts.libvirt.addGuest('data');
   await hosts.boot();
   await web.define('n1');
   await db.define('n2');
@@ -62,8 +65,26 @@ test('the copy can be neither added nor started manually', async () => {
   await expectOneWriter();
 });
 
+test('a linked clone of the running guest cannot start', async () => {
+  await shell(
+    'n2',
+    `qemu-img create -q -f qcow2 -F raw -b /run/luns/web0 /run/clone.qcow2
+    sed "s|'raw' cache='none'|'qcow2'|; s|'block'|'file'|; s|dev='/run/luns/copy'|file='/run/clone.qcow2'|" ${copy.xmlFile} | virsh define /dev/stdin`,
+  );
+  expect(await shell('n2', 'virsh start copy')).toContain('disk /run/luns/web0 is in use by vm:web0 on n1');
+});
+
 test('a file system is not mounted from the disk of a guest', async () => {
-  expect(await picket('n2', 'enable files n2')).toContain('is in use by vm:web0 on n1');
+  for (const node of hosts.lab.nodes)
+    expect(await picket('n2', `enable files ${node}`)).toMatch(
+      /was not started.* is in use by vm:web0 on n1/,
+    );
+  const file = `${hosts.lab.shared}/renamed.xml`;
+  await writeFile(
+    file,
+    (await hosts.picket('n2', 'config', 'show')).stdout.replaceAll('"files"', '"renamed"'),
+  );
+  expect(await picket('n2', `test start ${file} renamed`)).toContain('is in use by vm:web0 on n1');
   expect(await picket('n2', 'disable files')).toContain('exit 0');
 });
 
@@ -109,6 +130,14 @@ test('an unmanaged guest may use the disk of a disabled one, which then cannot s
   expect(await picket('n1', 'enable vm:db0 n1')).toContain('is in use by the unmanaged guest copy on n2');
   await hosts.virsh('n2', 'destroy', 'copy');
   expect(await picket('n1', 'enable vm:db0')).toContain('exit 0');
+});
+
+test('a file system does not move while a container has it mounted', async () => {
+  await shell('n1', 'mkfs.ext2 -qF /run/luns/data');
+  expect(await picket('n1', 'enable data n1')).toContain('exit 0');
+  await shell('n1', 'unshare --mount setsid --fork sleep 600 </dev/null >/dev/null 2>&1');
+  expect(await picket('n1', 'relocate data n2')).toContain('is still mounted on /run/data');
+  expect(await shell('n2', 'findmnt /run/data')).toBe('');
 });
 
 test('without picketd, the hook refuses the copy, but not a guest with its own disk', async () => {

@@ -2,10 +2,12 @@
  * Fails the stop of a file system that a container or a sandboxed unit still has mounted. An unmount does not reach
  * the mount namespaces with private propagation, and the next owner would mount the device a second time.
  */
+
 import { runProgram } from '#src/agents/environment.ts';
 import { catchHostError } from '#src/agents/outcome-messages.ts';
 import type { Files } from '#src/host/ports.ts';
 import type { Agent, Operation } from '../agent.ts';
+import { ocfAgentName, ocfParameter } from '../ocf-disks.ts';
 import { blockDevice } from './block-device.ts';
 import { type Mount, parseMounts, readMounts } from './mount-table.ts';
 
@@ -19,18 +21,18 @@ export function detectingForeignMounts(agent: Agent): Agent {
       catchHostError(async () => {
         const result = await agent.stop(operation);
         const reason = result.ok && isFileSystem(operation) ? await findForeignMount(operation) : undefined;
-        return reason === undefined ? result : { ok: false, reason, timedOut: false };
+        return reason === undefined ? result : { ok: false, reason, timedOut: false, stillActive: true };
       }),
   };
 }
 
 function isFileSystem({ resource: { type, attributes } }: Operation): boolean {
-  return type !== 'ocf' || (attributes['agent'] ?? attributes['type'])?.split(':').at(-1) === 'Filesystem';
+  return type !== 'ocf' || ocfAgentName(attributes) === 'Filesystem';
 }
 
 async function findForeignMount(operation: Operation): Promise<string | undefined> {
   const { files } = operation.ports;
-  const device = blockDevice(operation.resource.attributes['device']?.trim() ?? '');
+  const device = blockDevice(ocfParameter(operation.resource.attributes, 'device'));
   const outcome = await runProgram(operation, 'lsblk', ['-dnr', '--output', 'MAJ:MIN,PATH', '--', device]);
   if (outcome.kind !== 'exited' || outcome.code !== 0) return undefined;
   const [number, path] = outcome.stdout.trim().split(' ');
@@ -45,10 +47,18 @@ async function findForeignMount(operation: Operation): Promise<string | undefine
     return `${device} is still mounted on ${mount.path} in the mount namespace of process ${pid} (${name}). Stop that container or unit, and add it to the service so that it stops first`;
   }
   // After `umount --lazy`, no table lists the mount, but it remains until its last file is closed.
-  const users = await runProgram({ ...operation, timeout: FUSER_MS }, 'fuser', ['-m', device]);
-  return users.kind === 'exited' && users.code === 0
-    ? `${device} was unmounted lazily, and is still used by these processes: ${users.stdout.trim()}. Stop them`
+  const all = await fuser(operation, '-m', device);
+  // A process that has opened the device itself, such as a guest or udev, does not keep a mount alive.
+  const direct = all.length === 0 ? [] : await fuser(operation, device);
+  const users = all.filter((pid) => !direct.includes(pid));
+  return users.length > 0
+    ? `${device} was unmounted lazily, and is still used by these processes: ${users.join(' ')}. Stop them`
     : undefined;
+}
+
+async function fuser(operation: Operation, ...args: readonly string[]): Promise<readonly string[]> {
+  const outcome = await runProgram({ ...operation, timeout: FUSER_MS }, 'fuser', args);
+  return outcome.kind === 'exited' && outcome.code === 0 ? (outcome.stdout.match(/\d+/g) ?? []) : [];
 }
 
 /** The text is empty if the process has exited. */

@@ -2,8 +2,10 @@
  * Extends the OCF agent Filesystem to detect a local file system that no longer accepts writes. The agent only checks
  * that it is mounted. Nothing is written here, so a file system that is frozen for a backup is not affected.
  */
+
 import type { Agent, MonitorResult, Operation } from '../agent.ts';
 import { runProgram } from '../environment.ts';
+import { mountMode, ocfParameter } from '../ocf-disks.ts';
 import { type Mount, readMounts } from './mount-table.ts';
 import { directoryOf } from './unmounting.ts';
 
@@ -45,7 +47,7 @@ export function detectingReadOnly(ocf: Agent): Agent {
       return result;
     },
     stop(operation) {
-      writable.delete(parameter(operation, 'directory'));
+      writable.delete(ocfParameter(operation.resource.attributes, 'directory'));
       return ocf.stop(operation);
     },
     async monitor(operation, depth) {
@@ -57,19 +59,12 @@ export function detectingReadOnly(ocf: Agent): Agent {
   };
 }
 
-function parameter({ resource: { attributes } }: Operation, name: string): string {
-  return (attributes[`param_${name}`] ?? attributes[name] ?? '').trim();
-}
-
-/** Returns the mount point if the resource is a file system that is configured read-write. */
-function writableDirectory(operation: Operation): string | undefined {
-  const { agent, type } = operation.resource.attributes;
-  if ((agent ?? type)?.split(':').at(-1) !== 'Filesystem') return undefined;
-  const options = parameter(operation, 'options').split(/\s*,\s*/);
-  const isReadOnly = options.findLast((option) => option === 'ro' || option === 'rw') === 'ro';
-  // A bind mount shares the state of its source, which mounting it again cannot change.
-  const isBind = options.includes('bind') || options.includes('rbind');
-  return isReadOnly || isBind ? undefined : parameter(operation, 'directory');
+/**
+ * Returns the mount point if the resource is a file system that is configured read-write. A bind mount shares the state
+ * of its source, which mounting it again cannot change.
+ */
+function writableDirectory({ resource: { attributes } }: Operation): string | undefined {
+  return mountMode(attributes) === 'rw' ? ocfParameter(attributes, 'directory') : undefined;
 }
 
 async function mountAt(operation: Operation, directory: string): Promise<Mount | undefined> {

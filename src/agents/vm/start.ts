@@ -2,7 +2,7 @@
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { diskUsesAtBoot } from '#src/libvirt/disk-uses.ts';
 import { isActive } from '#src/libvirt/refusal.ts';
 import { lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
@@ -58,7 +58,9 @@ async function claimDisks(guest: Guest): Promise<Launch | undefined> {
   if (claim === undefined) return undefined;
   const defined = await guest.call(['dumpxml', '--inactive', guest.name], guest.left());
   if (defined.kind !== 'done') return defined.message;
-  const result = await claim(guestDiskUses(defined.stdout));
+  const disks = await diskUsesAtBoot(guest.operation.ports.commands, defined.stdout, guest.left());
+  if (disks instanceof Error) return `cannot read its disk images: ${disks.message}`;
+  const result = await claim(disks);
   return result.ok ? undefined : result;
 }
 

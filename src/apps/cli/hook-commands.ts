@@ -1,4 +1,5 @@
-/** The hidden commands with which libvirt's hook asks whether a guest may start. Exit code 1 is a denial. */
+/** The hidden commands with which libvirt's hook asks whether a guest may start. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
@@ -7,7 +8,8 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { pause } from '#src/host/ports.ts';
-import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { readTree, textAt } from '#src/libvirt/xml-tree.ts';
 import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
 import { CliError } from './run.ts';
@@ -15,6 +17,9 @@ import { printError } from './terminal.ts';
 
 const MAY_START_ATTEMPTS = 10;
 const MAY_START_PAUSE_MS = 1_000;
+const IMAGE_TIMEOUT_MS = 10_000;
+/** The hook distinguishes a conflict from a failure of this program, which can also exit with 1. */
+const CONFLICT = 10;
 
 /** Exits with code 3 if the daemon does not respond, which the hook distinguishes from a denial. */
 export async function mayStart(
@@ -36,12 +41,15 @@ export async function mayStart(
 
 /** Reads the guest's definition from standard input. `list` is the file in which picketd stores the users of disks. */
 export async function claimDisks(client: ControlClient, name: string, list: string): Promise<number> {
-  const disks = guestDiskUses(Buffer.concat(await process.stdin.toArray()).toString());
+  const xml = Buffer.concat(await process.stdin.toArray()).toString();
+  const all = await diskUsesAtBoot(createCommands(), xml, IMAGE_TIMEOUT_MS);
+  // libvirt's security policy may deny the programs that read the images.
+  const disks = all instanceof Error ? guestDiskUses(xml) : all;
   try {
-    return exitCode(await client.guests.claimDisks(name, disks));
+    return exitCode(await client.guests.claimDisks(name, disks), CONFLICT);
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
-    return exitCode(await withoutDaemon(name, disks, list));
+    return exitCode(await withoutDaemon(name, disks, list), CONFLICT);
   }
 }
 
@@ -59,13 +67,22 @@ async function withoutDaemon(name: string, disks: readonly DiskUse[], list: stri
   if (owners === undefined)
     return refused(`${list} is unreadable. Start picketd, which rewrites it: systemctl start picket`);
   const user: DiskUser = { id: `vm:${name}`, stage: 'claiming', disks };
-  const identities = createDiskIdentities({ ...ports, nodeName: '', volumePath: async () => undefined });
+  const identities = createDiskIdentities({ ...ports, nodeName: '', volumePath });
   await identities.refresh(sourcesOf([user, ...owners]), 0);
   const [conflict] = findConflicts([user], owners, identities.of);
   return conflict === undefined ? { allowed: true, message: '' } : refused(refusalText(conflict));
 }
 
-function exitCode({ allowed, message }: GuestVerdict): number {
+/** The hook must not call libvirt. In a pool of files or logical volumes, a volume is in the pool's directory. */
+async function volumePath(pool: string, volume: string): Promise<string | undefined> {
+  const xml = await createFiles()
+    .read(`/etc/libvirt/storage/${pool}.xml`)
+    .catch(() => undefined);
+  const directory = textAt(readTree(new TextDecoder().decode(xml)), 'target', 'path');
+  return directory === '' ? undefined : `${directory}/${volume}`;
+}
+
+function exitCode({ allowed, message }: GuestVerdict, denial = 1): number {
   if (!allowed) printError(oneLine(message));
-  return allowed ? 0 : 1;
+  return allowed ? 0 : denial;
 }

@@ -50,6 +50,7 @@ export async function testRun(
   const node = options.node ?? (await thisNode(files, file.nodes));
   const service = findService(file, wanted, path, node);
   if (op !== 'status') await refuseIfManaged(options.client, service, op);
+  if (op === 'start') await refuseIfDiskInUse(options.client, service);
   if (op === 'start' && file.nodes.length > 1)
     printError(
       `warning: picketd does not supervise this start. Verify that ${service.id} is not running on another node`,
@@ -84,6 +85,20 @@ async function refuseIfManaged(
   throw new CliError(
     `nothing was done because picketd on this node manages ${id} (${where}). Use picket enable or disable ${id}`,
   );
+}
+
+/** A renamed copy of a managed service has the same disks. libvirt's hook checks those of a guest. */
+async function refuseIfDiskInUse(client: ControlClient, service: ServiceConfig): Promise<void> {
+  const disks = startOrder(service).flatMap(
+    (resource) => agents.find(resource.type)?.disks?.(resource) ?? [],
+  );
+  if (disks.length === 0) return;
+  const verdict = await client.guests.claimDisks(service.id, disks).catch((error: unknown) => {
+    // The daemon is not running, or is too old to check disks.
+    if (error instanceof ControlError && !['gone', 'timeout'].includes(error.kind)) return undefined;
+    throw error;
+  });
+  if (verdict?.allowed === false) throw new CliError(verdict.message);
 }
 
 export type Probe = Awaited<ReturnType<typeof monitorResource>> & { readonly resource: string };

@@ -69,6 +69,7 @@ function targetObjection(
   // A move begins immediately, so it cannot wait for memory that is about to be released.
   const isFull = services.entry(id)?.owner !== 0 && rank.objections.some(({ kind }) => kind === 'memory');
   if (rank.eligible || (rank.passing && !isFull)) return undefined;
+  if (type === 'enable' && rank.objections.every(({ kind }) => kind === 'disk')) return undefined;
   const isKept = services.keptByStandby(id).includes(rank.name);
   return {
     code: obstacleCode(rank.obstacle),

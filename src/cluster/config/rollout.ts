@@ -240,7 +240,12 @@ export function createRollout(deps: RolloutDeps): Rollout {
       'cannot apply the cluster.xml change to a service',
     );
     if (done.kind === 'done') {
-      apply(id, { type: 'resource-failed', node, reason: `applying cluster.xml: ${done.reason}` });
+      apply(id, {
+        type: 'resource-failed',
+        node,
+        reason: `applying cluster.xml: ${done.reason}`,
+        ...(done.diskInUse && { diskInUse: true }),
+      });
       deps.services().evaluate();
     }
     return false;

@@ -38,8 +38,7 @@ interface Claim {
 export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDeps): LocalUsers {
   const claims = new Map<string, Claim>();
   let running = new Map<string, readonly DiskUse[]>();
-  /** When the last complete scan began. */
-  let scannedAt = Number.NEGATIVE_INFINITY;
+  let lastScan = { began: Number.NEGATIVE_INFINITY, ended: Number.NEGATIVE_INFINITY };
   let scanning: Promise<void> | undefined;
 
   /** If libvirt does not respond, its guests are assumed to keep running. */
@@ -55,7 +54,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
       if (dumped?.kind === 'done') found.set(`vm:${guest}`, guestDiskUses(dumped.stdout));
     }
     running = found;
-    scannedAt = began;
+    lastScan = { began, ended: clock.now() };
     prune();
   }
 
@@ -64,7 +63,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
       if (settledAt === undefined) continue;
       const isOver =
         guestOf(user) !== undefined && user.disks.length > 0
-          ? scannedAt > settledAt
+          ? lastScan.began > settledAt
           : !isRecordedOn(ledger(), user.service ?? '', self.id);
       if (isOver) claims.delete(id);
     }
@@ -72,7 +71,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
 
   return {
     async scan(maxAge) {
-      if (clock.now() - scannedAt < maxAge) return;
+      if (clock.now() - lastScan.ended < maxAge) return;
       scanning ??= scanLibvirt().finally(() => {
         scanning = undefined;
       });

@@ -97,13 +97,13 @@ export function recordedOn(
     .filter(({ service }) => isRecordedOn(ledger, service, node.id))
     .map(({ id, service, disks }) => {
       const isStarted = serviceEntry(ledger, service)?.state === 'started';
-      const used = isStarted ? lastUsed({ id }, ledger) : undefined;
-      // A running guest keeps a disk that was removed only from its definition.
-      const attached = (used ?? [])
-        .filter((source) => !disks.some((disk) => isSource(disk, source)))
-        .map((source): DiskUse => ({ source, access: 'exclusive' }));
+      const used = lastUsed({ id }, ledger);
+      // The definition of a running guest may have been edited since it started.
+      const open = (isStarted ? (used ?? []) : []).map(
+        (source): DiskUse => disks.find((disk) => isSource(disk, source)) ?? { source, access: 'exclusive' },
+      );
       const stage = isStarted && used === undefined ? 'running' : 'assumed';
-      return { id, service, node: node.name, stage, disks: [...disks, ...attached] };
+      return { id, service, node: node.name, stage, disks: open.length > 0 ? open : disks };
     });
 }
 
@@ -123,7 +123,7 @@ function lastUsed(user: Pick<DiskUser, 'id'>, ledger: Ledger): readonly string[]
     : (usageRecord(ledger, guest)?.disks ?? []).map(({ source }) => source);
 }
 
-/** The usage record names a volume without its prefix. */
+/** The usage record names a volume without its prefix, and a network disk without its server. */
 function isSource(disk: DiskUse, recorded: string): boolean {
-  return disk.source === recorded || disk.source === `volume:${recorded}`;
+  return [recorded, `volume:${recorded}`].includes(disk.source) || disk.source.startsWith(`${recorded}@`);
 }

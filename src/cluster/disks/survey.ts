@@ -79,12 +79,15 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
       const elsewhere = peers.flatMap((node): readonly DiskUser[] => {
         const { users, absence } = replies.find((reply) => reply.node === node.name) ?? {};
         if (absence !== 'no-response') lastReplies.set(node.id, users ?? []);
-        // The node is lost, is not responding, or runs an earlier release.
-        if (users === undefined)
+        if (users === undefined) {
+          // The node is lost, is not responding, or runs an earlier release.
+          const unmanaged = (lastReplies.get(node.id) ?? []).filter(({ service }) => service === undefined);
+          const recorded = recordedOn(all, deps.ledger(), node);
           return [
-            ...recordedOn(all, deps.ledger(), node),
-            ...(lastReplies.get(node.id) ?? []).filter(({ service }) => service === undefined),
+            ...unmanaged,
+            ...recorded.map((user) => (eligible.has(user.service) ? user : withoutKernelNames(user))),
           ];
+        }
         return users.map((user) => (eligible.has(user.service ?? '') ? withLocalPaths(user) : user));
       });
       return [...here(), ...elsewhere];
@@ -101,4 +104,9 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
 function withLocalPaths(user: DiskUser): DiskUser {
   const identified = user.disks.filter(({ identity }) => identity !== undefined);
   return { ...user, disks: [...identified, ...user.disks.map(({ source, access }) => ({ source, access }))] };
+}
+
+/** Each kernel numbers its own disks, so such a name does not identify a disk of another host. */
+function withoutKernelNames(user: DiskUser): DiskUser {
+  return { ...user, disks: user.disks.filter(({ source }) => !/^\/dev\/(?:sd|nvme|md)\w+$/.test(source)) };
 }

@@ -336,7 +336,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       const service = index().find(id);
       for (const one of service === undefined ? [] : colocated(index(), service)) {
         const { failedOn = [], notTo = [] } = index().entry(one.id) ?? {};
-        if ([...failedOn, ...notTo].some(({ worthATry, diskInUse }) => worthATry !== true || diskInUse))
+        if ([...failedOn, ...notTo].some(({ worthATry }) => worthATry !== true))
           apply(one.id, { type: 'retry', target });
       }
     },

@@ -36,7 +36,9 @@ export function blockIdentifier(
     const lower = await Promise.all(numbers.filter((one) => one !== '').map(identify));
     const file = await read('loop/backing_file');
     const lowerKeys = [...lower.flatMap(({ keys }) => keys), ...(file === '' ? [] : [`path ${file}`])];
-    const id = (await Promise.all(['dm/uuid', 'md/uuid', 'wwid', 'device/wwid'].map(read))).find(Boolean);
+    const ids = await Promise.all(['dm/uuid', 'md/uuid', 'wwid', 'device/wwid'].map(read));
+    // QEMU gives the same default serial numbers to the disks of every virtual host.
+    const id = ids.find((one) => one !== '' && !/\bQM0000\d/.test(one));
     // A partition is the same one on every path to its disk. kpartx prefixes the disk's UUID with the number.
     const part = (await read('partition')) || /^part(\d+)-/.exec(id ?? '')?.[1];
     const isWhole = id?.startsWith('mpath-') === true || (await read('loop/offset')) === '0';

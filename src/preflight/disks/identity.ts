@@ -29,6 +29,8 @@ stat -f -c 'system|%T|%n' -- "$@" 2>/dev/null
 exit 0`;
 /** File systems that only one host mounts at a time, as stat names them. */
 const LOCAL = ['ext2/ext3', 'xfs', 'btrfs', 'zfs', 'f2fs', 'tmpfs'];
+/** ZFS volumes and RAM disks. */
+const LOCAL_DEVICE = /^\/dev\/(?:zd|z?ram)\d/;
 /** Keeps the script's output within the limit for a command. */
 const BATCH_SIZE = 50;
 const TIMEOUT: Millis = 3_000;
@@ -73,7 +75,12 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
       const block = kind.startsWith('block') ? await identifyBlock(device) : undefined;
       const scope = LOCAL.includes(systems.get(path)?.[1] ?? '') ? `id ${deps.nodeName} ` : '';
       const own = block?.keys ?? (kind.startsWith('regular') ? [`${scope}inode ${inode}`] : []);
-      const keys = [nameKey(real[index] ?? path), ...own];
+      const resolved = real[index] ?? path;
+      const keys = [
+        nameKey(resolved),
+        ...own,
+        ...(LOCAL_DEVICE.test(resolved) ? [`id ${deps.nodeName} ${resolved}`] : []),
+      ];
       results.set(path, { keys, beneath: block?.beneath ?? [], at, exists: kind !== '' });
     }
     return undefined;

@@ -127,6 +127,8 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
       monitoring.resume(service.id, wanted);
       return { is: 'up' };
     }
+    // Reaching the restart limit could move the service to a node where the disk's lock has no effect.
+    if (result.diskInUse) service.subtrees.restarts.delete(root.name);
     deps.noteHanging(service, order, groups);
     const unclear = await stop(service, root, work);
     if (order.cancel.signal.aborted) return { is: 'interrupted' };

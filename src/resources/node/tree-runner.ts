@@ -56,7 +56,8 @@ export async function startAll(
     if (work.cancel.aborted) return interrupted();
     const result = await runReported(deps, 'start', resource, { ...work, units });
     if (work.cancel.aborted) return interrupted();
-    if (!result.ok) return failed(resource, 'start', result.reason);
+    if (!result.ok)
+      return { ...failed(resource, 'start', result.reason), ...(result.diskInUse && { diskInUse: true }) };
   }
   return { ok: true };
 }
@@ -131,7 +132,7 @@ async function stopResource(deps: TreeDeps, resource: ResourceConfig, work: Work
   const once = await runReported(deps, 'stop', resource, work);
   if (once.ok || !deps.runner.knows(resource)) return once;
   const monitored = await monitorResource(deps, work.service, resource, work.cancel, { probe: false });
-  if (monitored.status === 'not-running') return { ok: true };
+  if (monitored.status === 'not-running' && !once.stillActive) return { ok: true };
   const refused =
     monitored.status === 'unknown' && deps.runner.untouched.explains(work.service, resource.id, once);
   if (refused && (await isDown(deps, resource, work))) return { ok: true };

@@ -52,7 +52,12 @@ export type MigrationOutcome = 'moved' | 'stayed' | 'refused' | 'interrupted' | 
 /** Facts about a service that are not the outcome of a command. */
 export type FactEvent =
   /** A monitor of the running service failed. */
-  | { readonly type: 'resource-failed'; readonly node: number; readonly reason: string }
+  | {
+      readonly type: 'resource-failed';
+      readonly node: number;
+      readonly reason: string;
+      readonly diskInUse?: true;
+    }
   /** The service runs on the node except for these parts, which the node recovers or leaves stopped. */
   | { readonly type: 'parts'; readonly node: number; readonly partial: readonly ServicePart[] }
   /** Proof that the node no longer runs anything: it was fenced, left, was confirmed down, or rebooted and rejoined. */

@@ -201,7 +201,7 @@ export function oneLeft(entry: Context, event: EventOf<'owner-fenced' | 'reporte
 
 export function startFailed(entry: Context, event: EventOf<'start-failed' | 'resource-failed'>): Patch {
   // A failure for another reason does not show that the disk has been released.
-  const isInUse = 'diskInUse' in event || diskConflict(entry)?.node === event.node;
+  const isInUse = event.diskInUse ?? diskConflict(entry)?.node === event.node;
   const flags = { atStart: true, ...(isInUse && { diskInUse: true as const }) } as const;
   return {
     after: 'next-node',
@@ -213,6 +213,7 @@ export function startFailed(entry: Context, event: EventOf<'start-failed' | 'res
 }
 
 export function recovering(entry: Context, event: EventOf<'resource-failed'>): Patch {
+  if (event.diskInUse) return startFailed(entry, event);
   // Restarts in place would keep the drain waiting, or let it complete between two failures.
   if (entry.evacuation !== undefined && entry.evacuation.from !== event.node)
     return startFailed(entry, event);
@@ -247,9 +248,7 @@ function worthATry(failures: readonly Failure[], but: number): readonly Failure[
 export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry'>): Patch {
   const retry = (failure: Failure): Failure =>
     target === 0 || failure.node === target ? { ...failure, worthATry: true } : failure;
-  // An operator who names another node overrides a disk conflict.
-  const kept = failedOn.filter(({ node, diskInUse }) => !diskInUse || target === 0 || target === node);
-  return { failedOn: kept.map(retry), notTo: notTo?.map(retry) };
+  return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry) };
 }
 
 export function evacuating(_: Context, { evacuation }: EventOf<'evacuation'>): Patch {
@@ -354,7 +353,8 @@ export function enabled(entry: Context, event: EventOf<'enable' | 'restart' | 'r
     targetBy,
     held: false,
     restarts: [],
-    failedOn: lastingFailures(entry),
+    // An operator who names a node overrides a disk conflict.
+    failedOn: event.type === 'enable' && target !== 0 ? [] : lastingFailures(entry),
     clearedFailures: lastFailedStarts(entry),
     unsteady: undefined,
     stoppedFor: undefined,

@@ -75,6 +75,7 @@ test('no other node is tried, even after the first has left, until an operator n
   world.host(2).leave();
   await world.run(20_000);
   await command(world, 'disable', 'original');
+  expect((await command(world, 'migrate', 'copy', 'node1')).code).not.toBe('SUCCESS');
   await world.run(15 * 60_000);
   expect((await command(world, 'enable', 'copy')).message).toContain('picket enable service:copy node1');
   expect(where(world, 'copy')).toEqual([]);

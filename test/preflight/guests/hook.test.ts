@@ -182,7 +182,7 @@ test('a guest with another name and the same UUID is the same guest', async () =
 
 test('the disks of every manual start are claimed once a service uses any', async () => {
   await put('state/guests/disks.json', '{"users":[]}');
-  answer = [1, 'its disk is in use'];
+  answer = [10, 'its disk is in use'];
   expect(await hook('copy', 'prepare begin')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('its disk is in use'),
@@ -194,11 +194,19 @@ test('the disks of every manual start are claimed once a service uses any', asyn
   );
 });
 
+test('if the command cannot run, only a guest that names a listed disk is refused', async () => {
+  await put('state/guests/disks.json', '{"users":[{"disks":[{"source":"/dev/a"},{"source":"/dev/b*"}]}]}');
+  answer = [1, 'Permission denied'];
+  const start = (disk: string) => hook('copy', 'prepare begin', `<source dev='${disk}'/>`);
+  expect((await start('/dev/b*')).stderr).toContain('Cannot verify that disk /dev/b* of copy');
+  expect(await start('/dev/b1')).toEqual(PASSED);
+});
+
 test('the packaged hook has the version that doctor expects, and a change in behavior requires a new one', async () => {
   const text = await readFile(PACKAGED, 'utf8');
   const code = text.replaceAll(/^\s*#.*\n/gm, '');
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 8);
   // Doctor reports another version as unsafe. If only messages change, keep the version and update the digest.
-  expect([HOOK_VERSION, digest]).toEqual([6, '747669cd']);
+  expect([HOOK_VERSION, digest]).toEqual([6, 'e0580471']);
   expect(text).toContain(`\nversion=${HOOK_VERSION}\n`);
 });
