@@ -17,6 +17,7 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guest-definitions': 'a guest starts with an outdated definition, TPM or UEFI state',
   'guest-agent': 'saved memory is resumed on a newer disk, or a stray QEMU keeps writing',
   'guest-guard': 'an operator starts a guest on a second host',
+  'guest-one-writer': 'two guests, or a guest and a file system, write to one disk',
   'guest-second-copy': 'a second copy of a guest keeps writing',
   'stray-units': 'a unit runs twice, or writes below its mount point',
   'guests-drbd': 'a guest starts from an outdated DRBD copy',

@@ -5,7 +5,7 @@ export interface DiskIdentity {
   /** Two disks are the same if they have a key in common. Only keys that start with `id` are valid on other hosts. */
   readonly keys: readonly string[];
   /** The keys of all devices that hold this disk's data, such as the LUN of a partition or DRBD's backing volume. */
-  readonly beneath: readonly string[];
+  readonly underlying: readonly string[];
 }
 
 /** Returns a function that takes a device number (`MAJOR:MINOR`), and reads each device only once. It never rejects. */
@@ -49,7 +49,7 @@ export function blockIdentifier(
         ...(isWhole ? lowerKeys : []),
         ...(part === undefined ? [] : lowerKeys.map((key) => `${key} part ${part}`)),
       ],
-      beneath: [...new Set([...lowerKeys, ...lower.flatMap(({ beneath }) => beneath)])],
+      underlying: [...new Set([...lowerKeys, ...lower.flatMap(({ underlying }) => underlying)])],
     };
   }
 

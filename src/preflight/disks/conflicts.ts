@@ -45,14 +45,16 @@ export function findConflicts(
       user.disks.map((disk) => ({ user, disk, ...(disk.identity ?? identify(disk.source)) })),
     );
   const index = Map.groupBy(
-    usesOf(others).flatMap((use) => [...use.keys, ...use.beneath.map(onTopOf)].map((key) => ({ key, use }))),
+    usesOf(others).flatMap((use) =>
+      [...use.keys, ...use.underlying.map(onTopOf)].map((key) => ({ key, use })),
+    ),
     ({ key }) => key,
   );
   const doubt = ({ user, other }: DiskConflict): number =>
     BY_CERTAINTY.indexOf(user.stage) + BY_CERTAINTY.indexOf(other.stage);
   const found = usesOf(users)
-    .flatMap(({ user, disk, keys, beneath }) =>
-      [...keys, ...beneath, ...keys.map(onTopOf)]
+    .flatMap(({ user, disk, keys, underlying }) =>
+      [...keys, ...underlying, ...keys.map(onTopOf)]
         .flatMap((key) => index.get(key) ?? [])
         .map(({ use }) => ({ user, disk, other: use.user, otherDisk: use.disk })),
     )

@@ -81,7 +81,7 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
         ...own,
         ...(LOCAL_DEVICE.test(resolved) ? [`id ${deps.nodeName} ${resolved}`] : []),
       ];
-      results.set(path, { keys, beneath: block?.beneath ?? [], at, exists: kind !== '' });
+      results.set(path, { keys, underlying: block?.underlying ?? [], at, exists: kind !== '' });
     }
     return undefined;
   }
@@ -113,16 +113,16 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     },
     require: async (sources, timeout) => examine(await pathsOf(sources), timeout),
     of(source) {
-      const { keys = [], beneath = [] } = results.get(pathOf(source)) ?? {};
-      return { keys: [nameKey(source), ...keys], beneath };
+      const { keys = [], underlying = [] } = results.get(pathOf(source)) ?? {};
+      return { keys: [nameKey(source), ...keys], underlying };
     },
   };
 }
 
 /** The part of an identity that other hosts can compare. Undefined if it would not identify the disk. */
-export function portable({ keys, beneath }: DiskIdentity): DiskIdentity | undefined {
+export function portable({ keys, underlying }: DiskIdentity): DiskIdentity | undefined {
   const ids = (all: readonly string[]): readonly string[] => all.filter((key) => key.startsWith('id '));
-  return ids(keys).length === 0 ? undefined : { keys: ids(keys), beneath: ids(beneath) };
+  return ids(keys).length === 0 ? undefined : { keys: ids(keys), underlying: ids(underlying) };
 }
 
 /** Approximates the mount point. Empty for storage that cannot hang. */

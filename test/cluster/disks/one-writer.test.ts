@@ -72,7 +72,7 @@ test('the disk of a disabled service is free, and its owner must then wait', asy
 
 test('no other node is tried, even after the first has left, until an operator names one', async () => {
   const world = await afterRefusal();
-  world.host(2).leave();
+  void world.host(2).leave();
   await world.run(20_000);
   await command(world, 'disable', 'original');
   expect((await command(world, 'migrate', 'copy', 'node1')).code).not.toBe('SUCCESS');
