@@ -82,6 +82,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...BASE,
     'host/remote-port.ts',
     'agents/drbd/status-text.ts',
+    'agents/mapped/block-device.ts',
     'api/client.ts',
     'api/types/',
     'config/',

@@ -1,10 +1,12 @@
 /** The image checks of `picket guest create`, with the real qemu-img. A file stands in for the new disk. */
+
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { Survey } from '#src/apps/storage/designs/design.ts';
 import { imageCopy } from '#src/apps/storage/guest-media.ts';
+import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';
 
@@ -106,4 +108,19 @@ test('--no-image-check accepts unknown content, but no reference to another file
   await expectCopyOf('noise', false);
   await shell('qemu-img create -f qcow2 -b noise -F raw image');
   await expect(plan(false)).rejects.toThrow('refers to another file');
+});
+
+test('a stopped guest uses the backing files that only its image names', async () => {
+  await shell(
+    'qemu-img create -f qcow2 -b noise -F raw target; qemu-img create -f qcow2 -b target -F qcow2 image',
+  );
+  const xmlfile = `${cwd}/clone.xml`;
+  writeFileSync(
+    xmlfile,
+    `<domain><devices><disk><driver type="qcow2"/><source file="${image}"/></disk></devices></domain>`,
+  );
+  const resources = [{ type: 'vm', name: 'clone', attributes: { xmlfile }, children: [] }];
+  const withoutLibvirt = { ...survey.local, runIfInstalled: async () => undefined };
+  const [guest] = await readGuests(withoutLibvirt, { services: [{ resources }] } as never);
+  expect(guest?.disks[0]?.paths).toContain(`${cwd}/noise`);
 });

@@ -196,6 +196,16 @@ describe('disk remove', () => {
       'used by the guest manual',
       attached('/dev/drbd/by-res/spare/0'),
     ],
+    [
+      'a file system under another path',
+      remove,
+      'used by service:files',
+      (world) => {
+        const service =
+          '<service name="files"><fs name="files" device="/dev/vg0/./spare" mountpoint="/srv"/></service>';
+        world.clusterXml = world.clusterXml.replace('</rm>', `${service}</rm>`);
+      },
+    ],
     ['disconnected copies', remove, 'not in sync', cutLink],
     ['the only copy', remove, 'not in sync', replaceDisk],
     ['different copies that are down', remove, 'not in sync', splitSpare, reboot],

@@ -1,5 +1,7 @@
 /** Finds the pools, disks and guests of the cluster. */
+import { blockDevice } from '#src/agents/mapped/block-device.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { startOrder } from '#src/config/order.ts';
 import { clvmStorage } from './designs/clvm.ts';
 import {
   type Disk,
@@ -19,7 +21,10 @@ import { readDrbd } from './tools/drbd.ts';
 import { type Guest, readGuests } from './tools/libvirt.ts';
 import { readLvm } from './tools/lvm.ts';
 
-export interface Inventory extends Survey, Storage {}
+export interface Inventory extends Survey, Storage {
+  /** The local device for each `device` attribute in cluster.xml, such as `UUID=...`. */
+  readonly devices: ReadonlyMap<string, string>;
+}
 
 export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]> {
   return settled(
@@ -33,7 +38,20 @@ export async function takeInventory(cluster: Cluster): Promise<Inventory> {
   const local = nodes.find(({ id }) => id === cluster.local.id) ?? fail('this node is not a member');
   const survey = { ...cluster, nodes, local, guests };
   const all = [clvmStorage(survey), await gfs2Storage(survey), await drbdStorage(survey)];
-  return { ...survey, pools: all.flatMap(({ pools }) => pools), disks: all.flatMap(({ disks }) => disks) };
+  const devices = await resolveDevices(cluster);
+  return {
+    ...survey,
+    devices,
+    pools: all.flatMap(({ pools }) => pools),
+    disks: all.flatMap(({ disks }) => disks),
+  };
+}
+
+async function resolveDevices({ config, local }: Cluster): Promise<Inventory['devices']> {
+  const names = config.services.flatMap(startOrder).flatMap(({ attributes }) => attributes['device'] || []);
+  if (names.length === 0) return new Map();
+  const paths = (await local.run(['realpath', '-mz', '--', ...names.map(blockDevice)])).split('\0');
+  return new Map(names.map((name, index) => [name, paths[index] ?? name]));
 }
 
 /** `name` may be qualified with its pool, as in `vg0/web0`. */
@@ -54,14 +72,17 @@ export function attachmentsOf({ node, disks }: Guest, disk: Disk): Guest['disks'
 
 /** The IDs of the services and the names of the guests that use a disk. */
 export function usersOf(
-  { config, guests, local }: Inventory,
+  { config, guests, local, devices }: Inventory,
   disk: Disk,
 ): { readonly services: readonly string[]; readonly guests: readonly string[] } {
   const paths = disk.pathsOn(local);
   const services = servicesWith(
     config,
     (resource) =>
-      disk.isUsedBy(resource) || Object.values(resource.attributes).some((value) => paths.includes(value)),
+      disk.isUsedBy(resource) ||
+      Object.values(resource.attributes).some(
+        (value) => paths.includes(value) || paths.includes(devices.get(value) ?? value),
+      ),
   );
   return {
     services: [...new Set(services.map(({ id, instanceOf }) => instanceOf ?? id))],

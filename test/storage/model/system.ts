@@ -1,4 +1,5 @@
 /** Models the programs for files, block devices, systemd units and SSH keys. */
+import { normalize } from 'node:path';
 import { volumeAt } from './lvm.ts';
 import { type Call, type Programs, refuse } from './program.ts';
 import { replicaOf } from './replication.ts';
@@ -40,7 +41,7 @@ export const SYSTEM_QUERIES: Programs = {
   ip: () => 'virbr0 DOWN\nbr0 UP\n',
   dmesg: ({ host }) => host.kernelLog.join('\n'),
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
-  realpath: ({ operands }) => `${operands.join('\0')}\0`,
+  realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,
   test: (call) =>
     (call.last === '/images' && isMounted(call)) || below(call, call.last).length > 0 || refuse(''),
   find: (call) =>

@@ -61,16 +61,34 @@ async function disksOf(node: Node, xml: string, isAttached: boolean): Promise<re
       (path) => path !== '',
     );
     if (written.length === 0) continue;
+    const format = find(disk, 'driver')[0]?.attributes['type'] ?? 'raw';
+    if (format === 'qcow2' && !isAttached) written.push(...(await backingFiles(node, written[0] ?? '')));
     const resolved = (await node.run(['realpath', '-mz', '--', ...written])).split('\0').slice(0, -1);
     disks.push({
       target: find(disk, 'target')[0]?.attributes['dev'] ?? '',
-      format: find(disk, 'driver')[0]?.attributes['type'] ?? 'raw',
+      format,
       isAttached,
       image: resolved[0] ?? '',
       paths: [...written, ...resolved],
     });
   }
   return disks;
+}
+
+/** libvirt lists the backing chain only while the guest runs. */
+async function backingFiles(node: Node, image: string): Promise<readonly string[]> {
+  const { stdout } = await node.attempt([
+    'qemu-img',
+    'info',
+    '-U',
+    '--backing-chain',
+    '--output=json',
+    '--',
+    image,
+  ]);
+  return [...stdout.matchAll(/"full-backing-filename": *("(?:[^"\\]|\\.)*")/g)].map(([, name = '']) =>
+    String(JSON.parse(name)),
+  );
 }
 
 function sourcesOf(element: XmlNode): readonly XmlNode[] {
