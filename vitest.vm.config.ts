@@ -11,6 +11,7 @@ export default defineConfig({
       'test/{lab,vm}/**/*.test.ts',
       'test/sim/{sabotage-runs,seeds}.test.ts',
       'test/cluster/commands/commands-while-fencing.test.ts',
+      'test/config/schema.test.ts',
       'test/resources/rules/service-machine-walk.test.ts',
       ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
     ],

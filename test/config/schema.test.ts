@@ -9,6 +9,7 @@ import { agents as realAgents } from '#src/agents/registry.ts';
 import { relaxNg } from '#src/config/grammar/relax-ng.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { formatProblem } from '#src/config/report.ts';
+import { thorough } from '#test/thorough.ts';
 import { grammarSamples } from './grammar-samples.ts';
 import { mutations } from './mutations.ts';
 import { SAMPLE, agents as sampleAgents } from './sample.ts';
@@ -112,11 +113,12 @@ describe('the schema and the check', () => {
     expect(await differences(cases, realAgents)).toEqual([]);
   });
 
-  it.each(MUTATED)('agree about every mistake in %s', { timeout: TIMEOUT_MS }, async (path) => {
+  it.each(MUTATED)('agree about the mistakes in %s', { timeout: TIMEOUT_MS }, async (path) => {
     const large = path.endsWith('.conf');
     const cases = mutations(readFileSync(path, 'utf8'), large ? ['perhaps'] : undefined);
     expect(cases.length).toBeGreaterThan(200);
-    expect(await differences(cases, realAgents)).toEqual([]);
+    const sample = cases.filter((_, index) => thorough || index % 7 === 0);
+    expect(await differences(sample, realAgents)).toEqual([]);
   });
 
   it('agree about every mistake with another set of agents', { timeout: TIMEOUT_MS }, async () => {
