@@ -56,6 +56,8 @@ export interface Agent {
    * name them, the agent returns none, and calls `claimDisks` during the start.
    */
   readonly disks?: (resource: Operation['resource']) => readonly DiskUse[];
+  /** Whether the stop of a guest writes its memory to disk, which loads the host much more than a shutdown. */
+  readonly savesMemory?: (attributes: Readonly<Record<string, string>>) => boolean;
   /** Whether the resource has a DLM lockspace, which requires a controlling daemon. */
   readonly hasLockspace?: (attributes: Readonly<Record<string, string>>) => boolean;
   /** The systemd unit that runs the resource, if there is one. systemd then refuses to start it without Picket. */
@@ -237,8 +239,10 @@ export interface Operation {
   readonly timeout: Millis;
   /** Aborted when the result is no longer needed, for example when a stop interrupts a start. */
   readonly cancel: AbortSignal;
-  /** Aborted at the deadline of a cluster shutdown. A stop must then destroy its guest instead of waiting for it. */
+  /** Aborted at the deadline of a cluster shutdown. A stop must then destroy its guest after a short grace period. */
   readonly force?: AbortSignal;
+  /** Called by a stop that has powered off a guest without a shutdown. `reason` includes the remedy. */
+  readonly forcedOff?: (reason: string) => void;
   /** Called for each process group that the operation starts, so that a later daemon can kill it or wait for it. */
   readonly started: (process: ProcessId) => void;
   /** An earlier release, which wrote fewer markers to the run directory, may have started the service. */

@@ -1,5 +1,6 @@
 /** Represents HTTP API errors as problem documents (RFC 9457), with messages that an operator can act on. */
 
+import { forcedOff } from './types/commands.ts';
 import { ResultCode } from './types/result-code.ts';
 import { type Infer, integer, list, nullable, object, oneOf, optional, text } from './types/schema.ts';
 import { steps } from './types/step.ts';
@@ -13,6 +14,7 @@ export const Problem = object({
   code: optional(ResultCode),
   owner: optional(nullable(text('Node that owns the service after a refused or failed command'))),
   steps: optional(steps),
+  forcedOff,
   problems: optional(list(text(), 'Errors in a refused configuration, one line each')),
 });
 

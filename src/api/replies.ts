@@ -50,26 +50,30 @@ export function commandList<F extends string, T>(
   };
 }
 
+function optionalFields({ steps, forcedOff }: Pick<Problem, 'steps' | 'forcedOff'>) {
+  return { ...(steps && { steps }), ...(forcedOff && { forcedOff }) };
+}
+
 /** The problem document keeps the result code for clients that print rgmanager's messages. */
-export function requireSuccess({ code, message, owner, steps }: CommandResult): void {
+export function requireSuccess({ code, message, owner, ...rest }: CommandResult): void {
   if (code === 'SUCCESS') return;
-  throw new ProblemError({ ...problem(statusOf(code), message), code, owner, ...(steps && { steps }) });
+  throw new ProblemError({ ...problem(statusOf(code), message), code, owner, ...optionalFields(rest) });
 }
 
 export const commandReply: Reply<CommandResult> = {
   ...json(CommandResult, requireSuccess),
-  recover: ({ code, detail: message, owner = null, steps }) =>
-    code && { code, message, owner, ...(steps && { steps }) },
+  recover: ({ code, detail: message, owner = null, ...rest }) =>
+    code && { code, message, owner, ...optionalFields(rest) },
 };
 
 export const pushReply: Reply<ConfigPushResult> = {
-  ...json(ConfigPushResult, ({ ok, code, message, problems, steps }) => {
+  ...json(ConfigPushResult, ({ ok, code, message, problems, ...rest }) => {
     if (ok) return;
     const status = code === 'INVAL' || code === 'FAIL' ? 422 : statusOf(code);
-    throw new ProblemError({ ...problem(status, message), code, problems, ...(steps && { steps }) });
+    throw new ProblemError({ ...problem(status, message), code, problems, ...optionalFields(rest) });
   }),
-  recover: ({ code, detail: message, problems = [], steps }) =>
-    code && { ok: false, code, message, problems, ...(steps && { steps }) },
+  recover: ({ code, detail: message, problems = [], ...rest }) =>
+    code && { ok: false, code, message, problems, ...optionalFields(rest) },
 };
 
 export const reloadReply: Reply<ReloadResult> = {

@@ -9,6 +9,7 @@ import type { Clock, Log, Millis } from '#src/host/ports.ts';
 import openApi from '../../docs/openapi.json' with { type: 'json' };
 import { limitClients } from './client-limit.ts';
 import { streamEvents } from './event-stream.ts';
+import { withForcedOff } from './forced-off.ts';
 import { METRICS_TYPE } from './metrics/exposition.ts';
 import { renderMetrics } from './metrics/metrics.ts';
 import { invoke, type Operation } from './operation.ts';
@@ -162,11 +163,12 @@ async function dispatch(
       return send(response, 200, METRICS_TYPE, await renderMetrics(control));
     case 'openApi':
       return sendJson(response, openApi);
-    default:
-      return sendJson(
-        response,
-        route.reply.encode(await invoke(control, route.name, route.toArgs(fields)), fields),
-      );
+    default: {
+      const { name } = route;
+      const run = (): unknown => invoke(control, name, route.toArgs(fields));
+      const result = await (method === 'GET' ? run() : withForcedOff(control, run));
+      return sendJson(response, route.reply.encode(result, fields));
+    }
   }
 }
 

@@ -14,6 +14,7 @@ import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import { isGuestKey } from '#src/cluster/ledger/guest-records.ts';
 import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/orders.ts';
+import { forcedServiceOf, readForcedOff } from '#src/cluster/services/forced-off-reports.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
@@ -73,8 +74,15 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       services.strayFound(stray, from.id, reason);
       return { type: 'done' };
     }
-    const entry = services.entry(service);
+    const forced = forcedServiceOf(service);
+    const entry = services.entry(forced ?? service);
     if (entry === undefined) return refuse('no such service');
+    if (forced !== undefined) {
+      const forcedOff = readForcedOff(from.id, reason);
+      if (forcedOff === undefined) return refuse('invalid report');
+      if (forcedOff.at !== entry.forcedOff?.at) services.apply(forced, { type: 'forced-off', forcedOff });
+      return { type: 'done' };
+    }
     if (partial !== undefined) {
       if (!sameParts(partial, entry.partial))
         services.apply(service, { type: 'parts', node: from.id, partial });

@@ -17,7 +17,7 @@ import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
-import { stopWaves } from '#src/resources/rules/dependents.ts';
+import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 
 export interface DepartureDeps
@@ -76,12 +76,33 @@ export function createDeparture(deps: DepartureDeps): Departure {
 
   /** Stops all local services. Used when there is no other node that could take them over or record the departure. */
   async function stopAll(): Promise<string | undefined> {
-    for (const { id } of stopWaves(deps.config().services).flat()) {
-      if (deps.local.localState(id) === 'stopped') continue;
-      const result = await deps.local.stop(id);
-      if (!result.ok) return `${id} could not be stopped: ${result.reason}`;
+    const { services } = deps.config();
+    const stops = new Map<string, Promise<string | undefined>>();
+    for (const wave of stopWaves(services)) {
+      const earlier = [...stops.keys()];
+      for (const { id, instanceOf } of wave) {
+        // Any service may use a per-node instance. The others wait only for their dependents.
+        const first = instanceOf === undefined ? dependentsOf(services, id) : earlier;
+        stops.set(
+          id,
+          stopAfter(
+            id,
+            first.flatMap((other) => stops.get(other) ?? []),
+          ),
+        );
+      }
     }
-    return undefined;
+    return firstFailure([...stops.values()]);
+  }
+
+  async function stopAfter(
+    id: string,
+    first: readonly Promise<string | undefined>[],
+  ): Promise<string | undefined> {
+    const failure = await firstFailure(first);
+    if (failure !== undefined || deps.local.localState(id) === 'stopped') return failure;
+    const result = await deps.local.stop(id);
+    return result.ok ? undefined : `${id} could not be stopped: ${result.reason}`;
   }
 
   /** Whether this node is recorded as left; on the coordinator, only when all members have stored that. */
@@ -150,7 +171,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
     deps.coordinator()?.services.evaluate();
     const end = deps.clock.now() + settling();
     while (deps.clock.now() < end && !hasLeft()) await deps.nextChange();
-    return hasLeft();
+    // Without a view, the record describes the departure of an earlier daemon.
+    return hasLeft() && deps.membership().agreement.view !== undefined;
   }
 
   function leavers(): ReadonlySet<NodeId> {
@@ -278,6 +300,10 @@ export function createDeparture(deps: DepartureDeps): Departure {
     recordLeavers,
     abortMigrations,
   };
+}
+
+async function firstFailure(stops: readonly Promise<string | undefined>[]): Promise<string | undefined> {
+  return (await Promise.all(stops)).find((failure) => failure !== undefined);
 }
 
 function textOf(stuck: readonly Stuck[]): string {

@@ -27,6 +27,8 @@ export function createNodeServices(
       | 'needsReset'
       | 'isEvacuating'
       | 'force'
+      | 'hasDeadline'
+      | 'forcedOff'
     >
   >,
 ): LocalServices {

@@ -126,6 +126,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
     forbidsPrerequisites: () => quorum.forbidsPrerequisites() ?? shutdown.forbidsPrerequisites(),
     force: () => shutdown.deadline.force(),
+    hasDeadline: () => shutdown.deadline.remaining() < Infinity,
+    forcedOff: (service, reason) => orderExecutor.forcedOff(service, reason),
     prerequisitesChanged: () => watches.readinessChanged(),
     needsReset: (why) => directives.reboots.needsReset(why),
     isEvacuating: (): boolean =>
@@ -365,7 +367,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     report,
     departure,
     shutdown,
-    shutdownCommands: createShutdownCommands({ ...shared, executor: shutdown }),
+    shutdownCommands: createShutdownCommands({ ...shared, local, executor: shutdown }),
     watches,
     readiness,
   };

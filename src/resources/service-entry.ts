@@ -71,10 +71,19 @@ export interface ServiceEntry {
   readonly frozenBy?: Attribution | undefined;
   /** The last operator command that set the desired state, if known. */
   readonly told?: (Attribution & { readonly verb: string }) | undefined;
+  /** The last stop that destroyed a guest of the service. */
+  readonly forcedOff?: ForcedOff | undefined;
   /** Wall-clock ms of the last change of state. */
   readonly since: Millis;
   /** A one-line reason for the current state. */
   readonly why: string;
+}
+
+/** `at` is in wall-clock ms, and `reason` includes the remedy. */
+export interface ForcedOff {
+  readonly node: number;
+  readonly at: Millis;
+  readonly reason: string;
 }
 
 /** `who` is the operator's name, or empty if unknown. `at` is in wall-clock ms. */

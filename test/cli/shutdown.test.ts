@@ -1,7 +1,7 @@
 /** `picket shutdown` against a test's own socket. Decoys come first in PATH, so that no bug can power off this machine. */
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -52,6 +52,23 @@ test.each([
     stderr: expect.stringContaining(message),
   });
   expect(cluster.received).toEqual([]);
+});
+
+test.each([
+  ['SUCCESS', 0],
+  ['FAIL', 1],
+] as const)('the result %s names a forced power-off', async (code, exitCode) => {
+  const { socketPath, cluster } = await serve();
+  const event = { name: 'service.forced-off', service: 'vm:db', message: 'vm:db was forcibly powered off' };
+  vi.spyOn(cluster.shutdown, 'begin').mockImplementation(async () => {
+    cluster.emit({ ...event, at: 0 });
+    return { code, message: 'done', owner: null };
+  });
+  const ran = await shutdown(socketPath, '--yes --json');
+  expect([ran.code, JSON.parse(ran.stdout)]).toMatchObject([
+    exitCode,
+    { message: `done. Warning: ${event.message}`, forcedOff: ['vm:db'] },
+  ]);
 });
 
 test('does not power off this host for a missing daemon on another socket', async () => {

@@ -26,7 +26,7 @@ afterEach(() => void vi.restoreAllMocks());
 const places = (world: World) => world.config.services.map(({ id }) => [id, world.where(id)]);
 const count = (world: World, event: RegExp) => world.events.filter(({ text }) => event.test(text)).length;
 const shutDown = (world: World, node: number, command: ShutdownCommand = UPS) =>
-  asked(world, world.host(node).daemon?.shutdown.begin(command));
+  asked(world, world.host(node).daemon?.shutdown.begin(command), 180_000);
 const allOff = (world: World, within = 30_000) =>
   world.until('all hosts are off', () => world.hosts.every(({ powered }) => !powered), within);
 
@@ -198,12 +198,68 @@ test.each(['quorum', 'a view'])('a node without %s powers off', async (lack) => 
   await world.until('node 2 is off', () => !world.host(2).powered);
 });
 
-test('a lost node that cannot be fenced does not block the shutdown', async () => {
+test.each([UPS, { poweroff: true }])(
+  'with %j, a lost node that cannot be fenced fails the command but does not block the power-off',
+  async (terms) => {
+    const world = await displaced();
+    world.power.setMode(2, 'fails');
+    world.host(2).powerOff();
+    expect(await shutDown(world, 1, { ...terms, wait: true })).toMatchObject({
+      code: 'FAIL',
+      message: expect.stringMatching(/node2 is not confirmed off.*service:web, service:db/),
+    });
+    await allOff(world);
+  },
+);
+
+test.each([
+  { nodes: 2, lost: 2, when: 'before' },
+  { nodes: 2, lost: 2, when: 'during' },
+  { nodes: 2, lost: 1, when: 'during' },
+  { nodes: 3, lost: 2, when: 'during' },
+  { nodes: 3, lost: 1, when: 'before' },
+  { nodes: 3, lost: 1, when: 'during' },
+])('node $lost of $nodes, lost $when the shutdown, is fenced and left off', async ({ nodes, lost, when }) => {
+  const world = await displaced(nodes);
+  const crash = () => world.apply({ kind: 'kill-daemon', node: lost, restart: false });
+  if (when === 'before') crash();
+  const pending = world.host(nodes === 3 ? 3 : 3 - lost).daemon?.shutdown.begin({ wait: true });
+  await world.run(1_000);
+  if (when === 'during') crash();
+  const { code, message } = await asked(world, pending);
+  expect([code, world.host(lost).powered, world.where(DB)]).toEqual(['SUCCESS', false, []]);
+  expect(message).toContain(`node${lost} was fenced`);
+  expect(/did not stop cleanly: .*service:db/.test(message)).toBe(lost === 2);
+  await world.run(120_000);
+  expect(world.hosts.filter(({ powered }) => !powered).map(({ id }) => id)).toEqual([lost]);
+});
+
+test.each([2, 3])('the command fails on a node that is cut off from a cluster of %i', async (nodes) => {
+  const world = await displaced(nodes);
+  for (const { id } of world.hosts) world.power.setMode(id, 'fails');
+  world.apply({ kind: 'isolate', node: 1 });
+  expect(await shutDown(world, 1, { wait: true })).toMatchObject({
+    code: 'FAIL',
+    message: expect.stringMatching(/node2 is not confirmed off.*service:web, service:db/),
+  });
+  expect(places(world)).toEqual(DISPLACED);
+});
+
+test('a node that waits for its peer plans with what it runs, and reports a failed stop', async () => {
   const world = await displaced();
-  world.power.setMode(1, 'fails');
-  world.host(1).powerOff();
-  expect((await shutDown(world, 2, { ...UPS, wait: true })).code).toBe('SUCCESS');
-  await allOff(world);
+  await shutDown(world, 1, {});
+  await world.until('the daemons have exited', () => world.hosts.every(({ hasDaemon }) => !hasDaemon));
+  world.services.startManually(DB, 1);
+  world.services.behave(DB, 1, { stop: 'fail' });
+  world.host(1).startDaemon();
+  await world.run(10_000);
+  expect((await world.host(1).daemon?.shutdown.plan(false))?.stops).toEqual([
+    [{ service: DB, node: 'node1' }],
+  ]);
+  expect(await shutDown(world, 1, { wait: true })).toMatchObject({
+    code: 'FAIL',
+    message: expect.stringContaining('service:db could not be stopped'),
+  });
 });
 
 test('stops frozen services despite maintenance and a lock, and keeps those directives', async () => {
@@ -266,7 +322,10 @@ test('a blocked shutdown can be canceled, which also ends its deadline', async (
 
 test('with a deadline, the hosts power off despite a failed stop, and the service stays failed', async () => {
   const world = await blocked();
-  expect((await shutDown(world, 2, { ...UPS, wait: true })).code).toBe('FAIL');
+  expect(await shutDown(world, 2, { ...UPS, wait: true })).toMatchObject({
+    code: 'FAIL',
+    message: expect.stringContaining('may still be running: service:web on node2'),
+  });
   await allOff(world);
   world.powerOnAll();
   await world.until('db runs', () => world.where(DB).includes(2));

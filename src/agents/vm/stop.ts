@@ -26,8 +26,13 @@ const JOB_LOCK_MS: Millis = 35_000;
 const PRESS_AGAIN_MS: Millis = 5_000;
 /** QEMU handles a button press immediately unless it is hung. */
 const PRESS_MS: Millis = 20_000;
+/** A guest gets this much time from its first press, even if its dependents have used up the limit of a cluster shutdown. */
+const LEAST_SHUTDOWN_MS: Millis = 15_000;
 const FIRST_POLL_MS: Millis = 50;
 const LONGEST_POLL_MS: Millis = 1_000;
+
+const CHECK_LOG = 'Check its log in /var/log/libvirt';
+const HUNG = `QEMU did not respond. ${CHECK_LOG}`;
 
 interface PowerButton {
   /**
@@ -36,6 +41,8 @@ interface PowerButton {
    * libvirt accepted no press.
    */
   press(running: boolean): Promise<boolean>;
+  /** Why `press` has returned false, with the remedy. */
+  failure(): string;
 }
 
 /** `resident` means that the guest was seen running here, and Picket has not migrated it. */
@@ -49,8 +56,10 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       ? guest
       : await openGuest({ ...operation, cancel: AbortSignal.any([operation.cancel, force]) });
   const isForced = (): boolean => force?.aborted === true;
-  const button = createPowerButton(graceful, () =>
-    Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)),
+  const button = createPowerButton(
+    () => (isForced() ? guest : graceful),
+    isForced,
+    () => Math.min(settings.shutdownTimeout, timeBeforeDestroy(guest)),
   );
   const { clock } = operation.ports;
   const began = clock.now();
@@ -59,6 +68,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   let seen = false;
   let ready = false;
   let unanswered = 0;
+  let isReported = false;
   // After the deadline, the last known state is more informative than another query.
   for (; ; observation = guest.left() > 0 ? await guest.observe() : observation) {
     if (resident && isMovedExternally(observation))
@@ -93,11 +103,23 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       if (unanswered < 2) continue;
     }
     const orderly = (kind === 'running' && ready) || kind === 'passing';
-    if (orderly && !isForced() && (await button.press(kind === 'running'))) continue;
+    if (orderly && (await button.press(kind === 'running'))) continue;
     if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
     if (orderly) operation.log.warn({}, 'the guest did not shut down in time; destroying it');
-    await guest.call(['destroy', guest.name], DESTROY_MS);
+    const answer = await guest.call(['destroy', guest.name], DESTROY_MS);
+    // An incoming copy has never run, and a guest may have finished its shutdown at the last moment.
+    const isHarmless = kind === 'copy' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
+    if (isHarmless || isReported) continue;
+    // A destroy that fails or times out is reported too, because it may still take effect.
+    isReported = true;
+    operation.forcedOff?.(orderly ? button.failure() : whyNoShutdown(kind, observation));
   }
+}
+
+function whyNoShutdown(kind: DomainKind, observation: Observation): string {
+  if (kind === 'running' || observation.kind !== 'known') return HUNG;
+  const remedy = kind === 'halted' ? CHECK_LOG : 'Resume a guest before you stop it';
+  return `it was ${stateText(observation.domain)} and could not shut down. ${remedy}`;
 }
 
 /**
@@ -179,9 +201,13 @@ async function stopped(guest: Guest): Promise<OperationResult> {
  * Presses the power button repeatedly until the guest shuts down or its time expires. The timeout callback is evaluated
  * at the first press.
  */
-function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButton {
-  const { clock } = guest.operation.ports;
-  let end: Millis | undefined;
+function createPowerButton(
+  currentGuest: () => Guest,
+  isForced: () => boolean,
+  shutdownLimit: () => Millis,
+): PowerButton {
+  const { clock } = currentGuest().operation.ports;
+  let period: { readonly began: Millis; readonly limit: Millis } | undefined;
   let next = 0;
   let presses = 0;
   let pause = FIRST_POLL_MS;
@@ -193,6 +219,7 @@ function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButt
    * press must be sent directly to QEMU.
    */
   async function pressNow(left: Millis): Promise<void> {
+    const guest = currentGuest();
     const { hasMonitor } = guest.driver;
     const busy = hasMonitor && Boolean(await busyWith(guest));
     const plain = hasMonitor && presses < 2;
@@ -207,19 +234,25 @@ function createPowerButton(guest: Guest, shutdownLimit: () => Millis): PowerButt
     const answers = (await guest.observe()).kind !== 'silent';
     hangs = plain && !busy && answer.late && answers;
     if (hangs) guest.operation.log.warn({}, 'QEMU is hung and did not accept the power button press');
-    if (!answers && presses === 0) end = undefined;
+    if (!answers && presses === 0) period = undefined;
   }
 
   return {
     async press(running) {
-      end ??= clock.now() + shutdownLimit();
-      const left = end - clock.now();
+      period ??= { began: clock.now(), limit: shutdownLimit() };
+      const left =
+        period.began + Math.min(period.limit, isForced() ? LEAST_SHUTDOWN_MS : Infinity) - clock.now();
       if (hangs || left <= 0) return false;
       if (running && clock.now() >= next) await pressNow(left);
       if (hangs) return false;
-      await guest.wait(Math.min(pause, left));
+      await currentGuest().wait(Math.min(pause, left));
       pause = Math.min(2 * pause, LONGEST_POLL_MS);
       return true;
+    },
+    failure() {
+      if (hangs) return HUNG;
+      const limit = isForced() ? '--within' : 'shutdown_timeout';
+      return `it did not shut down in time. Verify that it handles the power button or runs the guest agent, or increase ${limit}`;
     },
   };
 }

@@ -56,6 +56,7 @@ export function createVmAgent(): Agent {
       if (result.ok) await residents.note(operation);
       return result;
     },
+    savesMemory,
     isBooting: liveness.isBooting,
     stop(operation) {
       // The saved memory of a hung guest would still be hung after the next start.
@@ -96,8 +97,12 @@ function withoutSnapshot({ resource, ...operation }: Operation): Operation {
   return { ...operation, resource: { ...resource, attributes: { ...resource.attributes, snapshot: '' } } };
 }
 
+function savesMemory(attributes: Readonly<Record<string, string>>): boolean {
+  return (attributes['snapshot']?.trim() ?? '') !== '';
+}
+
 function timingOf({ resource: { attributes } }: Operation): AgentTiming {
-  const saving = (attributes['snapshot']?.trim() ?? '') === '' ? 0 : SAVE_MS;
+  const saving = savesMemory(attributes) ? SAVE_MS : 0;
   const shutdown = durationOf(attributes, 'shutdown_timeout', SHUTDOWN_TIMEOUT_MS);
   return { ...TIMING, stopTimeout: shutdown + DESTROY_MS + saving };
 }

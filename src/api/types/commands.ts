@@ -72,11 +72,16 @@ export interface RestrictCommand {
   readonly timeout?: Millis;
 }
 
+export const forcedOff = optional(
+  list(text(), 'Services with a guest that was forcibly powered off during the command'),
+);
+
 export const result = {
   code: ResultCode,
   message: text('One line with the outcome, or with the reason and the remedy'),
   owner: nullable(text('Node that owns the service after the command')),
   steps: optional(steps),
+  forcedOff,
 };
 
 export type CommandResult = Infer<typeof CommandResult>;
@@ -123,7 +128,7 @@ export const confirmDownFields = {
   althoughPowerIsOn: optional(flag('Required if a fence device reports that the node has power')),
 };
 
-const outcome = { ok: flag(), message: text('One line for an administrator') };
+const outcome = { ok: flag(), message: text('One line for an administrator'), forcedOff };
 
 export type RestartResult = Infer<typeof RestartResult>;
 export const RestartResult = object(outcome);

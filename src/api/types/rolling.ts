@@ -1,5 +1,5 @@
 /** Changes that proceed one node at a time. Each request performs one step, and the client repeats it until the end. */
-import { ConfigDiff, configPushFields } from './commands.ts';
+import { ConfigDiff, configPushFields, forcedOff } from './commands.ts';
 import { type Fields, flag, type Infer, list, object, oneOf, optional, shortText, text } from './schema.ts';
 
 const dryRun = optional(flag('Only check the change and return its plan'));
@@ -11,6 +11,7 @@ const stepFields = {
   ),
   message: text(),
   problems: list(text(), 'Reasons for a refusal, and warnings'),
+  forcedOff,
 };
 export type StepResult = Fields<typeof stepFields>;
 

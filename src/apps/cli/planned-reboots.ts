@@ -1,5 +1,6 @@
 /** `picket reboot --all`, `picket reboot --dry-run` and `picket drill`. The cluster does the work; these only follow it. */
 import type { ControlClient } from '#src/api/client.ts';
+import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/maintenance.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -144,7 +145,7 @@ async function execute(
   if (begun.code !== 'SUCCESS' || !wait) return report(begun, '', 'reboot', json);
   const work = (): Promise<Outcome> => follow(client, operation, progress);
   const isShown = ({ name }: { readonly name: string }): boolean => /^(node|service|fence)\./.test(name);
-  const outcome = await (json || quiet ? work() : withProgress(client, isShown, work));
+  const outcome = await withProgress(client, json || quiet ? isForcedOff : isShown, work);
   return report({ ...begun, ...outcome }, '', 'reboot', json);
 }
 

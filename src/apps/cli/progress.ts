@@ -1,6 +1,7 @@
 /** Prints events to standard error during an operation. A failure to do so never fails the operation. */
 
 import type { ControlClient } from '#src/api/client.ts';
+import { isForcedOff } from '#src/api/forced-off.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { printError } from './terminal.ts';
@@ -8,7 +9,7 @@ import { printError } from './terminal.ts';
 /** The exit code that a shell reports after Ctrl-C. */
 const INTERRUPTED = 130;
 
-/** Runs `operation` and shows the related events. Ctrl-C stops only this program, not the operation. */
+/** Runs `operation` and shows the related events and any forced power-off. Ctrl-C stops only this program. */
 export async function withProgress<T>(
   client: ControlClient,
   concerns: (event: ClusterEvent) => boolean,
@@ -21,7 +22,7 @@ export async function withProgress<T>(
     const options = { signal: leaving.signal, connected: ready };
     following = client
       .follow(options, (event) => {
-        if (concerns(event)) printError(`  ${oneLine(describe(event))}`);
+        if (isForcedOff(event) || concerns(event)) printError(`  ${oneLine(describe(event))}`);
       })
       .catch(() => {})
       .finally(ready);

@@ -2,6 +2,7 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
@@ -75,10 +76,9 @@ export async function rebootCommand(
       await pause(clock, POLL_MS);
     }
   };
-  const silent = json || quiet || !wait;
   const concerns = (event: { readonly node?: string; readonly service?: string }): boolean =>
     event.node === node || (event.service !== undefined && had.includes(event.service));
-  const done = silent ? await work() : await withProgress(client, concerns, work);
+  const done = await (wait ? withProgress(client, json || quiet ? isForcedOff : concerns, work) : work());
   const code = report(done, node, 'reboot', json);
   if (!json) for (const line of places(done.services, node)) print(line);
   return code;

@@ -79,7 +79,8 @@ async function shutDown(
   if (isSilent) return begin();
   return withProgress(
     client,
-    ({ name }) => /^(cluster|node)\.|^service\.(stopped|failed)$/.test(name),
+    ({ name }) =>
+      /^(cluster|node)\.|^fence\.(started|waiting|failed|isolated)$|^service\.(stopped|failed)$/.test(name),
     begin,
     // The usual message ends with "to be started", which is misleading here.
     ({ name, service, message }) => (name === 'service.stopped' ? `${service} has stopped` : message),

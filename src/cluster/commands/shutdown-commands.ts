@@ -15,13 +15,18 @@ import type { ShutdownExecutor } from '#src/cluster/services/shutdown-executor.t
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { LocalServices } from '#src/resources/node/local-types.ts';
+import { createShutdownOutcome, type ShutdownOutcome } from './shutdown-outcome.ts';
 import { blockedText, blockingServices, planShutdown, type ShutdownInput } from './shutdown-plan.ts';
 
 export interface ShutdownCommandsDeps extends NodeContext {
   readonly node: Pick<NodeDeps, 'self' | 'canPowerOff'>;
   readonly coordinator: () => Coordinator | undefined;
   readonly executor: ShutdownExecutor;
+  readonly local: Pick<LocalServices, 'localState'>;
 }
 
 export interface ShutdownCommands extends HandlersOf<'shutdown'> {
@@ -37,7 +42,16 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
 
   function input(): ShutdownInput {
     const { ledger, view } = deps.membership().agreement;
-    return { config: deps.config(), ledger, members: view?.members.map(({ id }) => id) ?? [node.self.id] };
+    const active = deps
+      .membership()
+      .peers()
+      .flatMap(({ id, state, heartbeat, silentFor }) => {
+        const isNewer = clock.wall() - (silentFor ?? Infinity) > nodeRecord(ledger, id).since;
+        return isHeard(state) && heartbeat?.state === 'member' && isNewer ? id : [];
+      });
+    const known = { config: deps.config(), ledger, active };
+    if (view !== undefined) return { ...known, members: view.members.map(({ id }) => id) };
+    return { ...known, members: [node.self.id], runsHere: (id) => deps.local.localState(id) !== 'stopped' };
   }
 
   function refusal(poweroff: boolean): string | undefined {
@@ -87,21 +101,20 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
     }
   }
 
-  async function outcome(names: string): Promise<CommandResult> {
+  async function awaitResult(outcome: ShutdownOutcome): Promise<CommandResult> {
     for (;;) {
       const isClean = await Promise.race([executor.finished, deps.nextChange()]);
       const record = executor.current();
       if (record === undefined) return result('ABORT', 'the shutdown was canceled');
-      if (isClean === false)
-        return result('FAIL', 'the shutdown did not finish in time; powering off anyway');
-      if (isClean === true) {
-        const next = record.poweroff
-          ? 'powering off'
-          : 'to start them again, run systemctl start picket on each node';
-        return result('SUCCESS', `all services on ${names} have stopped; ${next}`);
-      }
+      outcome.observe(record);
+      if (typeof isClean === 'boolean') return outcome.result(record, isClean);
+      if (record.poweroff && record.within !== undefined) continue;
+      // Without a view, a failed stop is not recorded in the ledger.
+      const failure = deps.membership().agreement.view === undefined ? executor.failure() : undefined;
+      if (failure !== undefined)
+        return result('FAIL', `${failure}. Stop it manually; the shutdown then continues`);
       const [blocking] = record.phase === 'stopping' ? blockingServices(input()) : [];
-      if (blocking !== undefined && !(record.poweroff && record.within !== undefined))
+      if (blocking !== undefined)
         return result(
           'FAIL',
           `${blockedText(blocking)}. To cancel the shutdown, run: picket shutdown --cancel`,
@@ -115,9 +128,11 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
       refusal: refusal(poweroff) ?? null,
     }),
     async begin({ who = '', poweroff = false, wait = false, ...limit }) {
+      const outcome = createShutdownOutcome(input);
+      outcome.observe();
       const response = await submit({ who, poweroff, ...limit });
       if (response.code !== 'SUCCESS' || !wait) return response;
-      return outcome(input().members.map(deps.nodeName).join(', '));
+      return awaitResult(outcome);
     },
     async cancel(command) {
       const shutdown = deps.coordinator()?.shutdown;

@@ -14,13 +14,44 @@ import type { Stuck } from '#src/cluster/services/leavers.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { shutdownOrder } from '#src/resources/rules/shutdown-order.ts';
 
 export interface ShutdownInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
   readonly members: readonly NodeId[];
+  /** Peers that have sent a member's heartbeat since their record was written, possibly from another view. */
+  readonly active: readonly NodeId[];
+  /** Set while this node has no view. It is then the only member, and its ledger may be outdated. */
+  readonly runsHere?: (service: string) => boolean;
+}
+
+/** The nodes that may be running the service, owner first. */
+function nodesOf({ ledger, members, runsHere }: ShutdownInput, service: string): readonly NodeId[] {
+  const entry = serviceEntry(ledger, service);
+  const recorded = entry === undefined ? [] : mayRunOn(entry);
+  if (runsHere === undefined) return recorded;
+  return [...(runsHere(service) ? members : []), ...recorded.filter((id) => !members.includes(id))];
+}
+
+export function servicesOn(input: ShutdownInput, node: NodeId): readonly string[] {
+  return input.config.services.flatMap(({ id }) => (nodesOf(input, id).includes(node) ? id : []));
+}
+
+/** Whether the node is known to run nothing. Without a view, a missing record may only mean that the ledger was lost. */
+export function isDown({ ledger, active, runsHere }: ShutdownInput, node: NodeId): boolean {
+  const { standing } = nodeRecord(ledger, node);
+  const isNew = standing === 'never' && runsHere === undefined;
+  return (standing === 'left' || standing === 'fenced' || isNew) && !active.includes(node);
+}
+
+export function unconfirmedText(input: ShutdownInput, node: NodeId): string {
+  const services = servicesOn(input, node);
+  const known = services.length === 0 ? '' : ` (last known: ${services.join(', ')})`;
+  return `${nameOfNode(input.config.nodes, node)} is not confirmed off and may still be running services${known}`;
 }
 
 export function planShutdown(input: ShutdownInput, now: Millis): Omit<ShutdownPlan, 'refusal'> {
@@ -28,7 +59,7 @@ export function planShutdown(input: ShutdownInput, now: Millis): Omit<ShutdownPl
   const name = (id: NodeId): string => nameOfNode(config.nodes, id);
   const groups = shutdownOrder(config.services).map((group) =>
     group.flatMap((service) => {
-      const owner = serviceEntry(ledger, service)?.owner ?? 0;
+      const [owner = 0] = nodesOf(input, service);
       return members.includes(owner) ? [{ service, node: name(owner) }] : [];
     }),
   );
@@ -39,6 +70,8 @@ export function planShutdown(input: ShutdownInput, now: Millis): Omit<ShutdownPl
       warnings.push(
         `${name} is rebooting, and the shutdown waits for it. To end the wait, run: picket online ${name}`,
       );
+    else if (!members.includes(id) && !isDown(input, id))
+      warnings.push(`${unconfirmedText(input, id)}. The command fails unless ${name} joins or is fenced`);
     else if (!members.includes(id))
       warnings.push(`${name} is not a member and is not shut down. The next start may wait for it`);
     else if (directive(ledger, standbyKey(id)) !== undefined)

@@ -212,6 +212,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     clock,
     emit: deps.emit,
     fenced: (node, why) => {
+      // The power-on is scheduled only after this callback has returned.
+      void Promise.resolve().then(shutdown.leaveFencedOff);
       services.ownerGone(node, why);
       services.evaluate();
       again();
@@ -253,6 +255,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     ...deps,
     services: () => services,
     directives,
+    fences,
     deadline: deps.shutdownDeadline,
     quorate: () => verdict().quorate,
   });

@@ -17,6 +17,7 @@ import {
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
 import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
+import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { inState } from '#src/conditions/format.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -179,6 +180,10 @@ function serviceEvents(
     const name = entry.frozen ? 'service.frozen' : 'service.thawed';
     events.push({ name, service, message: `${service} is ${entry.frozen ? 'frozen' : 'thawed'}` });
   }
+  const { forcedOff } = entry;
+  // A daemon that has just started has no old entry, and must not repeat an earlier event.
+  if (old !== undefined && forcedOff !== undefined && forcedOff.at !== old.forcedOff?.at)
+    events.push(forcedOffEvent(service, nodeName(forcedOff.node), forcedOff.reason));
   const parts = partsEvent(service, old, entry, nodeName);
   if (parts !== undefined) events.push(parts);
   if (old?.state === entry.state && old.owner === entry.owner) return events;

@@ -35,6 +35,7 @@ const SERVICE: Fields<ServiceEntry> = {
   cause: true,
   frozenBy: true,
   told: true,
+  forcedOff: true,
   since: true,
   why: true,
 };

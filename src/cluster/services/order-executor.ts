@@ -18,9 +18,10 @@ import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
+import { createForcedOffReports } from './forced-off-reports.ts';
 import { createPartReports } from './part-reports.ts';
 
-export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log'> {
+export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log' | 'emit' | 'nodeName'> {
   readonly self: NodeId;
   readonly boot: string;
   readonly agreement: () => Agreement;
@@ -55,6 +56,8 @@ export interface OrderExecutor {
   doubts(): string | undefined;
   /** Reports to the coordinator if the resources that are down here differ from those listed in the ledger. */
   partsChanged(): void;
+  /** Reports to the coordinator that a stop has destroyed a guest. */
+  forcedOff(service: string, reason: string): void;
 }
 
 type PerformRequest = Extract<Request, { type: 'perform' }>;
@@ -68,6 +71,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
   let sending = false;
   let cancelResend: Cancel = () => {};
   const parts = createPartReports(deps);
+  const forcedOff = createForcedOffReports(deps);
 
   function refuse(reason: string, isStart = false): Reply {
     if (isStart) log.debug({ startsHeldBack: reason }, 'refusing a start command');
@@ -97,6 +101,9 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       return { type: 'performed', epoch, ok: true, reason: '', state: local.localState(service) };
     }
     const result = await executeQueued(service, operation, target ?? 0);
+    // The report must precede the reply, which completes the operator's command.
+    const report = forcedOff.sending(service);
+    if (report !== undefined) await report;
     // The operation was not attempted, so it has not failed and the coordinator may retry.
     if (!result.ok && result.dropped) return refuse(result.reason, operation === 'start');
     const reason = result.ok ? '' : result.reason;
@@ -263,6 +270,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       for (const id of adopted) if (!ledger.has(id)) adopted.delete(id);
       local.prerequisites.check();
       parts.check();
+      forcedOff.follow();
     },
     failed(service, resource, reason) {
       failures.set(service, { resource, reason });
@@ -283,6 +291,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       return entry?.state === 'started' && entry.owner === self;
     },
     partsChanged: parts.check,
+    forcedOff: forcedOff.add,
   };
 }
 

@@ -33,6 +33,8 @@ export interface ShutdownCoordinatorDeps extends Pick<NodeContext, 'clock' | 'co
   /** Nodes whose daemon is restarting. Their services are still running. */
   readonly held: () => readonly NodeId[];
   readonly quorate: () => boolean;
+  /** See FenceController. */
+  readonly fences: { lost(): readonly NodeId[]; leaveOff(node: NodeId): boolean };
 }
 
 export interface ShutdownCoordinator extends ShutdownRules {
@@ -42,12 +44,16 @@ export interface ShutdownCoordinator extends ShutdownRules {
   cancel(who: string): Promise<boolean>;
   /** Whether the cluster has just started after a shutdown, so that services wait for their previous nodes. */
   isResuming(): boolean;
+  /** Keeps the fenced nodes off during a shutdown. They would otherwise boot, and power the other nodes on again. */
+  leaveFencedOff(): void;
   stop(): void;
 }
 
 export const SHUTTING_DOWN = 'the cluster is shutting down';
 /** The time for a member's disks to become ready after the boot. Its services then start on other nodes. */
 const RESUME_MS: Millis = 30_000;
+/** How long after the view began the members stay to fence a lost node. A broken device must not keep them up forever. */
+const FENCE_MS: Millis = 120_000;
 
 export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): ShutdownCoordinator {
   const { view, clock, services, deadline } = deps;
@@ -59,6 +65,7 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
     | undefined;
   const cancelTimer = expired && clock.after(RESUME_MS, finishResuming);
   let cancelWait: Cancel | undefined;
+  const fenceBy = clock.now() + FENCE_MS;
 
   function finishResuming(): void {
     // A minority may have missed that the shutdown is still in progress.
@@ -94,12 +101,23 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
     return deps.held().length === 0 && !members.some(({ id }) => services().mayRunOn(id));
   }
 
-  /** A node that boots after the others have left would power them on again, so it must join the shutdown first. */
-  function waitsForBoot(): boolean {
-    const times = deps
-      .config()
-      .nodes.map(({ id }) => expectedBackFor(deps.directives.reboot(id), clock.wall()));
-    const remaining = Math.min(Math.max(...times), deadline.remaining());
+  function bootTime(node: NodeId): Millis {
+    return expectedBackFor(deps.directives.reboot(node), clock.wall());
+  }
+
+  function leaveFencedOff(): void {
+    if (record === undefined) return;
+    for (const { id } of deps.config().nodes) if (bootTime(id) <= 0) deps.fences.leaveOff(id);
+  }
+
+  /**
+   * A lost node may still be running services, so it must be fenced first. A node that boots after the others have left
+   * would power them on again, so it must join the shutdown first.
+   */
+  function waitsForAbsent(): boolean {
+    const fenceTime = deps.quorate() && deps.fences.lost().length > 0 ? fenceBy - clock.now() : 0;
+    const times = deps.config().nodes.map(({ id }) => bootTime(id));
+    const remaining = Math.min(Math.max(fenceTime, ...times), deadline.remaining());
     cancelWait?.();
     if (remaining > 0) cancelWait = clock.after(remaining, () => services().evaluate());
     return remaining > 0;
@@ -135,7 +153,9 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
       services().evaluate();
       return stored;
     },
+    leaveFencedOff,
     advance() {
+      leaveFencedOff();
       if (record?.phase === 'leaving') addLateMembers(record);
       if (record?.phase !== 'stopping') return record !== undefined;
       // A daemon that has joined in the meantime takes part too.
@@ -148,7 +168,7 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
         if (entry.state !== 'stopping' || entry.target === 0)
           apply(id, { type: 'shut-down', why: SHUTTING_DOWN });
       }
-      if (isIdle() && !waitsForBoot()) void update({ ...record, phase: 'leaving' });
+      if (isIdle() && !waitsForAbsent()) void update({ ...record, phase: 'leaving' });
       return true;
     },
     stopsFirst(id, node) {

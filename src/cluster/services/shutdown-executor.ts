@@ -25,6 +25,8 @@ export interface ShutdownExecutor {
   readonly finished: Promise<boolean>;
   /** The shutdown in which this daemon takes part. */
   current(): ShutdownRecord | undefined;
+  /** Why the last attempt to leave has failed, if it has. */
+  failure(): string | undefined;
   /** Must be called after each ledger change. */
   follow(): void;
   /** Applies the terms to this node only, because it is not a member or is already leaving. */
@@ -37,6 +39,7 @@ export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExec
   const finished = Promise.withResolvers<boolean>();
   const deadline = createShutdownDeadline(clock, { halfOver: deps.evaluate, overdue });
   let record: ShutdownRecord | undefined;
+  let failure: string | undefined;
   let hasLeft = false;
   let isOverdue = false;
   let isExiting = false;
@@ -60,9 +63,11 @@ export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExec
     const end = clock.now() + deps.config().heartbeat.deadtime;
     do await deps.nextChange();
     while (isNeeded() && clock.now() < end);
-    await deps.leave((reason) =>
-      log.error({ reason }, 'the shutdown is waiting because this node cannot leave'),
-    );
+    await deps.leave((reason) => {
+      failure = reason;
+      log.error({ reason }, 'the shutdown is waiting because this node cannot leave');
+    });
+    failure = undefined;
     hasLeft = true;
     await deps.local.prerequisites.takeDown();
     exit();
@@ -88,6 +93,7 @@ export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExec
     deadline,
     finished: finished.promise,
     current: () => record,
+    failure: () => failure,
     follow() {
       const next = shutdownOf(committedLedger(deps.membership().agreement), [self]);
       if (record?.phase === 'stopping' && record.since !== next?.since) {

@@ -245,6 +245,10 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   const by = (who: string): string => (who === '' ? 'an operator' : who);
   const facts: Why['known'][number][] = [];
   if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${by(told.who)}` });
+  if (entry.forcedOff !== undefined) {
+    const { node, at, reason } = entry.forcedOff;
+    facts.push({ at, text: `forcibly powered off on ${nameOf(node, input)}: ${reason}` });
+  }
   if (frozen && frozenBy !== undefined)
     facts.push({ at: frozenBy.at, text: `freeze requested by ${by(frozenBy.who)}` });
   if (choice !== undefined && choice.node === owner) facts.push(...choiceFacts(choice, input));

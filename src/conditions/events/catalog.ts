@@ -356,6 +356,12 @@ const CATALOG = {
       'node',
       'rgmanager',
     ),
+    'forced-off': clusterEvent(
+      'warning',
+      'a guest was powered off without a clean shutdown, and may have lost data',
+      'service',
+      'node',
+    ),
     frozen: clusterEvent('info', '`picket freeze`: the service is unmanaged', 'service'),
     migrating: clusterEvent('info', 'a guest is being live-migrated', 'service', 'node'),
     partial: clusterEvent(

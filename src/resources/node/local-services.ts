@@ -8,6 +8,7 @@ import { migrantOf } from '#src/resources/migratable.ts';
 import { awaitBoot } from './boot-wait.ts';
 import { isTouched } from './config-change.ts';
 import { withEarlyStarts } from './early-start.ts';
+import { deferSlot } from './guest-stop.ts';
 import { type HostObjection, hostObjections, stillApplies } from './host-objections.ts';
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
@@ -32,7 +33,8 @@ import { cancelRetries, createSubtreeState, resetSubtrees } from './subtree-stat
 export function createLocalServices(deps: LocalDeps): LocalServices {
   const { clock, files } = deps.ports;
   const { maxParallel = () => 8 } = deps;
-  const acquireSlot = withEarlyStarts(createSlots(maxParallel), maxParallel, deps.registry);
+  const slots = createSlots(() => (deps.hasDeadline?.() === true ? Infinity : maxParallel()));
+  const acquireSlot = withEarlyStarts(slots, maxParallel, deps.registry);
   const path = `${deps.journalDirectory}/operations.json`;
   const journal = createJournal({ clock, files, log: deps.log, path, bootId: deps.bootId });
   const runner = createResourceRunner({ ...deps, unnoted: journal.unnoted });
@@ -140,8 +142,9 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   }
 
   async function execute(service: Local, order: Order): Promise<void> {
+    const deferred = deferSlot(order, service.active, slots, deps.registry);
     // A migrated guest stays paused until `locate` has found it, so `locate` must not wait behind other migrations.
-    const release = order.kind === 'locate' ? () => {} : await acquireSlot(order);
+    const release = order.kind === 'locate' ? () => {} : await (deferred ?? acquireSlot(order));
     const problem = await order.noted;
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();

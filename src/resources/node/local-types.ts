@@ -219,6 +219,10 @@ export interface LocalDeps {
   readonly isEvacuating?: () => boolean;
   /** See Operation.force. */
   readonly force?: () => AbortSignal;
+  /** Whether a cluster shutdown with a time limit is in progress, which suspends `maxParallel`. */
+  readonly hasDeadline?: () => boolean;
+  /** See Operation.forcedOff. */
+  readonly forcedOff?: (service: string, reason: string) => void;
   /** Whether the ledger assigns the service to another node. Defaults to false. */
   readonly runsElsewhere?: (service: string) => boolean;
   /** The state of the service in the ledger, if it belongs to this node in this boot. See `establishedState`. */

@@ -49,7 +49,7 @@ export interface Order {
   state: 'queued' | 'begun' | 'dropped';
   /** The view that issued the command ended after the command had begun. */
   outlivedView?: true;
-  /** Set for a start that begins without a slot (early-start.ts). Returns what must be awaited before a resource starts. */
+  /** Set for a command that begins without a slot (early-start.ts, guest-stop.ts). Await it before each resource. */
   admit?: (resource: ResourceConfig) => Promise<unknown> | undefined;
 }
 

@@ -97,6 +97,7 @@ export interface RunnerDeps
     | 'coordinatorResumes'
     | 'migrationEnded'
     | 'force'
+    | 'forcedOff'
   > {
   readonly unnoted?: (service: string) => boolean;
 }
@@ -140,6 +141,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       timeout,
       cancel,
       ...(deps.force && { force: deps.force() }),
+      forcedOff: (reason) => deps.forcedOff?.(service, reason),
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,
       migrationEnded: deps.migrationEnded?.(service) === true,

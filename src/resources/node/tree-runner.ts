@@ -119,6 +119,7 @@ export async function stopAll(
   const op = isWholeService ? undefined : 'stop';
   let first: TreeResult = { ok: true };
   for (const resource of resources) {
+    if (isWholeService && work.admit !== undefined) await work.admit(resource);
     const result = await stopResource(deps, resource, work);
     if (result.ok) continue;
     // A resource that may run outside the cluster takes precedence, because fencing this node would not stop it.

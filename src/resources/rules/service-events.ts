@@ -5,6 +5,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type {
   Choice,
   Evacuation,
+  ForcedOff,
   Home,
   LocalState,
   ServiceEntry,
@@ -60,6 +61,8 @@ export type FactEvent =
     }
   /** The service runs on the node except for these parts, which the node recovers or leaves stopped. */
   | { readonly type: 'parts'; readonly node: number; readonly partial: readonly ServicePart[] }
+  /** A stop has destroyed a guest. This is no proof that the whole service has stopped. */
+  | { readonly type: 'forced-off'; readonly forcedOff: ForcedOff }
   /** Proof that the node no longer runs anything: it was fenced, left, was confirmed down, or rebooted and rejoined. */
   | { readonly type: 'owner-fenced'; readonly node: number; readonly why: string }
   /** The service was moved to this node outside Picket. It was found before a start or after a failed stop. */

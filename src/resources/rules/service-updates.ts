@@ -259,6 +259,10 @@ export function homed(_: Context, { home }: EventOf<'home'>): Patch {
   return { home };
 }
 
+export function forcedOff(_: Context, event: EventOf<'forced-off'>): Patch {
+  return { forcedOff: event.forcedOff };
+}
+
 export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {
   const node = name(event, event.node);
   return {

@@ -45,6 +45,32 @@ describe('the deadline of a cluster shutdown', () => {
   });
 });
 
+describe('a guest whose turn comes after the deadline of a cluster shutdown', () => {
+  it('still gets its shutdown request, and time to act on it', async () => {
+    const { agent, operation, calls, during } = scriptLibvirt(heeding(10_000));
+    expect(await during(agent.stop({ ...operation, force: AbortSignal.abort() }))).toEqual({ ok: true });
+    expect(calls).not.toContain('destroy g');
+  });
+});
+
+describe('the report of a forced power-off', () => {
+  it.each([
+    [RUNS, '', {}, [/did not shut down in time.*guest agent.*shutdown_timeout/]],
+    [RUNS, LATE, {}, [/did not shut down in time/]],
+    [RUNS, '', { force: AbortSignal.abort() }, [/increase --within/]],
+    ['paused (user)', '', {}, [/it was paused \(user\).*Resume/]],
+    ['paused (I/O error)', '', {}, [/I\/O error.*log/]],
+    ['paused (migrating)', '', {}, []],
+    [RUNS, NOT_RUNNING, {}, []],
+  ])('of a guest that is %s, after the reply %j', async (state, reply, more, expected) => {
+    const domstate = [(): string => (calls.includes('destroy g') ? OFF : state)];
+    const { agent, operation, calls, during } = scriptLibvirt({ ...heeding(0), domstate, destroy: [reply] });
+    const reports: string[] = [];
+    await during(agent.stop({ ...operation, ...more, forcedOff: (reason) => reports.push(reason) }));
+    expect(reports).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
+  });
+});
+
 describe('a libvirt that does not respond at first', () => {
   it('does not shorten the shutdown timeout', async () => {
     const { agent, operation, calls, during, now } = scriptLibvirt(heeding(100_000, 15_000));

@@ -49,6 +49,8 @@ describe('a member that follows the ledger', () => {
       parts: () => [],
     } as unknown as LocalServices;
     const executor = createOrderExecutor({
+      emit: () => {},
+      nodeName: String,
       self: 1,
       boot: 'b',
       target: () => undefined,

@@ -59,9 +59,9 @@ export function refusalText({ message, problems }: StepResult): string {
 
 /** Prints the result and returns the exit code. `details` are further fields for the JSON output. */
 export function reportResult(result: StepResult, { json }: ChangeOptions, details: object = {}): number {
-  const { state, message, problems } = result;
+  const { state, message, problems, forcedOff } = result;
   const ok = state !== 'refused';
-  if (json === true) print(JSON.stringify({ ok, message, problems, ...details }));
+  if (json === true) print(JSON.stringify({ ok, message, problems, forcedOff, ...details }));
   else if (ok) {
     for (const problem of problems) printError(oneLine(problem));
     print(oneLine(message));
