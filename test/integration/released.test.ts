@@ -1,5 +1,5 @@
 /**
- * The released version and the version under test in one cluster. They fail over to each other, and each host is upgraded
+ * Released versions and the version under test in one cluster. They fail over to each other, and each host is upgraded
  * while its services run.
  */
 import { rename, symlink } from 'node:fs/promises';
@@ -14,7 +14,10 @@ import { freshMembers } from './member-fixture.ts';
 
 const RELEASED = join(ROOT, 'node_modules/.cache/picket-released');
 
-beforeAll(() => installReleased(RELEASED));
+beforeAll(() => {
+  installReleased(`${RELEASED}/n1`, 'd5b010b7');
+  installReleased(`${RELEASED}/n2`, '0.1.0');
+});
 
 const homeOf = (lab: Lab, node: string): string => `${lab.shared}/picket-${node}`;
 
@@ -25,7 +28,7 @@ async function put(lab: Lab, node: string, installation: string): Promise<void> 
 }
 
 const fixture = freshMembers(2, 5_000, async (lab, node) => {
-  await put(lab, node, RELEASED);
+  await put(lab, node, `${RELEASED}/${node}`);
   return homeOf(lab, node);
 });
 
