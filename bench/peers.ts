@@ -21,12 +21,12 @@ slowest median, so above 1 Picket is faster. overheadMs is Picket's verdictToSta
 
   --runs N   number of rounds (3)
   --rows     (all)
-    With default settings, the time from the failure of either node to the start of its service:
-      power      the host loses power, and its BMC stays up
+    As set up by picket init, the time from the failure of either node to the start of its service:
+      power      the host is powered off, and its BMC stays up
       power-wd   the same, and the BMC has a watchdog
       watchdog   the kernel crashes, and the BMC has a watchdog
       crash      the kernel crashes, and the BMC has no watchdog
-    With default settings, the number of rounds in which a node was fenced or a service was restarted:
+    As set up by picket init, the number of rounds in which a node was fenced or a service was restarted:
       stall      the daemon is stopped for 8 s
       links      all heartbeat links are down for 8 s
       bmc        the BMC restarts, which takes 8 s

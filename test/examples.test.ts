@@ -19,6 +19,10 @@ describe.each(['guest-per-drbd', 'guests-on-gfs2', 'guests-on-clvm'])('examples/
     expect(config?.services.flatMap(({ resources }) => resources.flatMap(typesOf))).toContain('vm');
   });
 
+  it('enables fast failover, as picket init does', () => {
+    expect(config?.heartbeat).toMatchObject({ fastFailover: true, keepalive: 500 });
+  });
+
   it('has pictures that need nothing else', () => {
     const pictures = [...page.matchAll(/!\[[^\]]+\]\((\S+)\)/g)].map(([, path = '']) => path);
     expect(pictures).toEqual(['servers.svg', 'failover.svg']);

@@ -2,7 +2,7 @@
 <!-- /etc/picket/cluster.xml for both servers. Enter your own names, addresses and BMCs, then run: picket check -->
 <cluster name="guests" config_version="1">
   <!-- Two networks: the switch, and the direct cable that DRBD also uses. -->
-  <heartbeat keepalive="1s" warntime="3s" deadtime="10s" initdead="60s" auth="/etc/picket/authkey">
+  <heartbeat fast_failover="yes" keepalive="500ms" warntime="3s" deadtime="10s" initdead="60s" auth="/etc/picket/authkey">
     <link name="lan"/>
     <link name="cable"/>
     <!-- The router. A server that cannot reach it does not fence its peer. -->

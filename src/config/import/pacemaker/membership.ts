@@ -1,6 +1,7 @@
 /** Converts the nodes, links and quorum device, from corosync.conf and the command line. */
 import { canonicalIp } from '#src/config/address.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
+import { RECOMMENDED } from '#src/config/recommended.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { GivenAddress } from '../addresses.ts';
 import { type Findings, hinted } from '../findings.ts';
@@ -103,6 +104,8 @@ export function convertMembership(
   const heartbeat = {
     name: 'heartbeat',
     attributes: {
+      fast_failover: 'yes',
+      keepalive: `${RECOMMENDED.keepalive}ms`,
       deadtime: token > DEFAULT_DEADTIME_MS ? seconds(token) : undefined,
       auth: `${options.directory}/authkey`,
     },
