@@ -1,4 +1,4 @@
-/** The image checks of `picket guest create`, with the real qemu-img. A file stands in for the new disk. */
+/** The image checks of `picket guest create`, with the real qemu-img. The new disk is a file. */
 
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
