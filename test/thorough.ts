@@ -19,6 +19,7 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guest-guard': 'an operator starts a guest on a second host',
   'guest-one-writer': 'two guests, or a guest and a file system, write to one disk',
   'guest-second-copy': 'a second copy of a guest keeps writing',
+  'guests-shutdown': 'a guest is destroyed without a request to shut down',
   'stray-units': 'a unit runs twice, or writes below its mount point',
   'guests-drbd': 'a guest starts from an outdated DRBD copy',
   'guests-drbd-cut': 'two DRBD Primaries diverge',

@@ -1,7 +1,10 @@
 /** Real guests that ignore their power button must not delay the others, and their forced power-off is reported. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
+import { PICKET_HOME } from '#test/lab/install.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { SOCKET } from '#test/lab/picket.ts';
 
 const missing = await libvirtMissing();
 let hosts: GuestHosts;
@@ -20,6 +23,14 @@ beforeAll(async () => {
 });
 
 afterAll(() => hosts?.destroy());
+
+test.skipIf(missing)('clusvcadm reports a forced power-off on standard error', async () => {
+  const restart = ['env', `PICKET_SOCKET=${SOCKET}`, `${PICKET_HOME}/bin/clusvcadm`, '-R', 'vm:brief'];
+  expect(await hosts.lab.exec('n1', restart, { timeout: 60_000 })).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('forcibly powered off'),
+  });
+});
 
 test.skipIf(missing)('disable, events and why report a forced power-off on another node', async () => {
   const { stdout } = await hosts.picket('n1', 'disable', 'brief', '--json');

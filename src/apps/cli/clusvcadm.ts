@@ -97,7 +97,8 @@ async function order(client: ControlClient, request: Order): Promise<number> {
     const elsewhere = node !== undefined && node !== result.owner;
     output(`${elsewhere ? 'Warning: ' : ''}${request.service} is now running on ${result.owner ?? 'none'}\n`);
   }
-  if (exit !== 0 && result.message !== '') printError(`clusvcadm: ${oneLine(result.message)}`);
+  if ((exit !== 0 || result.forcedOff !== undefined) && result.message !== '')
+    printError(`clusvcadm: ${oneLine(result.message)}`);
   return exit;
 }
 

@@ -117,9 +117,10 @@ async function serviceRemoval(inventory: Inventory, id: string): Promise<readonl
   return [
     {
       text: `Shut down ${id}`,
-      async run() {
-        const { code, message } = await client.service({ verb: 'disable', service: id, who });
+      async run(report) {
+        const { code, message, forcedOff } = await client.service({ verb: 'disable', service: id, who });
         if (code !== 'SUCCESS') fail(message);
+        if (forcedOff !== undefined) report(message);
       },
     },
     { text: `Remove ${id} from cluster.xml`, run: () => applyEdit(inventory, `${id} was removed`, edit) },

@@ -78,6 +78,11 @@ test('no other node is tried, even after the first has left, until an operator n
   expect((await command(world, 'migrate', 'copy', 'node1')).code).not.toBe('SUCCESS');
   await world.run(15 * 60_000);
   expect((await command(world, 'enable', 'copy')).message).toContain('picket enable service:copy node1');
+  // This is what clusvcadm -e sends.
+  await asked(
+    world,
+    world.host(1).daemon?.service({ verb: 'enable', service: 'service:copy', prefer: 'node1' }),
+  );
   expect(where(world, 'copy')).toEqual([]);
   expect((await command(world, 'enable', 'copy', 'node1')).code).toBe('SUCCESS');
 });
