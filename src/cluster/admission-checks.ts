@@ -5,8 +5,9 @@
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { isAwaitingTimeout, isBeingFenced } from '#src/cluster/fencing/being-fenced.ts';
-import { isConfirmedOff, isFencedByTimeout } from '#src/cluster/fencing/false-fence.ts';
+import { isFencedByTimeout } from '#src/cluster/fencing/false-fence.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
+import type { Refutation } from '#src/cluster/fencing/refutation.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { Member } from '#src/membership/types.ts';
@@ -18,6 +19,7 @@ export function whyBarred(
   asCoordinator: Coordinator | undefined,
   membership: Membership,
   loops: Pick<LoopGuard, 'bars'>,
+  refutation: Pick<Refutation, 'bars'>,
   as?: 'led',
 ): string | undefined {
   if (operators.bars(peer)) return 'fencing it was requested';
@@ -28,7 +30,7 @@ export function whyBarred(
   if (offFor !== undefined && (membership.peer(peer.id)?.silentFor ?? Infinity) >= offFor)
     return 'no heartbeat has been received from it since it was powered off';
   const { ledger, activeView, isCoordinator } = membership.agreement;
-  if (isConfirmedOff(ledger, peer)) return 'this incarnation is recorded as off';
+  if (refutation.bars(peer)) return 'this incarnation is recorded as off';
   const loop = loops.bars(peer.id);
   if (loop !== undefined) return loop;
   if (activeView === undefined) return undefined;

@@ -69,6 +69,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     watchdog: parts.quorum.watchdog?.status(),
     ledger: agreement.ledger,
     offFor: parts.fenceTimes.offFor,
+    isContained: membership.isContained,
     unstored: agreement.unstored(),
     peers: membership.peers(),
     ...parts.watches.powerObservations(),
@@ -81,6 +82,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     devices: parts.watches.devices,
     sinceOf: parts.watches.sinceOf,
     warnings: [
+      ...parts.containment.warnings(),
       ...state.warnings,
       ...parts.watches.warnings(),
       ...parts.quorum.warnings(),

@@ -88,11 +88,14 @@ export class Node implements ClusterControl {
     lockspaces.follow();
     await this.guests.begin();
     await watches.unfence.begin();
+    await this.#parts.containment.begin();
     await membership.start();
     await quorum.start();
     await local.recover();
     for (const service of await configManager.removed()) local.remember(service);
     await probeAll(this.#parts);
+    this.#parts.containment.start();
+    this.#parts.refutation.probed();
     membership.ready();
     watches.start();
     this.#parts.readiness.start();
@@ -115,6 +118,7 @@ export class Node implements ClusterControl {
   async stop(): Promise<void> {
     const { lockspaces, watches, configManager, quorum, membership, local } = this.#parts;
     this.drbd.stop();
+    this.#parts.containment.stop();
     lockspaces.stop();
     this.guests.stop();
     this.#parts.disks.stop();

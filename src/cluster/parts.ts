@@ -16,7 +16,9 @@ import type { DiskManager } from './disks/manager.ts';
 import type { DrbdController } from './drbd/controller.ts';
 import type { Replication } from './drbd/replication.ts';
 import type { FenceAgentRuns } from './fencing/agent-runs.ts';
+import type { Containment } from './fencing/containment.ts';
 import type { FenceTimes } from './fencing/fence-times.ts';
+import type { Refutation } from './fencing/refutation.ts';
 import type { GuestManager } from './guests/manager.ts';
 import type { PlannedReboots } from './maintenance/commands.ts';
 import type { Watches } from './monitors.ts';
@@ -39,6 +41,8 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly rpc: ClusterRpc;
   readonly migrations: RunningMigrations;
   readonly fenceTimes: FenceTimes;
+  readonly refutation: Refutation;
+  readonly containment: Containment;
   readonly fences: FenceAgentRuns;
   readonly orderExecutor: OrderExecutor;
   readonly quorum: QuorumController;

@@ -24,7 +24,9 @@ import { createDiskManager } from '#src/cluster/disks/manager.ts';
 import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
 import { localEvent } from '#src/cluster/events/local-events.ts';
 import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
+import { createContainment } from '#src/cluster/fencing/containment.ts';
 import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import { createRefutation } from '#src/cluster/fencing/refutation.ts';
 import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
@@ -152,8 +154,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       toLeave: () => departure.postponed,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,
+      recordedOff: (peer) => refutation.recordedOff(peer),
+      heard: (heartbeat) => refutation.heard(heartbeat),
       barred: (peer, as) =>
-        whyBarred(peer, operators, hooks.coordinator(), membership, watches.loops, as) ??
+        whyBarred(peer, operators, hooks.coordinator(), membership, watches.loops, refutation, as) ??
         (isUnanswered(peer) ? 'waiting for its watchdog to reset it' : undefined),
     },
   });
@@ -178,6 +182,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     () => membership.agreement,
     clock,
   );
+  const containment = createContainment({ ...shared, local });
+  const refutation = createRefutation({
+    ...context,
+    self,
+    offFor: fenceTimes.offFor,
+    mayAct: () => quorum.mayAct(),
+    containment,
+  });
   const fences = fenceAgentRunsOf({ ...shared, liveness: (nodeId) => watches.liveness(nodeId) });
   const orderExecutor = createOrderExecutor({
     ...context,
@@ -350,6 +362,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     rpc,
     migrations,
     fenceTimes,
+    refutation,
+    containment,
     fences,
     orderExecutor,
     quorum,

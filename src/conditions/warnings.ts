@@ -115,9 +115,24 @@ export const WARNINGS = {
     area: 'fencing',
     meaning: 'A node is recorded as off but still sends heartbeats.',
     title: ({ node }) => `${node} is recorded as off but still sends heartbeats`,
-    impact: () => 'no services are started',
+    impact: () => 'its services may have run twice, and no services are started until it is off',
     render: ({ node }: Named<'node' | 'cause'>) => ({
-      remedies: [advise`power off ${node} manually, and check its fence device`],
+      remedies: [advise`power off ${node} manually, and check its fence device and the data of its services`],
+    }),
+  },
+  'fence.recorded-off': {
+    severity: 'critical',
+    area: 'fencing',
+    meaning:
+      'The cluster has recorded this node as off, so its services may also be running on another node.',
+    title: ({ node }) => `${node} is recorded as off but is still running`,
+    impact: ({ node }) =>
+      `${node} pauses its guests, stops its other services, and cannot rejoin until it reboots`,
+    render: ({ node, by, failures }: Named<'node' | 'by'> & { failures: readonly string[] }) => ({
+      cause: [`${by} relied on a false report from a fence device or an operator`, ...failures].join('; '),
+      remedies: [
+        advise`reset ${node} manually if fencing fails. Never resume its guests, because that corrupts their disks`,
+      ],
     }),
   },
   'watchdog.depends-on-bmc': {

@@ -1,5 +1,5 @@
 /** Decides whether a node's fence methods are suitable for a drill. */
-import { keepsPower } from '#src/config/fencing/storage-agents.ts';
+import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from './agents/device-list.ts';
 
@@ -8,9 +8,6 @@ export function whyNoDrill(node: NodeConfig): string | undefined {
   if (node.fence.length === 0) return 'it has no fence method. Add one to cluster.xml';
   if (methods.length === 0) return 'it is fenced only by its watchdog, and a drill requires a power device';
   // The node would keep running while it is recorded as off, which blocks all starts.
-  const isUnfenced = (name: string): boolean => node.unfence?.some((device) => device.name === name) === true;
-  const storage = methods.find(
-    (method) => keepsPower(method) || method.devices.every(({ name }) => isUnfenced(name)),
-  );
+  const storage = methods.find((method) => isStorageMethod(node, method));
   return storage && `its fence method ${storage.name} does not cut the power, which a drill requires`;
 }

@@ -83,6 +83,7 @@ export class Agreement {
   /** View installed since this daemon started. */
   #installed: View | undefined;
   #active = false;
+  #withdrawn = false;
   #replicator: Replicator | undefined;
 
   constructor(deps: AgreementDeps) {
@@ -232,6 +233,16 @@ export class Agreement {
     this.#active = false;
     this.#replicator?.stop();
     this.#deps.host.viewEnded();
+  }
+
+  /** Abandons the active view and any view that is being formed. No view becomes active afterward. */
+  withdraw(): void {
+    this.#withdrawn = true;
+    this.abandonView();
+  }
+
+  get isWithdrawn(): boolean {
+    return this.#withdrawn;
   }
 
   /** Promises an epoch, after which all lower epochs are rejected. */
@@ -405,6 +416,7 @@ export class Agreement {
 
   /** Throws when a higher epoch has been promised since. */
   #stillPromised(epoch: Epoch): void {
+    if (this.#withdrawn) throw new Refusal('this node has withdrawn from the cluster');
     if (!sameEpoch(this.#promised, epoch)) throw new Refusal('another proposal has been promised');
   }
 

@@ -20,7 +20,7 @@ export interface Echoing {
 
 export function createEchoing(
   detector: Detector,
-  delegate: Pick<MembershipDelegate, 'unanswered'>,
+  delegate: Pick<MembershipDelegate, 'unanswered' | 'recordedOff'>,
   clock: Clock,
 ): Echoing {
   const began = clock.now();
@@ -40,7 +40,10 @@ export function createEchoing(
         const key = keyOf(echo.node, echo.incarnation.boot);
         lastEchoed.set(key, Math.max(lastEchoed.get(key) ?? began, arrivalTime(echo, now)));
       }
-      return outgoing;
+      return outgoing.map((echo) => {
+        const off = delegate.recordedOff?.({ id: echo.node, incarnation: echo.incarnation });
+        return off === undefined ? echo : { ...echo, off };
+      });
     },
     silence(peer, boot) {
       const now = clock.now();

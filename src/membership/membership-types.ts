@@ -5,6 +5,7 @@ import type { Reply, Request } from '#src/wire/frames.ts';
 import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { createSealer } from '#src/wire/seal.ts';
+import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import type { AgreementHost } from './agreement.ts';
 import type { PeerChange } from './detector.ts';
 import type { DurableState, LedgerStore } from './ledger-store.ts';
@@ -47,6 +48,10 @@ export interface MembershipDelegate
   lacksWitness?(): boolean;
   /** This node has stalled (see StallCheck), so queued operations must not start. */
   doubting?(): void;
+  /** See Echo.off. */
+  recordedOff?(peer: Member): Echo['off'];
+  /** Called with each accepted heartbeat. */
+  heard?(heartbeat: Heartbeat): void;
   /** Whether echoes must be withheld from a peer. */
   unanswered?(peer: Member): boolean;
   /**

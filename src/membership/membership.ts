@@ -88,7 +88,7 @@ export class Membership {
         clock: ports.clock,
         now: () => ({
           state: this.#state,
-          ready: this.#ready,
+          ready: this.#ready && !this.isContained,
           toLeave: delegate.toLeave?.() === true,
           feedsBmc: delegate.feedsBmc?.() === true,
           unfedLimit: config.unfedLimit,
@@ -264,6 +264,15 @@ export class Membership {
     this.#heartbeats.sendNow();
   }
 
+  /** Keeps this node out of all views, so that it neither fences nor starts anything. See Heartbeat.contained. */
+  contain(): void {
+    this.agreement.withdraw();
+  }
+
+  get isContained(): boolean {
+    return this.agreement.isWithdrawn;
+  }
+
   get state(): HeartbeatState {
     return this.#state;
   }
@@ -418,6 +427,7 @@ export class Membership {
       log.debug({ sender: heartbeat.sender, sequence: heartbeat.sequence, verdict }, 'ignored a heartbeat');
     }
     if (verdict === 'accepted') {
+      this.#deps.delegate.heard?.(heartbeat);
       this.#restarting.heard(heartbeat);
       if (this.agreement.heard(heartbeat)) this.#proposing.overtaken();
       this.#viewless.heard(heartbeat, at);
@@ -449,6 +459,7 @@ export class Membership {
   }
 
   #unable(): string | undefined {
+    if (this.isContained) return 'this node is recorded as off';
     if (!this.#ready) return 'this node is still probing its services';
     if (this.#state === 'left') return 'this node has left';
     return this.#state === 'restarting' ? 'this node is restarting its daemon' : undefined;

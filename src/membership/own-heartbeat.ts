@@ -58,6 +58,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       feedsBmc,
       unfedLimit,
       lacksWitness,
+      contained: agreement.isWithdrawn,
       view: agreement.activeView?.epoch,
       highestEpoch: agreement.highestEpoch,
       unstored: agreement.unstored(),

@@ -164,6 +164,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       joining: here.filter((id) => id !== self.id),
       arriving: heard.map(({ id }) => id),
       foreign: heard.flatMap(({ id, heartbeat }) => (heartbeat?.state === 'unknown' ? id : [])),
+      contained: heard.flatMap(({ id, heartbeat }) => (heartbeat?.contained === true ? id : [])),
       unread,
       confirmedDown: deps.confirmedDown(),
       waited: now - startedAt,

@@ -22,6 +22,8 @@ export interface StartUpInput {
   readonly arriving: readonly NodeId[];
   /** The nodes in `arriving` that report a state that only a newer Picket version knows. */
   readonly foreign?: readonly NodeId[];
+  /** The peers that cannot join before a reboot. See Heartbeat.contained. */
+  readonly contained?: readonly NodeId[];
   /** Nodes whose addresses send unreadable datagrams. They are alive but use a different key. */
   readonly unread?: readonly NodeId[];
   readonly confirmedDown: readonly NodeId[];
@@ -73,6 +75,8 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   const here = new Set([input.self, ...input.joining, ...input.confirmedDown]);
   const missing = input.configured.filter((id) => !here.has(id));
   if (missing.length === 0) return { kind: 'form', why: 'all nodes are present' };
+  if (input.quorate !== false && missing.every((id) => input.contained?.includes(id)))
+    return { kind: 'form', why: 'the missing nodes are waiting to be fenced again' };
   // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
   const resumed = arriving ? undefined : input.resumes;

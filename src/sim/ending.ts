@@ -54,8 +54,8 @@ function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
   );
 }
 
-/** Repairs all faults and boots hosts that are off. A host with an undetected false fence is powered off first. */
-export function repair(world: World, invariants: Invariants): void {
+/** Repairs all faults and boots hosts that are off. */
+export function repair(world: World): void {
   const { network, power, services, config } = world;
   network.heal();
   network.interfaces.repair();
@@ -80,7 +80,6 @@ export function repair(world: World, invariants: Invariants): void {
       world.drbd.setDiskDead(name, host.id, false);
     }
     host.copyKey();
-    if (invariants.excused.has(host.id)) host.powerOff();
   }
   startHosts(world);
 }

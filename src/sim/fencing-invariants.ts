@@ -5,6 +5,7 @@
  * - A running host is fenced only if it recently lost contact with a member, or could not work with it. A shorter
  *   interruption is sufficient if the host has not been a member since it lost contact.
  * - With `fast_failover`, evidence of a host's death is also sufficient, unless the host has rejoined since.
+ * - So is a false report that the host was off, because its services may have been started elsewhere.
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
  * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
  */
@@ -42,6 +43,8 @@ export interface FencingInvariantsDeps {
   /** When the node's storage last needed a fence, because it lost its replication link or withdrew. */
   readonly lastStorageFault: (node: number) => Millis;
   readonly failedStops: Pick<FailedStops, 'lastReason' | 'judge'>;
+  /** See Exemptions. */
+  readonly isMisreported: (target: number) => boolean;
   /** See EarlyFences. */
   readonly lastEvidence: (by: number, target: number) => Millis;
   readonly now: () => Millis;
@@ -164,6 +167,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       )
     )
       return true;
+    if (deps.isMisreported(target)) return true;
     if (deps.lastStorageFault(target) >= since || hasRelapsed(by, target)) return true;
     if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
     if (deps.failedStops.lastReason(target) >= since) deps.failedStops.judge(target, since);

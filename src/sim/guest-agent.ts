@@ -23,8 +23,8 @@ export const guestAgent: Agent = {
       if (moved.ok) progress({ percent: 100, words: 'done' });
       return moved;
     },
-    // A second running copy already breaks S1, so the simulator has nothing to pause.
-    control: async (operation, action) => (action === 'resume' ? change(operation, 'resume') : { ok: true }),
+    control: async (operation, action) =>
+      action === 'keep-paused' ? { ok: true } : change(operation, action),
     timeout: () => MIGRATION_MS,
   },
 };

@@ -49,8 +49,12 @@ export interface Invariants {
   stopFailed(service: string, node: number): void;
   /** The node is proven to run nothing: its power reads off, or an operator confirmed that. */
   nodeProven(node: number): void;
-  /** Suspends S1 and S2 for the node, after an undetectable false "off" from its device, until it is really off. */
+  /** Suspends S1 and S2 for the node, after an undetectable false "off", until it is really off or back in contact. */
   excuse(node: number): void;
+  /** Ends the exemption. From now on, only a paused guest on the node may have a second copy. */
+  endExcuse(node: number): void;
+  /** Pauses or resumes an active guest. Returns false if nothing has changed. */
+  setPaused(service: string, node: number, is: boolean): boolean;
   readonly excused: ReadonlySet<number>;
   /** The node is really off. */
   off(node: number): void;
@@ -72,6 +76,9 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
   const manual: Table = new Map();
   const unstoppable = new Set<string>();
   const excused = new Set<number>();
+  /** The nodes whose exemption has ended, until they are off. */
+  const returned = new Set<number>();
+  const paused = new Set<string>();
   const broken: Violation[] = [];
 
   const nodesOf = (table: Table, service: string): Map<number, Set<string>> => {
@@ -98,6 +105,12 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
   const report: ReportViolation = (rule, description) => {
     if (!ignored.includes(rule)) broken.push(new Violation(rule, now(), description));
   };
+  const isExempt = (service: string, node: number): boolean =>
+    excused.has(node) || (returned.has(node) && paused.has(`${service}@${node}`));
+  const checkOnce = (service: string): void => {
+    const nodes = [...nodesOf(running, service).keys()].filter((one) => !isExempt(service, one));
+    if (nodes.length > 1) report('S1', `${service} is active on nodes ${nodes.join(' and ')}`);
+  };
 
   return {
     startedManually(service, node, resource) {
@@ -111,7 +124,7 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
           `${service} is being started on node ${node}, where a copy that Picket did not start is active`,
         );
       for (const other of nodesOf(mayRun, service).keys()) {
-        if (other === node || excused.has(other) || excused.has(node)) continue;
+        if (other === node || isExempt(service, other) || excused.has(node)) continue;
         const stuck = unstoppable.has(`${service}@${other}`);
         const why = stuck
           ? `its failed stop on node ${other} has not been cleared`
@@ -122,7 +135,8 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
     },
     comes(service, from, to, resource = '') {
       for (const other of nodesOf(mayRun, service).keys()) {
-        if (other === from || other === to || [other, from, to].some((one) => excused.has(one))) continue;
+        if (other === from || other === to || [other, from, to].some((one) => isExempt(service, one)))
+          continue;
         report(
           'S2',
           `${service} migrates to node ${to}, and nothing proves that node ${other} has stopped it`,
@@ -133,9 +147,10 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
     active(service, node, is, resource = '') {
       if (is) add(running, service, node, resource);
       else remove(running, service, node, resource);
-      if (!is) return remove(manual, service, node, resource);
-      const nodes = [...nodesOf(running, service).keys()].filter((one) => !excused.has(one));
-      if (nodes.length > 1) report('S1', `${service} is active on nodes ${nodes.join(' and ')}`);
+      if (is) return checkOnce(service);
+      remove(manual, service, node, resource);
+      // The false reading has become true for this guest.
+      if (paused.delete(`${service}@${node}`) && returned.has(node)) remove(mayRun, service, node, resource);
     },
     proven(service, node, resource = '') {
       if (nodesOf(running, service).get(node)?.has(resource) === true)
@@ -146,10 +161,25 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
     stopFailed: (service, node) => void unstoppable.add(`${service}@${node}`),
     nodeProven: forget,
     excuse: (node) => void excused.add(node),
+    endExcuse(node) {
+      excused.delete(node);
+      returned.add(node);
+      for (const [service, nodes] of running)
+        if (nodes.has(node) && nodesOf(manual, service).size === 0) checkOnce(service);
+    },
+    setPaused(service, node, is) {
+      const key = `${service}@${node}`;
+      if (!nodesOf(running, service).has(node) || paused.has(key) === is) return false;
+      if (is) paused.add(key);
+      else paused.delete(key);
+      if (!is) checkOnce(service);
+      return true;
+    },
     excused,
     off(node) {
       // The device's false reading has become true, so it is now valid proof.
       if (excused.delete(node)) forget(node);
+      returned.delete(node);
     },
     where: (service) => [...nodesOf(running, service).keys()],
     isActive: (service, node, resource = '') => nodesOf(running, service).get(node)?.has(resource) === true,

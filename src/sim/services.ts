@@ -68,6 +68,7 @@ export interface ServiceWitness {
   stoppedThere(service: string, node: number): void;
   /** The service's first resource on the node has started, or its last one has stopped. */
   activeChanged(service: string, node: number, is: boolean): void;
+  paused(service: string, node: number): void;
   /** A stop failed, and the service may still run. */
   stopFailed(service: string, node: number): void;
   /** The guest has moved to that node without Picket's involvement. */
@@ -243,9 +244,15 @@ export function createServiceWorld(
     });
   }
 
+  function pause(run: Run, service: string, node: number): void {
+    if (invariants.setPaused(service, node, true)) witness.paused(service, node);
+    run.exit(0);
+  }
+
   function resume(run: Run, service: string, node: number): void {
     run.after(RESUME_MS, () => {
       guests.resume(service, node);
+      invariants.setPaused(service, node, false);
       run.exit(0);
     });
   }
@@ -367,6 +374,7 @@ export function createServiceWorld(
           op === 'migrate-paused',
         );
       else if (op === 'resume') resume(run, service, node);
+      else if (op === 'pause') pause(run, service, node);
       else if (op === 'abort') guests.abort(run, guest);
       else {
         if (guests.isBusy(service, node)) witness.stopWaits(service, node);
@@ -439,7 +447,7 @@ function call(
 /** `target` is the destination host of a migration. `program` overrides the program to run. */
 export async function change(
   operation: Operation,
-  op: 'start' | 'stop' | 'prepare' | 'migrate' | 'migrate-paused' | 'resume' | 'abort',
+  op: 'start' | 'stop' | 'prepare' | 'migrate' | 'migrate-paused' | 'pause' | 'resume' | 'abort',
   target?: string,
   program?: string,
 ): Promise<OperationResult> {

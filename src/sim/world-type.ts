@@ -65,6 +65,8 @@ export interface World {
   where(service: string): readonly number[];
   /** An operator has confirmed that the node is off. */
   confirmOff(node: number): void;
+  /** An operator confirms a running node as off, which exempts it like a false reading. */
+  confirmWrongly(node: number): void;
   /** Powers off all hosts and drops pending events, so that the daemons' memory can be freed. */
   end(): void;
 }

@@ -23,6 +23,7 @@ import type { DeviceUse } from './drbd-device.ts';
 import { drbdPrograms } from './drbd-tools.ts';
 import { createEarlyFences } from './early-fences.ts';
 import { meet, repair, settle } from './ending.ts';
+import { createExemptions } from './exemptions.ts';
 import { createFailedStops } from './failed-stops.ts';
 import { answersPing, createFalseReadings } from './false-readings.ts';
 import { createFencingInvariants } from './fencing-invariants.ts';
@@ -166,6 +167,10 @@ export function createWorldFrom(
         counter.active(service, node, is);
         recordEvent('world', `${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
         activeChanged?.(service, node, is);
+      },
+      paused(service, node) {
+        stops.failed(service, node);
+        recordEvent('world', `${service} is paused on ${host(node).name}`);
       },
       stopFailed(service, node) {
         count('stop-failed');
@@ -388,7 +393,9 @@ export function createWorldFrom(
     drbd,
     isPowered: (id) => host(id).powered,
   });
+  const exemptions = createExemptions({ config, hosts, contact, invariants, services, hasQuorum, now });
   const fencing = createFencingInvariants({
+    isMisreported: exemptions.isMisreported,
     failedStops,
     config,
     host,
@@ -466,7 +473,7 @@ export function createWorldFrom(
       const isDisconnected = drbd.devices.length > 0 && hasDrbd(id) && !replicates();
       if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
     }
-    for (const part of [contact, early, requests, fencing, stops, failedStops]) part.sample();
+    for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
   if (judged) sample();
@@ -508,7 +515,7 @@ export function createWorldFrom(
     },
     async repair() {
       log.note('scenario', 'everything is repaired');
-      repair(world, invariants);
+      repair(world);
       if (await meet(world)) directives.met();
       counter.freed(
         await settle(world, invariants, (verb, service, answered) => {
@@ -525,6 +532,7 @@ export function createWorldFrom(
     locks,
     memory,
     confirmOff: (node) => invariants.nodeProven(node),
+    confirmWrongly: invariants.excuse,
     end() {
       for (const one of hosts) one.powerOff();
       timeline.clear();

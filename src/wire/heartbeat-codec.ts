@@ -38,6 +38,8 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
       keptUs: echo.keptUs ?? 0,
       ...(echo.padded !== undefined && { padded: echo.padded }),
       ...(echo.heardOn !== undefined && { heardOn: echo.heardOn }),
+      ...(echo.off === 'incarnation' && { off: true }),
+      ...(echo.off === 'boot' && { bootOff: true }),
     })),
     pausedMs: heartbeat.pausedMs,
     ready: heartbeat.ready,
@@ -51,6 +53,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     ...(heartbeat.feedsBmc === true && { feedsBmc: true }),
     ...(heartbeat.unfedLimit !== undefined && { unfedLimitMs: Math.ceil(heartbeat.unfedLimit) }),
     ...(heartbeat.lacksWitness === true && { lacksWitness: true }),
+    ...(heartbeat.contained === true && { contained: true }),
     ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.abilities !== undefined && { abilities: writeAbilities(heartbeat.abilities) }),
     ...(heartbeat.wall !== undefined && { wallMs: Math.max(0, Math.round(heartbeat.wall)) }),
@@ -92,6 +95,7 @@ function read(wire: picket.Heartbeat): Heartbeat {
     ...(wire.feedsBmc && { feedsBmc: true }),
     ...(wire.unfedLimitMs > 0 && { unfedLimit: wire.unfedLimitMs }),
     ...(wire.lacksWitness && { lacksWitness: true }),
+    ...(wire.contained && { contained: true }),
     ...(wire.version !== '' && { version: wire.version }),
     ...(wire.abilities.length > 0 && { abilities: readAbilities(wire.abilities) }),
     ...(readNumber(wire.wallMs) > 0 && { wall: readNumber(wire.wallMs) }),
@@ -116,5 +120,7 @@ function readEcho(wire: picket.Echo.$Properties): Echo {
   const padded = readNumber(wire.padded);
   if (padded > 0) echo.padded = padded;
   if (wire.heardOn !== undefined && wire.heardOn !== null && wire.heardOn > 0) echo.heardOn = wire.heardOn;
+  if (wire.off === true) echo.off = 'incarnation';
+  else if (wire.bootOff === true) echo.off = 'boot';
   return echo;
 }

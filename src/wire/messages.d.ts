@@ -315,6 +315,9 @@ export namespace picket {
         /** Heartbeat unfedLimitMs. */
         unfedLimitMs: number;
 
+        /** Heartbeat contained. */
+        contained: boolean;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -416,6 +419,9 @@ export namespace picket {
 
             /** Heartbeat unfedLimitMs */
             unfedLimitMs?: (number|null);
+
+            /** Heartbeat contained */
+            contained?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -540,6 +546,12 @@ export namespace picket {
         /** Echo heardOn. */
         heardOn: number;
 
+        /** Echo off. */
+        off: boolean;
+
+        /** Echo bootOff. */
+        bootOff: boolean;
+
         /**
          * Encodes the specified Echo message. Does not implicitly {@link picket.Echo.verify|verify} messages.
          * @param message Echo message or plain object to encode
@@ -584,6 +596,12 @@ export namespace picket {
 
             /** Echo heardOn */
             heardOn?: (number|null);
+
+            /** Echo off */
+            off?: (boolean|null);
+
+            /** Echo bootOff */
+            bootOff?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -550,6 +550,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<picket.BlockedLink.$Properties>|null} [blocked] Heartbeat blocked
          * @property {string|null} [firewall] Heartbeat firewall
          * @property {number|null} [unfedLimitMs] Heartbeat unfedLimitMs
+         * @property {boolean|null} [contained] Heartbeat contained
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -796,6 +797,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.unfedLimitMs = 0;
 
         /**
+         * Heartbeat contained.
+         * @member {boolean} contained
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.contained = false;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -865,6 +874,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 25, wireType 2 =*/202).string(message.firewall);
             if (message.unfedLimitMs != null && $Object.hasOwnProperty.call(message, "unfedLimitMs") && message.unfedLimitMs !== 0)
                 writer.uint32(/* id 26, wireType 0 =*/208).uint32(message.unfedLimitMs);
+            if (message.contained != null && $Object.hasOwnProperty.call(message, "contained") && message.contained !== false)
+                writer.uint32(/* id 27, wireType 0 =*/216).bool(message.contained);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1155,6 +1166,15 @@ export const picket = $root.picket = (() => {
                             delete message.unfedLimitMs;
                         continue;
                     }
+                case 27: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.contained = value;
+                        else
+                            delete message.contained;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1383,6 +1403,8 @@ export const picket = $root.picket = (() => {
          * @property {number|null} [keptUs] Echo keptUs
          * @property {number|null} [padded] Echo padded
          * @property {number|null} [heardOn] Echo heardOn
+         * @property {boolean|null} [off] Echo off
+         * @property {boolean|null} [bootOff] Echo bootOff
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -1470,6 +1492,22 @@ export const picket = $root.picket = (() => {
          */
         Echo.prototype.heardOn = 0;
 
+        /**
+         * Echo off.
+         * @member {boolean} off
+         * @memberof picket.Echo
+         * @instance
+         */
+        Echo.prototype.off = false;
+
+        /**
+         * Echo bootOff.
+         * @member {boolean} bootOff
+         * @memberof picket.Echo
+         * @instance
+         */
+        Echo.prototype.bootOff = false;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
@@ -1509,6 +1547,10 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 6, wireType 0 =*/48).uint64(message.padded);
             if (message.heardOn != null && $Object.hasOwnProperty.call(message, "heardOn") && message.heardOn !== 0)
                 writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.heardOn);
+            if (message.off != null && $Object.hasOwnProperty.call(message, "off") && message.off !== false)
+                writer.uint32(/* id 8, wireType 0 =*/64).bool(message.off);
+            if (message.bootOff != null && $Object.hasOwnProperty.call(message, "bootOff") && message.bootOff !== false)
+                writer.uint32(/* id 9, wireType 0 =*/72).bool(message.bootOff);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1609,6 +1651,24 @@ export const picket = $root.picket = (() => {
                             message.heardOn = value;
                         else
                             delete message.heardOn;
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.off = value;
+                        else
+                            delete message.off;
+                        continue;
+                    }
+                case 9: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.bootOff = value;
+                        else
+                            delete message.bootOff;
                         continue;
                     }
                 }

@@ -127,6 +127,8 @@ export interface Heartbeat {
   readonly unfedLimit?: number | undefined;
   /** Whether the cluster has a witness that the sender does not reach. Absent in older versions. */
   readonly lacksWitness?: boolean;
+  /** Whether the sender was recorded as off in this boot, and is halting its services. Absent in older versions. */
+  readonly contained?: boolean;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];
@@ -159,6 +161,8 @@ export interface Echo {
   readonly padded?: number;
   /** A bit mask of the links on which the sender receives that node's heartbeats. Absent in older versions. */
   readonly heardOn?: number;
+  /** The cluster has recorded that incarnation as off, or another one in the same boot. Absent in older versions. */
+  readonly off?: 'incarnation' | 'boot';
 }
 
 /** An independent resource of a running service that is down; its state is one of ServicePart's. */

@@ -348,6 +348,7 @@ describe('L2', () => {
     const made = [1, 2].map((id) => ({ id, powered: true, losses: 0 }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
     const fencing = createFencingInvariants({
+      isMisreported: () => false,
       failedStops: { lastReason: () => -Infinity, judge: () => {} },
       lastEvidence: () => -Infinity,
       config: clusterConfig({ nodes, services: [] }),
@@ -415,4 +416,18 @@ test('a device that falsely reports off exempts its node only until the node is 
   invariants.off(1);
   invariants.startBegan('web', 1);
   expect(invariants.check).toThrow('S2 violated');
+});
+
+test.each([
+  { copy: 'running', pauses: [], isViolation: true },
+  { copy: 'paused', pauses: [true], isViolation: false },
+  { copy: 'resumed', pauses: [true, false], isViolation: true },
+])('S1 judges a $copy second copy once the exemption has ended', ({ pauses, isViolation }) => {
+  const invariants = createInvariants(() => 0);
+  invariants.excuse(1);
+  for (const node of [1, 2]) invariants.active('web', node, true);
+  for (const is of pauses) invariants.setPaused('web', 1, is);
+  invariants.endExcuse(1);
+  if (isViolation) expect(invariants.check).toThrow('S1 violated');
+  else expect(invariants.check).not.toThrow();
 });

@@ -3,6 +3,22 @@ import type { Sabotage } from './sabotage.ts';
 
 export const FENCING: readonly Sabotage[] = [
   {
+    name: 'false-off-not-contained',
+    what: 'A node keeps its services running although it has learned that it is recorded as off.',
+    rules: ['S1'],
+    patches: [{ file: 'cluster/fencing/containment.ts', find: 'void halt(service);', replace: 'if (!isStarted) void halt(service);' }],
+    seeds: 0,
+    scenario: 'device-keeps-lying',
+  },
+  {
+    name: 'false-off-not-fenced-again',
+    what: 'A node stays recorded as off although it responds.',
+    rules: ['L1'],
+    patches: [{ file: 'cluster/fencing/refutation.ts', find: '?? Infinity) < offFor;', replace: '?? Infinity) < 0;' }],
+    seeds: 0,
+    scenario: 'device-keeps-lying',
+  },
+  {
     name: 'start-before-fenced',
     what: 'The services of a lost node are started elsewhere when its fence begins instead of when it is confirmed.',
     rules: ['S1', 'S2'],

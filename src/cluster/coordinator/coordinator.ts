@@ -12,6 +12,7 @@ import {
   type FenceControllerDeps,
 } from '#src/cluster/fencing/controller.ts';
 import type { EvidenceWatch } from '#src/cluster/fencing/evidence-watch.ts';
+import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
@@ -204,7 +205,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     ...(race && { turns: race }),
     helpers: [...members].filter((id) => id !== self),
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
-    returned: deps.membership.couldJoin,
+    returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
     asked: deps.fenceAsked,
     silentFor,
     answersPing: deps.answersPing,
@@ -363,6 +364,11 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     }
   }
 
+  function mustBeFenced(id: NodeId): boolean {
+    const incarnation = deps.membership.peer(id)?.incarnation;
+    return incarnation !== undefined && isFencedAgain(ledger, { id, incarnation });
+  }
+
   function grace(node: NodeId): { readonly delay: Millis; readonly why: string } {
     const { postFailDelay, postJoinDelay = 0 } = config().fencing;
     const neverCame = currentFence(ledger, node)?.lookFirst === true;
@@ -392,6 +398,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
         const { unheardFor, restarted = false } = deps.membership.peer(peer) ?? {};
         return { knownFor, silentFor: silent, unheardFor, restarted };
       },
+      isRefuted: currentFence(ledger, peer)?.refuted === true,
       lastHeard: () => deps.membership.peer(peer)?.heartbeat,
       evidence: () => deps.evidence?.(peer),
       async readPeerTimer(cancel) {

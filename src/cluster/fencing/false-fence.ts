@@ -1,6 +1,7 @@
 /**
  * Detects a node that is recorded as off but still sends heartbeats, which means that its fence device or an operator
  * was wrong. Services started since then may be running twice, so further starts are blocked and a warning is raised.
+ * refutation.ts has the node fenced again.
  */
 
 import { condition } from '#src/conditions/catalog.ts';
@@ -11,6 +12,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
+import { currentFence } from './being-fenced.ts';
 
 /** Whether this exact incarnation was confirmed off. */
 export function isConfirmedOff(ledger: Ledger, { id, incarnation }: Member): boolean {
@@ -18,6 +20,14 @@ export function isConfirmedOff(ledger: Ledger, { id, incarnation }: Member): boo
   // A fence by timeout proves that the node owns nothing, not that it is off.
   if (record.byTime === true) return false;
   return record.standing === 'fenced' && sameIncarnation(record.incarnation, incarnation);
+}
+
+/** Whether this exact incarnation is lost because it responded after it had been confirmed off. */
+export function isFencedAgain(ledger: Ledger, { id, incarnation }: Member): boolean {
+  return (
+    currentFence(ledger, id)?.refuted === true &&
+    sameIncarnation(nodeRecord(ledger, id).incarnation, incarnation)
+  );
 }
 
 /**
@@ -53,8 +63,10 @@ export function findFalseFence({
     silentFor > MISSED_KEEPALIVES * keepalive && silentFor >= (offFor(id) ?? Infinity);
   const falselyFenced = peers.find((peer) => {
     const incarnation = heardAs(peer);
+    if (incarnation === undefined || isSilent(peer)) return false;
+    const member = { id: peer.id, incarnation };
     return (
-      incarnation !== undefined && isConfirmedOff(ledger, { id: peer.id, incarnation }) && !isSilent(peer)
+      peer.heartbeat?.contained === true || isConfirmedOff(ledger, member) || isFencedAgain(ledger, member)
     );
   });
   if (falselyFenced === undefined) return undefined;

@@ -39,6 +39,8 @@ export interface RaceControllerDeps
     Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'mayBeOutdated'> {
   /** The timing of the loss. Undefined if this daemon has never received a heartbeat from the peer. */
   readonly times: () => LossTimes | undefined;
+  /** See FenceRecord.refuted. */
+  readonly isRefuted?: boolean;
   readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc' | 'unfedLimit'> | undefined;
   /** The evidence on which the peer was declared dead before the deadtime. See evidence-watch.ts. */
   readonly evidence?: () => Evidence | undefined;
@@ -63,6 +65,8 @@ export interface RaceController extends Turns {
 
 const STALLED =
   'yielding to the peer, which may be fencing now because this node has not fed its BMC watchdog recently';
+
+const CROSSING = 'the peer may have sent a power-off command before the contact returned';
 
 const TOO_OLD =
   'reading the BMC took more than a second, or this node did not feed its own watchdog during that time';
@@ -177,7 +181,13 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     return landsFirst(turn().place) || unheardFor <= Math.min(clock.now() - begun, echoTimeout());
   }
 
+  /** A peer that is fenced again sends no further command while the contact lasts, so there are no turns to wait for. */
+  function hasYielded(): boolean {
+    return deps.isRefuted === true && (deps.times()?.unheardFor ?? Infinity) <= echoTimeout();
+  }
+
   function untilPowerOff(isRequested: boolean): Millis {
+    if (hasYielded()) return 0;
     const { place } = turn();
     // Before the deadtime, only evidence shows that the peer is not acting on evidence of its own.
     const hasBegun = !peerMayActEarly() || elapsed(place) >= 0;
@@ -225,6 +235,8 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       isFresh = found.reached;
     },
     delay() {
+      // The peer was fencing this node until the contact returned, so its last command may still take effect.
+      if (deps.isRefuted === true) return { delay: stepOf(pace()), why: CROSSING };
       if (isUnopposed()) return { delay: 0, why: '' };
       const mine = turn();
       const [owed, inTurn] = [delayAfterStall(), left(mine.place)];
@@ -248,6 +260,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     async permit(cancel) {
       const { place } = turn();
       const wait = async (): Promise<Millis> => {
+        if (hasYielded()) return 0;
         await deps.feedBeforeFence();
         return isUnopposed() ? 0 : Math.max(delayAfterStall(), left(place));
       };

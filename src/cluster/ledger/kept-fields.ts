@@ -76,6 +76,7 @@ const FENCE: Fields<FenceRecord> = {
   evidence: true,
   alreadyOff: true,
   resumed: true,
+  refuted: true,
   restore: true,
   powerOnError: true,
   leftOff: true,

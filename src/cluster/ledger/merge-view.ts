@@ -67,6 +67,8 @@ export interface MergeContext {
   readonly whyFenced: (id: NodeId) => WhyFenced | undefined;
   /** Fenced nodes for which DRBD needs a newer proof, each with the `since` of the record that it cannot use. */
   readonly outdatedProofs?: ReadonlyMap<NodeId, Millis>;
+  /** See Refutation.isRefuted. */
+  readonly refuted?: (id: NodeId) => boolean;
   /** The incarnation of a node that is currently sending heartbeats, whether or not it is a member. */
   readonly heard: (id: NodeId) => Incarnation | undefined;
   /** Why the node is excluded. Undefined if nothing is received from it. */
@@ -250,11 +252,23 @@ function lostNodes(input: Merge, context: MergeContext, base: Ledger): readonly 
   return [...new Set([...lost, ...again])].sort((a, b) => a - b);
 }
 
-/** Whether a fenced node must be fenced again, because its DRBD may have connected since. */
+/** Whether a fenced node must be fenced again, because it is alive or its DRBD may have connected since. */
 function needsNewProof(id: NodeId, { members }: MergeInput, context: MergeContext, base: Ledger): boolean {
   const { standing, since } = nodeRecord(base, id);
-  const isOutdated = standing === 'fenced' && context.outdatedProofs?.get(id) === since;
+  const isOutdated =
+    standing === 'fenced' && (context.outdatedProofs?.get(id) === since || context.refuted?.(id) === true);
   return isOutdated && context.mayFence && !members.some((member) => member.id === id);
+}
+
+/**
+ * Whether the node is lost because its proof was false. A fence continued under a new ID inherits this, unless all
+ * members have rebooted, because the node may have fenced them and may now run the only copy of each service.
+ */
+function isRefuted(id: NodeId, { members }: MergeInput, context: MergeContext, base: Ledger): boolean {
+  if (members.every((member) => hasBooted(member, base))) return false;
+  const { standing } = nodeRecord(base, id);
+  if (standing === 'lost') return lastFenceOf(base, id)?.record.refuted === true;
+  return standing === 'fenced' && context.refuted?.(id) === true;
 }
 
 function nodeChanges(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<NodeId, NodeRecord> {
@@ -326,6 +340,7 @@ function isLostToSilence(id: NodeId, input: Merge, context: MergeContext, base: 
 
 function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string | undefined {
   const { startUp, whyVoid } = input;
+  if (isRefuted(id, input, context, base)) return `it kept running after it was ${nodeRecord(base, id).why}`;
   if (needsNewProof(id, input, context, base))
     return 'it has been powered on since it was fenced, and DRBD cannot continue until it is off';
   const asked = context.whyFenced(id);
@@ -347,9 +362,11 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
   const lost = missing.filter((id) => isLost(id, input, context, base));
   const begun = lost.map((id) => {
     const silent = isLostToSilence(id, input, context, base);
+    const refuted = isRefuted(id, input, context, base);
     const how = {
       ...askedFor(id, context, base),
-      lookFirst: input.startUp || needsNewProof(id, input, context, base),
+      lookFirst: !refuted && (input.startUp || needsNewProof(id, input, context, base)),
+      ...(refuted && { refuted }),
       resumed: mayBePoweredOff(id, base),
       why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
       silent,

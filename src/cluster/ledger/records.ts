@@ -52,6 +52,8 @@ export interface FenceRecord {
   /** The time of the next attempt in wall-clock ms, or null if none is scheduled. */
   readonly retryAt: number | null;
   readonly evidence: string;
+  /** The node responded after an earlier proof that it was off, so it cannot avoid this fence by rejoining. */
+  readonly refuted?: true;
   /** The node was already off, so no command was sent. */
   readonly alreadyOff?: true;
   /** A fence in an earlier view may have powered the node off without that being recorded. */
@@ -94,7 +96,10 @@ export function fenceEpoch(id: string): number {
 export function newFence(
   node: NodeId,
   by: NodeId,
-  how: Pick<FenceRecord, 'asked' | 'drill' | 'wish' | 'lookFirst' | 'resumed' | 'why' | 'silent' | 'silence'>,
+  how: Pick<
+    FenceRecord,
+    'asked' | 'drill' | 'wish' | 'lookFirst' | 'resumed' | 'refuted' | 'why' | 'silent' | 'silence'
+  >,
   now: number,
 ): FenceRecord {
   return {

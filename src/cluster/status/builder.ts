@@ -58,6 +58,8 @@ export interface StatusInput
   readonly version: string;
   readonly configDigest?: string;
   readonly leaving: boolean;
+  /** See Heartbeat.contained. */
+  readonly isContained?: boolean;
   /** The time since the node was confirmed off; undefined if it was not. */
   readonly offFor: (node: NodeId) => Millis | undefined;
   readonly quorum: { readonly quorate: boolean; readonly reason: string };
@@ -133,6 +135,8 @@ export function buildStatus(input: StatusInput): StatusDocument {
 
 function allWaits(input: StatusInput): readonly Condition[] {
   const { view, doubtSince } = input;
+  // Only a reboot ends the containment, so the remedies of the waits would mislead.
+  if (input.isContained === true) return [];
   return [
     ...startUpWaits(input),
     // Leaving comes before the directives, because systemd shows the first wait while the daemon stops.
@@ -164,7 +168,7 @@ function withoutEarlyConfirmation(wait: Condition, { quorum }: StatusInput): Con
 function allWarnings(input: StatusInput): readonly Condition[] {
   return [
     ...unstoredWarnings(input),
-    ...falseFenceWarnings(input),
+    ...(input.isContained === true ? [] : falseFenceWarnings(input)),
     ...(input.view === undefined ? [] : powerOnWarnings(input)),
     ...joinWarnings(input),
     ...deviceWarnings(input),

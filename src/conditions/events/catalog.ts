@@ -146,6 +146,11 @@ const CATALOG = {
     ),
     'power-on-failed': nodeEvent('warning', 'a fenced node could not be powered on', 'node', 'failover'),
     'powered-on': nodeEvent('info', 'a node was powered on', 'node', 'failover'),
+    'recorded-off': nodeEvent(
+      'warning',
+      'this node is recorded as off, so it pauses its guests and stops its other services',
+      'node',
+    ),
     restoring: nodeEvent('info', 'a node is being powered on', 'node', 'failover'),
     shot: nodeEvent(
       'info',

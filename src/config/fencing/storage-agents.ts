@@ -1,7 +1,7 @@
 /** Requirements of fence agents that cut off a node's storage and leave the node running. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import type { FenceDevice, FenceMethod } from '../model.ts';
+import type { FenceDevice, FenceMethod, NodeConfig } from '../model.ts';
 import type { Problems } from '../problems.ts';
 import { programOf } from './idle-agents.ts';
 
@@ -49,4 +49,9 @@ function needOf(agent: string): string | undefined {
   return SWITCHES.includes(program)
     ? 'the node does not regain storage access after it is fenced'
     : undefined;
+}
+
+/** Whether the method leaves the node running. A device that the node re-enables itself does not control its power. */
+export function isStorageMethod({ unfence = [] }: NodeConfig, method: FenceMethod): boolean {
+  return keepsPower(method) || method.devices.every(({ name }) => unfence.some((one) => one.name === name));
 }

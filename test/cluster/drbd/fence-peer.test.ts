@@ -299,7 +299,7 @@ test('I/O does not resume while a node that is recorded as off sends heartbeats'
   await world.until('it is heard', () => statusOf(world, 1).nodes[1]?.peer === 'up');
   drbd.cut('r0');
   await answered(drbd, 'r0@1 frozen');
-  expect(waits(drbd, 1)[0]).toContain('node2 is not a member (fenced) but is sending heartbeats');
+  expect(waits(drbd, 1)[0]).toContain('node2 is not fenced yet');
 });
 
 test('a peer that is not a cluster node is never fenced', async () => {

@@ -27,13 +27,15 @@ test('no services start and all nodes warn until the node has really been off', 
   world.network.cut(1, 2);
   await world.until('it is lost', () => statusOf(world, 1).nodes[1]?.standing === 'lost');
   await world.run(6_000);
+  world.confirmWrongly(2);
   const confirmation = await confirmDown(world, 1, 'node2');
   expect(confirmation.code).toBe('SUCCESS');
   expect(statusOf(world, 1).warnings).toEqual([]);
   world.network.heal();
   await world.until('it is heard', () => statusOf(world, 1).nodes[1]?.peer === 'up');
+  await world.until('it is lost again', () => statusOf(world, 1).nodes[1]?.standing === 'lost');
   expect(statusOf(world, 1).warnings.join()).toContain(
-    'node2 is recorded as off but still sends heartbeats: confirmed down by root',
+    'node2 is recorded as off but still sends heartbeats: it kept running after it was confirmed down by root',
   );
   expect(check(statusOf(world, 1)).state).toBe('CRITICAL');
   const enable = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'b' }));
@@ -46,8 +48,8 @@ test('no services start and all nodes warn until the node has really been off', 
   // An operator follows the advice.
   world.host(2).powerOff();
   world.confirmOff(2);
-  await world.until('b runs', () => serviceOn(world, 1, 'service:b').state === 'started');
   world.host(2).powerOn();
+  await world.until('b runs', () => serviceOn(world, 1, 'service:b').state === 'started');
   await world.until('node 2 is a member', () => isWhole(world));
   expect(statusOf(world, 1).warnings.join()).not.toContain('is recorded as off');
 });
