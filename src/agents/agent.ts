@@ -241,6 +241,8 @@ export interface Operation {
   readonly cancel: AbortSignal;
   /** Aborted at the deadline of a cluster shutdown. A stop must then destroy its guest after a short grace period. */
   readonly force?: AbortSignal;
+  /** Whether a guest's memory may no longer match its disks. A stop must then destroy it without a shutdown or a save. */
+  readonly isOutdated?: () => boolean;
   /** Called by a stop that has powered off a guest without a shutdown. `reason` includes the remedy. */
   readonly forcedOff?: (reason: string) => void;
   /** Called for each process group that the operation starts, so that a later daemon can kill it or wait for it. */

@@ -172,7 +172,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const end = deps.clock.now() + settling();
     while (deps.clock.now() < end && !hasLeft()) await deps.nextChange();
     // Without a view, the record describes the departure of an earlier daemon.
-    return hasLeft() && deps.membership().agreement.view !== undefined;
+    return hasLeft() && deps.membership().usableView !== undefined;
   }
 
   function leavers(): ReadonlySet<NodeId> {
@@ -253,7 +253,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     if (kept.length > 0) return `these services can run only here: ${textOf(kept)}`;
     leaving = true;
     deps.membership().announce('leaving');
-    const stays = deps.membership().agreement.view === undefined ? await stopAll() : await leaveView();
+    const stays = deps.membership().usableView === undefined ? await stopAll() : await leaveView();
     if (stays !== undefined && !(await tooLate())) return stays;
     leaving = true;
     // The peer's DRBD treats this announcement as proof that the devices here are down.

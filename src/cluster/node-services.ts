@@ -29,6 +29,7 @@ export function createNodeServices(
       | 'force'
       | 'hasDeadline'
       | 'forcedOff'
+      | 'isOutdated'
     >
   >,
 ): LocalServices {

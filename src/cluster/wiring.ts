@@ -129,6 +129,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     forbidsPrerequisites: () => quorum.forbidsPrerequisites() ?? shutdown.forbidsPrerequisites(),
     force: () => shutdown.deadline.force(),
     hasDeadline: () => shutdown.deadline.remaining() < Infinity,
+    isOutdated: (service): boolean => containment.covers(service),
     forcedOff: (service, reason) => orderExecutor.forcedOff(service, reason),
     prerequisitesChanged: () => watches.readinessChanged(),
     needsReset: (why) => directives.reboots.needsReset(why),
@@ -187,6 +188,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...context,
     self,
     offFor: fenceTimes.offFor,
+    firstFenceOf: fenceTimes.firstOf,
     mayAct: () => quorum.mayAct(),
     containment,
   });

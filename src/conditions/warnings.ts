@@ -120,6 +120,20 @@ export const WARNINGS = {
       remedies: [advise`power off ${node} manually, and check its fence device and the data of its services`],
     }),
   },
+  'fence.ran-twice': {
+    severity: 'critical',
+    area: 'fencing',
+    meaning:
+      'Services kept running on this node while it was recorded as off, and have not been restarted since.',
+    title: ({ node }) => `services on ${node} may have run twice`,
+    impact: ({ node }) => `the copies on ${node} may be outdated, and can corrupt their data`,
+    render: ({ node, by, services }: Named<'node' | 'by'> & { services: readonly string[] }) => ({
+      cause: `${by} took over after a false report that ${node} was off, while ${node} kept running ${services.join(', ')}`,
+      remedies: [
+        advise`power off these guests with virsh destroy, and restart the other services. Then check their data and the fence device of ${node}`,
+      ],
+    }),
+  },
   'fence.recorded-off': {
     severity: 'critical',
     area: 'fencing',

@@ -269,6 +269,11 @@ export class Membership {
     this.agreement.withdraw();
   }
 
+  /** The last installed view, unless this node is contained and can therefore never return to it. */
+  get usableView(): Agreement['view'] {
+    return this.isContained ? undefined : this.agreement.view;
+  }
+
   get isContained(): boolean {
     return this.agreement.isWithdrawn;
   }

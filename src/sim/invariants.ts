@@ -54,7 +54,7 @@ export interface Invariants {
   /** Ends the exemption. From now on, only a paused guest on the node may have a second copy. */
   endExcuse(node: number): void;
   /** Pauses or resumes an active guest. Returns false if nothing has changed. */
-  setPaused(service: string, node: number, is: boolean): boolean;
+  setPaused(service: string, node: number, is: boolean, resource?: string): boolean;
   readonly excused: ReadonlySet<number>;
   /** The node is really off. */
   off(node: number): void;
@@ -105,8 +105,12 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
   const report: ReportViolation = (rule, description) => {
     if (!ignored.includes(rule)) broken.push(new Violation(rule, now(), description));
   };
+  const isAllPaused = (service: string, node: number): boolean => {
+    const resources = [...(nodesOf(running, service).get(node) ?? [])];
+    return resources.length > 0 && resources.every((one) => paused.has(`${service}@${node}/${one}`));
+  };
   const isExempt = (service: string, node: number): boolean =>
-    excused.has(node) || (returned.has(node) && paused.has(`${service}@${node}`));
+    excused.has(node) || (returned.has(node) && isAllPaused(service, node));
   const checkOnce = (service: string): void => {
     const nodes = [...nodesOf(running, service).keys()].filter((one) => !isExempt(service, one));
     if (nodes.length > 1) report('S1', `${service} is active on nodes ${nodes.join(' and ')}`);
@@ -150,7 +154,8 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
       if (is) return checkOnce(service);
       remove(manual, service, node, resource);
       // The false reading has become true for this guest.
-      if (paused.delete(`${service}@${node}`) && returned.has(node)) remove(mayRun, service, node, resource);
+      if (paused.delete(`${service}@${node}/${resource}`) && returned.has(node))
+        remove(mayRun, service, node, resource);
     },
     proven(service, node, resource = '') {
       if (nodesOf(running, service).get(node)?.has(resource) === true)
@@ -167,9 +172,9 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
       for (const [service, nodes] of running)
         if (nodes.has(node) && nodesOf(manual, service).size === 0) checkOnce(service);
     },
-    setPaused(service, node, is) {
-      const key = `${service}@${node}`;
-      if (!nodesOf(running, service).has(node) || paused.has(key) === is) return false;
+    setPaused(service, node, is, resource = '') {
+      const key = `${service}@${node}/${resource}`;
+      if (!nodesOf(running, service).get(node)?.has(resource) || paused.has(key) === is) return false;
       if (is) paused.add(key);
       else paused.delete(key);
       if (!is) checkOnce(service);

@@ -244,15 +244,15 @@ export function createServiceWorld(
     });
   }
 
-  function pause(run: Run, service: string, node: number): void {
-    if (invariants.setPaused(service, node, true)) witness.paused(service, node);
+  function pause(run: Run, service: string, node: number, resource: string): void {
+    if (invariants.setPaused(service, node, true, resource)) witness.paused(service, node);
     run.exit(0);
   }
 
-  function resume(run: Run, service: string, node: number): void {
+  function resume(run: Run, service: string, node: number, resource: string): void {
     run.after(RESUME_MS, () => {
       guests.resume(service, node);
-      invariants.setPaused(service, node, false);
+      invariants.setPaused(service, node, false, resource);
       run.exit(0);
     });
   }
@@ -373,8 +373,8 @@ export function createServiceWorld(
           of(service, node, resource).migrate ?? 'ok',
           op === 'migrate-paused',
         );
-      else if (op === 'resume') resume(run, service, node);
-      else if (op === 'pause') pause(run, service, node);
+      else if (op === 'resume') resume(run, service, node, resource);
+      else if (op === 'pause') pause(run, service, node, resource);
       else if (op === 'abort') guests.abort(run, guest);
       else {
         if (guests.isBusy(service, node)) witness.stopWaits(service, node);

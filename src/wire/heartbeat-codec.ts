@@ -40,6 +40,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
       ...(echo.heardOn !== undefined && { heardOn: echo.heardOn }),
       ...(echo.off === 'incarnation' && { off: true }),
       ...(echo.off === 'boot' && { bootOff: true }),
+      ...(echo.off === 'earlier' && { earlierOff: true }),
     })),
     pausedMs: heartbeat.pausedMs,
     ready: heartbeat.ready,
@@ -122,5 +123,6 @@ function readEcho(wire: picket.Echo.$Properties): Echo {
   if (wire.heardOn !== undefined && wire.heardOn !== null && wire.heardOn > 0) echo.heardOn = wire.heardOn;
   if (wire.off === true) echo.off = 'incarnation';
   else if (wire.bootOff === true) echo.off = 'boot';
+  else if (wire.earlierOff === true) echo.off = 'earlier';
   return echo;
 }

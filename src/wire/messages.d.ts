@@ -552,6 +552,9 @@ export namespace picket {
         /** Echo bootOff. */
         bootOff: boolean;
 
+        /** Echo earlierOff. */
+        earlierOff: boolean;
+
         /**
          * Encodes the specified Echo message. Does not implicitly {@link picket.Echo.verify|verify} messages.
          * @param message Echo message or plain object to encode
@@ -602,6 +605,9 @@ export namespace picket {
 
             /** Echo bootOff */
             bootOff?: (boolean|null);
+
+            /** Echo earlierOff */
+            earlierOff?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

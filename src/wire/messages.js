@@ -1405,6 +1405,7 @@ export const picket = $root.picket = (() => {
          * @property {number|null} [heardOn] Echo heardOn
          * @property {boolean|null} [off] Echo off
          * @property {boolean|null} [bootOff] Echo bootOff
+         * @property {boolean|null} [earlierOff] Echo earlierOff
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -1508,6 +1509,14 @@ export const picket = $root.picket = (() => {
          */
         Echo.prototype.bootOff = false;
 
+        /**
+         * Echo earlierOff.
+         * @member {boolean} earlierOff
+         * @memberof picket.Echo
+         * @instance
+         */
+        Echo.prototype.earlierOff = false;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
@@ -1551,6 +1560,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 8, wireType 0 =*/64).bool(message.off);
             if (message.bootOff != null && $Object.hasOwnProperty.call(message, "bootOff") && message.bootOff !== false)
                 writer.uint32(/* id 9, wireType 0 =*/72).bool(message.bootOff);
+            if (message.earlierOff != null && $Object.hasOwnProperty.call(message, "earlierOff") && message.earlierOff !== false)
+                writer.uint32(/* id 10, wireType 0 =*/80).bool(message.earlierOff);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1669,6 +1680,15 @@ export const picket = $root.picket = (() => {
                             message.bootOff = value;
                         else
                             delete message.bootOff;
+                        continue;
+                    }
+                case 10: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.earlierOff = value;
+                        else
+                            delete message.earlierOff;
                         continue;
                     }
                 }

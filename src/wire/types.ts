@@ -161,8 +161,11 @@ export interface Echo {
   readonly padded?: number;
   /** A bit mask of the links on which the sender receives that node's heartbeats. Absent in older versions. */
   readonly heardOn?: number;
-  /** The cluster has recorded that incarnation as off, or another one in the same boot. Absent in older versions. */
-  readonly off?: 'incarnation' | 'boot';
+  /**
+   * The cluster has recorded that incarnation as off, or another one in the same boot. `earlier` is like `incarnation`,
+   * but the sender has rebooted or left since it took over, so its record may be outdated. Absent in older versions.
+   */
+  readonly off?: 'incarnation' | 'boot' | 'earlier';
 }
 
 /** An independent resource of a running service that is down; its state is one of ServicePart's. */

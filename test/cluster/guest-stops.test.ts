@@ -103,6 +103,19 @@ test.each([
   expect(running(world)).toHaveLength(30 - count);
 });
 
+test('adding a limit to a shutdown releases the queued stops', async () => {
+  const { world } = await slowGuests(thirty.map(({ name, domain }) => ({ name, domain })));
+  for (const { name } of thirty) world.services.behave(`service:${name}`, 2, { stop: 'hang' });
+  for (const [terms, count] of [
+    [{}, 8],
+    [{ within: 15_000 }, 30],
+  ] as const) {
+    await command(world, 1, ({ shutdown }) => shutdown.begin(terms));
+    await world.run(1_000);
+    expect(world.services.stops).toHaveLength(count);
+  }
+});
+
 describe('a forced power-off', () => {
   const MESSAGE = 'service:db was forcibly powered off on node2: it did not shut down. Fix it';
   const REPORTED = { forcedOff: [DB], message: expect.stringContaining(MESSAGE) };

@@ -188,13 +188,16 @@ test('a host that boots alone starts nothing until its peer is confirmed down', 
   await world.until('web runs', () => world.where(WEB).includes(1));
 });
 
-test.each(['quorum', 'a view'])('a node without %s powers off', async (lack) => {
+test.each([
+  ['quorum', 'SUCCESS'],
+  ['a view', 'FAIL'],
+])('a node without %s powers off, with the result %s', async (lack, code) => {
   const world = await displaced(3);
   for (const node of [1, 3]) await asked(world, world.host(node).leave());
   if (lack === 'a view') world.apply({ kind: 'reset', node: 2 });
   await world.run(15_000);
   expect((await world.host(2).daemon?.shutdown.plan(true))?.nodes).toEqual(['node2']);
-  expect((await shutDown(world, 2, { ...UPS, wait: true })).code).toBe('SUCCESS');
+  expect((await shutDown(world, 2, { ...UPS, wait: true })).code).toBe(code);
   await world.until('node 2 is off', () => !world.host(2).powered);
 });
 
@@ -374,4 +377,19 @@ test('a guest stops on its leaving node if the target of its migration leaves to
   world.apply({ kind: 'leave', node: 2 });
   await world.until('both have left', () => world.hosts.every(({ hasDaemon }) => !hasDaemon));
   expect(count(world, /^service:web is active on node2/)).toBe(0);
+});
+
+test('a node without a view does not trust an old record that its peer has left', async () => {
+  const world = await displaced();
+  world.apply({ kind: 'leave', node: 2 });
+  await world.run(30_000);
+  world.host(1).powerOff();
+  world.network.cut(1, 2);
+  world.host(2).startDaemon();
+  world.host(1).powerOn();
+  await world.run(30_000);
+  expect(await shutDown(world, 1, { wait: true })).toMatchObject({
+    code: 'FAIL',
+    message: expect.stringContaining('node2 is not confirmed off'),
+  });
 });

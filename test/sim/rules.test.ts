@@ -431,3 +431,12 @@ test.each([
   if (isViolation) expect(invariants.check).toThrow('S1 violated');
   else expect(invariants.check).not.toThrow();
 });
+
+test('S1 does not exempt the other resources of a paused guest', () => {
+  const invariants = createInvariants(() => 0);
+  invariants.excuse(1);
+  for (const node of [1, 2]) for (const name of ['ip', 'guest']) invariants.active('web', node, true, name);
+  invariants.setPaused('web', 1, true, 'guest');
+  invariants.endExcuse(1);
+  expect(invariants.check).toThrow('S1 violated');
+});

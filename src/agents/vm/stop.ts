@@ -33,6 +33,8 @@ const LONGEST_POLL_MS: Millis = 1_000;
 
 const CHECK_LOG = 'Check its log in /var/log/libvirt';
 const HUNG = `QEMU did not respond. ${CHECK_LOG}`;
+const STUCK = `its libvirt job did not finish. ${CHECK_LOG}`;
+const OUTDATED = 'its node is recorded as off, so it may have run twice. Check its file systems';
 
 interface PowerButton {
   /**
@@ -56,6 +58,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       ? guest
       : await openGuest({ ...operation, cancel: AbortSignal.any([operation.cancel, force]) });
   const isForced = (): boolean => force?.aborted === true;
+  const isOutdated = (): boolean => operation.isOutdated?.() === true;
   const button = createPowerButton(
     () => (isForced() ? guest : graceful),
     isForced,
@@ -69,6 +72,10 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   let ready = false;
   let unanswered = 0;
   let isReported = false;
+  const report = (reason: string): void => {
+    if (!isReported) operation.forcedOff?.(reason);
+    isReported = true;
+  };
   // After the deadline, the last known state is more informative than another query.
   for (; ; observation = guest.left() > 0 ? await guest.observe() : observation) {
     if (resident && isMovedExternally(observation))
@@ -83,6 +90,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     seen ||= kind !== undefined;
     if (kind === 'busy' && clock.now() - began >= JOB_TIMEOUT_MS) {
       await endJob(guest);
+      if (observation.kind === 'known' && mayHaveRun(observation.domain)) report(STUCK);
       continue;
     }
     if (kind === undefined || kind === 'source' || kind === 'busy') {
@@ -90,10 +98,10 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       await guest.wait(POLL_MS);
       continue;
     }
-    if (kind === 'running' && !ready) {
+    if (kind === 'running' && !ready && !isOutdated()) {
       const end = await endMigration(guest);
       ready = end === 'none';
-      if (ready && !isForced())
+      if (ready && !isForced() && !isOutdated())
         await saveGuest(
           graceful,
           Math.max(timeBeforeDestroy(guest) - settings.shutdownTimeout, guest.left() / 3),
@@ -102,18 +110,24 @@ export async function stopGuest(operation: Operation, resident = false): Promise
       // If this fails twice while libvirt itself responds, an unanswered QEMU request is blocking it, so stop retrying.
       if (unanswered < 2) continue;
     }
-    const orderly = (kind === 'running' && ready) || kind === 'passing';
+    const orderly = !isOutdated() && ((kind === 'running' && ready) || kind === 'passing');
     if (orderly && (await button.press(kind === 'running'))) continue;
-    if (settings.noKill && kind !== 'copy') return failed(noKillMessage(observation, settings));
+    if (settings.noKill && kind !== 'copy' && !isOutdated())
+      return failed(noKillMessage(observation, settings));
     if (orderly) operation.log.warn({}, 'the guest did not shut down in time; destroying it');
     const answer = await guest.call(['destroy', guest.name], DESTROY_MS);
     // An incoming copy has never run, and a guest may have finished its shutdown at the last moment.
     const isHarmless = kind === 'copy' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
-    if (isHarmless || isReported) continue;
+    if (isHarmless) continue;
     // A destroy that fails or times out is reported too, because it may still take effect.
-    isReported = true;
-    operation.forcedOff?.(orderly ? button.failure() : whyNoShutdown(kind, observation));
+    if (isOutdated()) report(OUTDATED);
+    else report(orderly ? button.failure() : whyNoShutdown(kind, observation));
   }
+}
+
+/** During a Xen job, libvirt reports an incoming copy, which has never run, as off. */
+function mayHaveRun({ state, reason }: GuestState): boolean {
+  return kindOf({ state, reason }) !== 'off';
 }
 
 function whyNoShutdown(kind: DomainKind, observation: Observation): string {

@@ -41,7 +41,8 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
   const { clock, executor, node } = deps;
 
   function input(): ShutdownInput {
-    const { ledger, view } = deps.membership().agreement;
+    const { ledger } = deps.membership().agreement;
+    const view = deps.membership().usableView;
     const active = deps
       .membership()
       .peers()
@@ -73,8 +74,7 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
     const coordinator = deps.coordinator();
     const isLeaving = executor.current()?.phase === 'leaving';
     // A daemon that has just started is about to join its peers, which must shut down too.
-    const isAlone =
-      deps.membership().agreement.view === undefined && elapsed >= deps.config().heartbeat.deadtime;
+    const isAlone = deps.membership().usableView === undefined && elapsed >= deps.config().heartbeat.deadtime;
     if (isLeaving || isAlone) executor.leaveAlone(terms);
     const response =
       coordinator === undefined
@@ -110,7 +110,7 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
       if (typeof isClean === 'boolean') return outcome.result(record, isClean);
       if (record.poweroff && record.within !== undefined) continue;
       // Without a view, a failed stop is not recorded in the ledger.
-      const failure = deps.membership().agreement.view === undefined ? executor.failure() : undefined;
+      const failure = deps.membership().usableView === undefined ? executor.failure() : undefined;
       if (failure !== undefined)
         return result('FAIL', `${failure}. Stop it manually; the shutdown then continues`);
       const [blocking] = record.phase === 'stopping' ? blockingServices(input()) : [];

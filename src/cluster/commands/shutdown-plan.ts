@@ -41,11 +41,11 @@ export function servicesOn(input: ShutdownInput, node: NodeId): readonly string[
   return input.config.services.flatMap(({ id }) => (nodesOf(input, id).includes(node) ? id : []));
 }
 
-/** Whether the node is known to run nothing. Without a view, a missing record may only mean that the ledger was lost. */
+/** Whether the node is known to run nothing. Without a view, no record proves that, because the node may have returned since. */
 export function isDown({ ledger, active, runsHere }: ShutdownInput, node: NodeId): boolean {
   const { standing } = nodeRecord(ledger, node);
-  const isNew = standing === 'never' && runsHere === undefined;
-  return (standing === 'left' || standing === 'fenced' || isNew) && !active.includes(node);
+  if (runsHere !== undefined || active.includes(node)) return false;
+  return standing === 'left' || standing === 'fenced' || standing === 'never';
 }
 
 export function unconfirmedText(input: ShutdownInput, node: NodeId): string {

@@ -1,6 +1,7 @@
 /**
  * Halts the services of a node that the cluster has recorded as off, because they may be running on another node too.
- * Guests are paused, which writes nothing more to their disks. Other services can only be stopped.
+ * Guests are paused, which writes nothing more to their disks. Other resources can only be stopped, so a guest that
+ * uses any is then destroyed.
  *
  * The containment lasts until the host reboots, because the memory of a paused guest no longer matches its disks.
  */
@@ -11,6 +12,7 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
@@ -29,8 +31,14 @@ export interface Containment {
   start(): void;
   /** `by` is the peer that has recorded this node as off. */
   contain(by: NodeId): void;
-  /** Whether a service that another node can take over is known to be running here. */
-  runsServices(): boolean;
+  /** Whether the service is contained. See Operation.isOutdated. */
+  covers(service: string): boolean;
+  /** Whether a service that another node can take over may be running here. */
+  mayRunServices(): boolean;
+  /** Whether such a service was found running at startup, and is still running. */
+  runsInheritedServices(): boolean;
+  /** Reports the services that were started before `before` (monotonic ms) instead of halting them. */
+  report(by: NodeId, before: Millis): void;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -55,6 +63,9 @@ export function createContainment(deps: ContainmentDeps): Containment {
   const busy = new Set<string>();
   const failures = new Map<string, string>();
   let note: Note | undefined;
+  let reported:
+    | { readonly by: NodeId; readonly before: Millis; readonly services: readonly string[] }
+    | undefined;
   let isStarted = false;
   const stopped = new AbortController();
 
@@ -70,25 +81,46 @@ export function createContainment(deps: ContainmentDeps): Containment {
     }
   }
 
+  /** Whether the service consists only of guests, and does not prevent the stop of another service. */
+  function isPauseEnough(service: ServiceConfig): boolean {
+    if (service.dependMode === 'hard' && movable().some(({ id }) => service.depend.includes(id)))
+      return false;
+    const resources = startOrder(service);
+    return (
+      resources.length > 0 && resources.every(({ type }) => node.agents.find(type)?.migration !== undefined)
+    );
+  }
+
   async function halt(service: ServiceConfig): Promise<void> {
     const { id } = service;
     if (!mayRun(id)) return void failures.delete(id);
     const hasGuest = canMoveExternally(service, node.agents);
-    if (busy.has(id) || (!hasGuest && dependentsOf(config().services, id).some(mayRun))) return;
+    const stops = !isPauseEnough(service) && !dependentsOf(config().services, id).some(mayRun);
+    if (busy.has(id) || !(hasGuest || stops)) return;
     busy.add(id);
     // A monitor would advise the operator to resume the guest.
     local.setFrozen(id, true);
     local.breakOff(id);
-    const result = await (hasGuest ? local.control(id, 'pause') : local.stop(id));
+    // The stop may have to wait for another operation.
+    if (hasGuest && stops) await local.control(id, 'pause');
+    const result = await (stops ? local.stop(id) : local.control(id, 'pause'));
     if (result.ok) failures.delete(id);
-    else failures.set(id, `${id} could not be ${hasGuest ? 'paused' : 'stopped'} (${result.reason})`);
-    if (!result.ok && !hasGuest) await pause(clock, STOP_RETRY_MS, stopped.signal);
+    else failures.set(id, `${id} could not be ${stops ? 'stopped' : 'paused'} (${result.reason})`);
+    if (!result.ok && stops) await pause(clock, STOP_RETRY_MS, stopped.signal);
     busy.delete(id);
   }
 
   function warning({ by, since }: Note): Condition {
     const facts = { node: node.self.name, by: deps.nodeName(by), failures: [...failures.values()], since };
     return condition('fence.recorded-off', facts);
+  }
+
+  function ranTwice(): readonly Condition[] {
+    if (reported === undefined) return [];
+    const { by, before } = reported;
+    const services = reported.services.filter((id) => mayRun(id) && local.startedAt(id) < before);
+    if (services.length === 0) return [];
+    return [condition('fence.ran-twice', { node: node.self.name, by: deps.nodeName(by), services })];
   }
 
   return {
@@ -109,8 +141,23 @@ export function createContainment(deps: ContainmentDeps): Containment {
       void haltAll();
       deps.emit({ name: 'fence.recorded-off', node: node.self.name, message: warning(note).text });
     },
-    runsServices: () => movable().some(({ id }) => local.localState(id) === 'running'),
-    warnings: () => (note === undefined ? [] : [warning(note)]),
+    covers: (service) => note !== undefined && movable().some(({ id }) => id === service),
+    mayRunServices: () => movable().some(({ id }) => mayRun(id)),
+    runsInheritedServices: () =>
+      movable().some(({ id }) => local.localState(id) === 'running' && local.startedAt(id) === -Infinity),
+    report(by, before) {
+      if (note !== undefined || reported?.before === before) return;
+      reported = {
+        by,
+        before,
+        services: movable()
+          .map(({ id }) => id)
+          .filter(mayRun),
+      };
+      for (const { text } of ranTwice())
+        deps.emit({ name: 'fence.ran-twice', node: node.self.name, message: text });
+    },
+    warnings: () => (note === undefined ? ranTwice() : [warning(note)]),
     stop: () => stopped.abort(),
   };
 }

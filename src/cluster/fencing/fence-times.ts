@@ -12,6 +12,8 @@ export interface FenceTimes {
    * that an earlier daemon stored is dated to -Infinity, because the node may have booted and connected its disks since.
    */
   of(node: NodeId): Millis | undefined;
+  /** When this daemon first learned of a fence of the node since they were last in a view together. */
+  firstOf(node: NodeId): Millis | undefined;
   /** The time since this daemon learned of the fence. */
   offFor(node: NodeId): Millis | undefined;
 }
@@ -29,6 +31,7 @@ export function createFenceTimes(
   let isCurrent = false;
   let knewPast = false;
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
+  const first = new Map<NodeId, Millis>();
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();
@@ -38,6 +41,9 @@ export function createFenceTimes(
       const { standing, since } = nodeRecord(ledger(), id);
       if (standing !== 'fenced') known.delete(id);
       else if (known.get(id)?.since !== since) known.set(id, { since, at: isNews ? clock.now() : began });
+      const at = known.get(id)?.at;
+      if (at !== undefined && !first.has(id)) first.set(id, at);
+      if (standing === 'member' && activeView?.members.some((member) => member.id === id)) first.delete(id);
     }
     isCurrent ||= activeView !== undefined;
     knewPast = knowsPast;
@@ -45,6 +51,7 @@ export function createFenceTimes(
 
   return {
     follow,
+    firstOf: (node) => first.get(node),
     of(node) {
       const fence = known.get(node);
       const { standing, since } = nodeRecord(inherited, node);

@@ -4,7 +4,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -21,9 +21,10 @@ import type { FenceTimes } from './fence-times.ts';
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
   readonly self: Member;
   readonly offFor: FenceTimes['offFor'];
+  readonly firstFenceOf: FenceTimes['firstOf'];
   /** See QuorumController. */
   readonly mayAct: () => boolean;
-  readonly containment: Pick<Containment, 'contain' | 'runsServices'>;
+  readonly containment: Pick<Containment, 'contain' | 'report' | 'mayRunServices' | 'runsInheritedServices'>;
 }
 
 export interface Refutation {
@@ -46,9 +47,24 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   const { self, config, membership, containment } = deps;
   const ledger = (): Ledger => committedLedger(membership().agreement);
   const isPair = (): boolean => votesOf(config()).twoNode;
-  const hasRebooted = (): boolean =>
-    nodeRecord(ledger(), self.id).incarnation?.boot !== self.incarnation.boot;
   const mayFence = (): boolean => membership().agreement.isCoordinator && deps.mayAct();
+
+  /** Whether this node has rebooted or left since its last view. */
+  function wasAbsent(): boolean {
+    const { standing, incarnation } = nodeRecord(ledger(), self.id);
+    return standing === 'left' || incarnation?.boot !== self.incarnation.boot;
+  }
+
+  /** Whether this node may have started a service since the peer was recorded as off. */
+  function hasTakenOver(peer: NodeId): boolean {
+    const { standing, since } = nodeRecord(ledger(), peer);
+    // A peer that is lost again no longer has the time of the false proof in its record.
+    const from = standing === 'fenced' ? since : -Infinity;
+    return config().services.some(({ id }) => {
+      const entry = serviceEntry(ledger(), id);
+      return entry !== undefined && entry.since >= from && (entry.owner || entry.lastOwner) === self.id;
+    });
+  }
 
   /** A host may keep running after a storage fence or a fence by timeout, so its heartbeats refute neither. */
   function shouldBeOff(id: NodeId): boolean {
@@ -64,16 +80,17 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * service. One of two nodes needs no view for this, because its peer must power it off in order to continue.
    */
   function isLedgerCurrent(): boolean {
-    if (membership().isContained) return false;
-    if (isPair()) return !hasRebooted();
+    if (isPair()) return !wasAbsent();
     return mayFence() && membership().stallCheck.since === undefined;
   }
 
   function recordedOff(peer: Member): Echo['off'] {
     const isOff = shouldBeOff(peer.id) || currentFence(ledger(), peer.id)?.refuted === true;
-    if (!isOff || !isLedgerCurrent()) return undefined;
+    if (!isOff || membership().isContained) return undefined;
     const { incarnation } = nodeRecord(ledger(), peer.id);
-    if (sameIncarnation(incarnation, peer.incarnation)) return 'incarnation';
+    const isSame = sameIncarnation(incarnation, peer.incarnation);
+    if (!isLedgerCurrent()) return isSame && isPair() && hasTakenOver(peer.id) ? 'earlier' : undefined;
+    if (isSame) return 'incarnation';
     return incarnation?.boot === peer.incarnation.boot ? 'boot' : undefined;
   }
 
@@ -89,6 +106,19 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     return (peer.unheardFor ?? Infinity) < offFor;
   }
 
+  /**
+   * The peer's record is still current unless this node has continued without it. In that case this node may have the
+   * only current data, and halting it would let the peer start from an older copy.
+   */
+  function followEarlier(peer: Member): void {
+    if (membership().agreement.view?.members.some((member) => sameMember(member, peer))) return;
+    // A peer that had to be fenced again has yielded to this node, which was reported at that time.
+    if (lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
+    const fencedAt = deps.firstFenceOf(peer.id);
+    if (fencedAt !== undefined) containment.report(peer.id, fencedAt);
+    else if (containment.mayRunServices()) containment.contain(peer.id);
+  }
+
   /** Contains this node if the peer's latest heartbeat requires it. */
   function follow(id: NodeId): void {
     const heartbeat = membership().peer(id)?.heartbeat;
@@ -96,12 +126,17 @@ export function createRefutation(deps: RefutationDeps): Refutation {
       sameMember(self, { id: node, incarnation }),
     )?.off;
     if (heartbeat === undefined || off === undefined) return;
-    // If two nodes have recorded each other as off, the one with the lower ID continues.
-    if (isPair() && self.id < id && recordedOff({ id, incarnation: heartbeat.incarnation }) !== undefined)
+    const peer = { id, incarnation: heartbeat.incarnation };
+    if (off === 'earlier') {
+      followEarlier(peer);
       return;
+    }
+    // If two nodes have recorded each other as off, the one with the lower ID continues.
+    if (isPair() && self.id < id && isLedgerCurrent() && recordedOff(peer) !== undefined) return;
     // A new daemon may rejoin if no service has survived. Once it has, the notice is outdated.
     const hasRejoined = membership().agreement.view?.members.some((member) => member.id === id) === true;
-    if (off === 'incarnation' || (!hasRejoined && containment.runsServices())) containment.contain(id);
+    if (off === 'incarnation' || (!hasRejoined && containment.runsInheritedServices()))
+      containment.contain(id);
   }
 
   return {
@@ -110,7 +145,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     bars(peer) {
       if (membership().peer(peer.id)?.heartbeat?.contained === true) return true;
       // This node runs nothing yet. It would otherwise form a view alone, and fence the peer that runs everything.
-      if (isPair() && hasRebooted()) return false;
+      if (isPair() && wasAbsent()) return false;
       const stored = membership().agreement.ledger;
       return isConfirmedOff(stored, peer) || isFencedAgain(stored, peer);
     },

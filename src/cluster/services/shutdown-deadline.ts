@@ -13,6 +13,7 @@ export interface ShutdownDeadline {
 }
 
 export interface DeadlineListener {
+  limited(): void;
   halfOver(): void;
   /** Called when the grace period after the deadline has passed too. */
   overdue(): void;
@@ -41,6 +42,7 @@ export function createShutdownDeadline(clock: Clock, listener: DeadlineListener)
         clock.after(within, () => force.abort()),
         clock.after(within + GRACE_MS, listener.overdue),
       );
+      listener.limited();
     },
     clear() {
       for (const cancel of timers.splice(0)) cancel();

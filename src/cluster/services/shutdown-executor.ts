@@ -12,7 +12,7 @@ export interface ShutdownExecutorDeps
   extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'nextChange'> {
   readonly self: Member;
   readonly node: Pick<NodeDeps, 'exit'>;
-  readonly local: Pick<LocalServices, 'prerequisites'>;
+  readonly local: Pick<LocalServices, 'prerequisites' | 'deadlineSet'>;
   /** See Departure.leaveWhenPossible. */
   readonly leave: (stays: (why: string) => void) => Promise<void>;
   /** Reevaluates the services if this node is the coordinator. */
@@ -37,7 +37,11 @@ export interface ShutdownExecutor {
 export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExecutor {
   const { self, clock, log } = deps;
   const finished = Promise.withResolvers<boolean>();
-  const deadline = createShutdownDeadline(clock, { halfOver: deps.evaluate, overdue });
+  const deadline = createShutdownDeadline(clock, {
+    limited: deps.local.deadlineSet,
+    halfOver: deps.evaluate,
+    overdue,
+  });
   let record: ShutdownRecord | undefined;
   let failure: string | undefined;
   let hasLeft = false;

@@ -146,6 +146,11 @@ const CATALOG = {
     ),
     'power-on-failed': nodeEvent('warning', 'a fenced node could not be powered on', 'node', 'failover'),
     'powered-on': nodeEvent('info', 'a node was powered on', 'node', 'failover'),
+    'ran-twice': nodeEvent(
+      'warning',
+      'services kept running on this node while it was recorded as off',
+      'node',
+    ),
     'recorded-off': nodeEvent(
       'warning',
       'this node is recorded as off, so it pauses its guests and stops its other services',

@@ -4,6 +4,7 @@
 import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import { awaitBoot } from './boot-wait.ts';
 import { isTouched } from './config-change.ts';
@@ -55,6 +56,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     changed: () => deps.prerequisitesChanged?.(),
   });
   const locals = new Map<string, Local>();
+  const startTimes = new Map<string, Millis>();
   let configured = byId(deps.services);
   let { configId } = deps;
   const trees = { clock, runner, reported: deps.reported, isUsedByOthers };
@@ -149,6 +151,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();
     order.state = 'begun';
+    const isNewCopy = order.kind === 'prepare' || (order.kind === 'start' && service.phase !== 'running');
+    if (isNewCopy) startTimes.set(service.id, clock.now());
     let result = await performer.perform(service, order, problem);
     const isStarted = order.kind === 'start' && 'ok' in result && result.ok;
     if (isStarted && service.active !== undefined && startOrder(service.active).some(runner.mayBoot)) {
@@ -236,6 +240,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
       if (known === undefined) return configured.has(id) || journal.begun(id) ? 'may-run' : 'stopped';
       return known.orders.busy() ? 'may-run' : reportedState(known.phase);
     },
+    startedAt: (id) => startTimes.get(id) ?? -Infinity,
+    deadlineSet: slots.serve,
     dropQueued: () => {
       for (const { orders } of locals.values()) orders.drop();
     },

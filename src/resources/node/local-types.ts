@@ -73,6 +73,10 @@ export interface LocalServices {
   /** Stops monitoring. A running service becomes `may-run`, and the configuration it started with is discarded. */
   release(serviceId: string): void;
   localState(serviceId: string): LocalState;
+  /** When this daemon last began to start or receive the service, in monotonic ms; -Infinity if it never has. */
+  startedAt(serviceId: string): Millis;
+  /** Must be called when `hasDeadline` becomes true, so that the queued operations begin. */
+  deadlineSet(): void;
   /** Discards the starts and stops that have not begun. They resolve with `dropped`. */
   dropQueued(): void;
   /** A frozen service is not monitored. It is checked immediately when it is thawed. */
@@ -221,6 +225,8 @@ export interface LocalDeps {
   readonly force?: () => AbortSignal;
   /** Whether a cluster shutdown with a time limit is in progress, which suspends `maxParallel`. */
   readonly hasDeadline?: () => boolean;
+  /** See Operation.isOutdated. */
+  readonly isOutdated?: (service: string) => boolean;
   /** See Operation.forcedOff. */
   readonly forcedOff?: (service: string, reason: string) => void;
   /** Whether the ledger assigns the service to another node. Defaults to false. */

@@ -98,6 +98,7 @@ export interface RunnerDeps
     | 'migrationEnded'
     | 'force'
     | 'forcedOff'
+    | 'isOutdated'
   > {
   readonly unnoted?: (service: string) => boolean;
 }
@@ -141,6 +142,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       timeout,
       cancel,
       ...(deps.force && { force: deps.force() }),
+      isOutdated: () => deps.isOutdated?.(service) === true,
       forcedOff: (reason) => deps.forcedOff?.(service, reason),
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,

@@ -5,6 +5,8 @@ export interface Slots {
   acquire(urgent?: boolean): Promise<() => void>;
   /** Whether `acquire` would have to wait. */
   isFull(): boolean;
+  /** Must be called when the limit has increased, so that the waiters get the new slots. */
+  serve(): void;
 }
 
 /** `limit` is evaluated on every acquire and release. There is always at least one slot. */
@@ -26,6 +28,7 @@ export function createSlots(limit: () => number): Slots {
 
   return {
     isFull,
+    serve,
     acquire: (urgent = false) =>
       new Promise((resolve) => {
         const take = (): void => {

@@ -53,6 +53,25 @@ describe('a guest whose turn comes after the deadline of a cluster shutdown', ()
   });
 });
 
+describe('an outdated guest', () => {
+  it.each([
+    [RUNS, {}],
+    [RUNS, { snapshot: '/srv/saved' }],
+    ['paused (user)', {}],
+    ['paused (user)', { no_kill: 'yes' }],
+  ])('that is %s with %j is only destroyed', async (state, attributes) => {
+    const domstate = [(): string => (calls.includes('destroy g') ? OFF : state)];
+    const { agent, operation, calls, during } = scriptLibvirt({ ...heeding(0), domstate }, attributes);
+    const reports: string[] = [];
+    const forcedOff = (reason: string) => reports.push(reason);
+    expect(await during(agent.stop({ ...operation, isOutdated: () => true, forcedOff }))).toEqual({
+      ok: true,
+    });
+    expect(calls.filter((call) => /^(resume|save|shutdown|destroy)/.test(call))).toEqual(['destroy g']);
+    expect(reports).toEqual([expect.stringContaining('recorded as off')]);
+  });
+});
+
 describe('the report of a forced power-off', () => {
   it.each([
     [RUNS, '', {}, [/did not shut down in time.*guest agent.*shutdown_timeout/]],

@@ -379,6 +379,18 @@ describe('a migration copy with a stuck libvirt job after its source died', () =
     ]);
   });
 
+  it.each([
+    ['shut off (migrated)', 0],
+    ['paused (migrating)', 1],
+    ['in shutdown (unknown)', 1],
+  ])('in the state %s causes %i reports of a forced power-off', async (state, count) => {
+    const domstate = [(): string => (calls.includes('xl destroy g') ? OFF : state)];
+    const { agent, operation, during, calls } = left({ domstate });
+    const reports: string[] = [];
+    await during(agent.stop({ ...operation, forcedOff: (reason) => reports.push(reason) }));
+    expect(reports).toHaveLength(count);
+  });
+
   it('is destroyed by a start, and the guest boots', async () => {
     let started = false;
     const { agent, operation, during } = left({

@@ -1,8 +1,11 @@
 /** A running node is recorded as off during a partition, so its services run twice until the contact returns. */
-import { expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { guestAgent } from '#src/sim/guest-agent.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { check } from '#src/views/status/check.ts';
 import {
+  asked,
   confirmDown,
   eventsOf,
   isWhole,
@@ -15,9 +18,11 @@ import { guest } from '#test/cluster/support/guests.ts';
 const GUEST = 'service:g';
 const PLAIN = 'service:web';
 
-async function cluster(victim: number, nodes = 2, seed = 1): Promise<World> {
+afterEach(() => void vi.restoreAllMocks());
+
+async function cluster(victim: number, nodes = 2, seed = 1, service = guest('g')): Promise<World> {
   const services = [
-    { ...guest('g'), domain: 'home' },
+    { ...service, domain: 'home' },
     { name: 'web', domain: 'home' },
   ];
   const quorum = { noQuorumPolicy: 'freeze' } as const;
@@ -34,8 +39,8 @@ function runsTwice(world: World): Promise<void> {
   return world.until('both run twice', () => [GUEST, PLAIN].every((id) => world.where(id).length === 2));
 }
 
-async function falselyFenced(victim: number, nodes = 2): Promise<World> {
-  const world = await cluster(victim, nodes);
+async function falselyFenced(victim: number, nodes = 2, service = guest('g')): Promise<World> {
+  const world = await cluster(victim, nodes, 1, service);
   world.power.setMode(victim, 'lies');
   isolate(world, victim);
   await runsTwice(world);
@@ -159,3 +164,104 @@ test('heartbeats that arrive after a real power-off do not refute it', async () 
   await world.repair();
   expect(eventsOf(world, 1).filter(({ name }) => name === 'node.lost')).toHaveLength(1);
 });
+
+const ADDRESS = { ...RESOURCE_DEFAULTS, type: 'sim', name: 'ip', id: 'sim:ip' };
+
+test.each([
+  ['a hard dependency', { depend: [PLAIN] }],
+  ['another resource', { resources: [ADDRESS, ...(guest('g').resources ?? [])] }],
+])('a guest with %s is destroyed, so that nothing runs twice', async (_, fields) => {
+  const world = await falselyFenced(2, 2, { ...guest('g'), ...fields });
+  const stop = vi.spyOn(guestAgent, 'stop');
+  world.network.heal();
+  await expectContained(world, 2);
+  expect(world.where(GUEST)).toEqual([1]);
+  expect(stop.mock.calls.map(([{ isOutdated }]) => isOutdated?.())).toEqual([true]);
+  await expectFencedAgain(world, 2);
+});
+
+test.each(['picket shutdown', 'systemctl stop'])(
+  '%s destroys the guest of a contained node',
+  async (command) => {
+    const world = await falselyFenced(2);
+    world.network.heal();
+    await expectContained(world, 2);
+    const stop = vi.spyOn(guestAgent, 'stop');
+    const poweroff = command === 'picket shutdown';
+    if (poweroff) {
+      const pending = world.host(2).daemon?.shutdown.begin({ poweroff, within: 30_000, wait: true });
+      expect((await asked(world, pending)).message).toContain('complete only on node2');
+    } else world.apply({ kind: 'leave', node: 2 });
+    await world.until('it is down', () => !(poweroff ? world.host(2).powered : world.host(2).hasDaemon));
+    expect(stop.mock.calls.map(([{ isOutdated }]) => isOutdated?.())).toEqual([true]);
+    expect(world.where(GUEST)).toEqual([1]);
+  },
+);
+
+test.each([
+  { how: 'left', restarts: false },
+  { how: 'left', restarts: true },
+  { how: 'crashed', restarts: false },
+])(
+  'the outdated ledger of a node that $how does not halt the only copy (restart: $restarts)',
+  async ({ how, restarts }) => {
+    const world = await cluster(1);
+    world.apply({ kind: 'kill-daemon', node: 2, restart: false });
+    isolate(world, 2);
+    await world.run(20_000);
+    await confirmDown(world, 1, 'node2');
+    if (how === 'left') world.apply({ kind: 'leave', node: 1 });
+    else {
+      world.apply({ kind: 'kill-daemon', node: 1, restart: false });
+      for (const id of [GUEST, PLAIN]) world.services.cleanUp(id, 1);
+    }
+    await world.run(30_000);
+    world.host(2).startDaemon();
+    await world.run(20_000);
+    await confirmDown(world, 2, 'node1');
+    await world.run(30_000);
+    if (restarts) world.apply({ kind: 'restart-daemon', node: 2 });
+    await world.run(30_000);
+    world.network.heal();
+    world.host(1).startDaemon();
+    await world.until('node 1 rejoins', () => isWhole(world));
+    expect(world.hosts.map(({ losses }) => losses)).toEqual([0, 0]);
+  },
+);
+
+test.each([1, 2])(
+  'node %d is contained although its peer has rebooted since the takeover',
+  async (victim) => {
+    const world = await falselyFenced(victim);
+    world.host(3 - victim).powerOff();
+    await world.run(3_000);
+    world.network.heal();
+    world.powerOnAll();
+    await world.until('its service has stopped', () => world.where(PLAIN).length === 0);
+    expect(world.events.map(({ text }) => text)).toContain(`${GUEST} is paused on node${victim}`);
+    await world.repair();
+    expect(world.hosts.map(({ losses }) => losses)).toEqual([1, 1]);
+  },
+);
+
+test.each([1, 2])(
+  'node %d keeps running after it has fenced its peer, and reports each service until its restart',
+  async (victim) => {
+    const world = await falselyFenced(victim);
+    world.power.setMode(3 - victim, 'ok');
+    await world.until(
+      'the peer is fenced',
+      () => statusOf(world, victim).nodes[2 - victim]?.standing === 'fenced',
+    );
+    await world.repair();
+    expect(world.host(victim).losses).toBe(0);
+    expect(eventsOf(world, victim).filter(({ name }) => name === 'fence.ran-twice')).toHaveLength(1);
+    for (const service of [GUEST, PLAIN]) {
+      const { state, reasons } = check(statusOf(world, victim));
+      expect([state, reasons[0]]).toEqual(['CRITICAL', expect.stringContaining('may have run twice')]);
+      expect(statusOf(world, victim).warnings.join()).toContain(service);
+      await asked(world, world.host(victim).daemon?.service({ verb: 'restart', service }));
+    }
+    expect(statusOf(world, victim).warnings.join()).not.toContain('run twice');
+  },
+);
