@@ -121,6 +121,7 @@ test('a disk that another process has locked is not bypassed through the other n
   expect(await db.console()).toEqual(before);
   await shell('n2', 'kill $(cat /run/nbd.pid)');
   expect(await picket('n1', 'enable vm:db0')).toContain('is now running on n2');
+  expect(await picket('n1', 'migrate vm:db0 n1')).toContain('exit 0');
   expect(await picket('n1', 'disable vm:db0')).toContain('exit 0');
 });
 
@@ -130,6 +131,17 @@ test('an unmanaged guest may use the disk of a disabled one, which then cannot s
   expect(await picket('n1', 'enable vm:db0 n1')).toContain('is in use by the unmanaged guest copy on n2');
   await hosts.virsh('n2', 'destroy', 'copy');
   expect(await picket('n1', 'enable vm:db0')).toContain('exit 0');
+});
+
+test('two guests may use a disk that is shareable in both', async () => {
+  await hosts.libvirt.addGuest('common');
+  const shareable = ['/run/luns/common', 'vdb', '--mode', 'shareable', '--subdriver', 'raw'];
+  await hosts.virsh('n1', 'attach-disk', 'db0', ...shareable, '--persistent');
+  await copy.define('n2');
+  await hosts.virsh('n2', 'attach-disk', 'copy', ...shareable, '--config');
+  await hosts.virsh('n2', 'start', 'copy');
+  expect(await picket('n1', 'doctor db0')).not.toContain('is in use by');
+  await hosts.virsh('n2', 'destroy', 'copy');
 });
 
 test('a file system does not move while a container has it mounted', async () => {

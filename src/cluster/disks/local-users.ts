@@ -38,12 +38,16 @@ interface Claim {
 export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDeps): LocalUsers {
   const claims = new Map<string, Claim>();
   let running = new Map<string, readonly DiskUse[]>();
-  let lastScan = { began: Number.NEGATIVE_INFINITY, ended: Number.NEGATIVE_INFINITY };
+  let lastScan = {
+    began: Number.NEGATIVE_INFINITY,
+    ended: Number.NEGATIVE_INFINITY,
+    ledger: new Map() as Ledger,
+  };
   let scanning: Promise<void> | undefined;
 
   /** If libvirt does not respond, its guests are assumed to keep running. */
   async function scanLibvirt(): Promise<void> {
-    const began = clock.now();
+    const before = { began: clock.now(), ledger: ledger() };
     const virsh = await libvirt();
     const listed = await virsh?.(['list', '--name']);
     if (listed !== undefined && listed.kind !== 'done') return;
@@ -54,7 +58,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
       if (dumped?.kind === 'done') found.set(`vm:${guest}`, guestDiskUses(dumped.stdout));
     }
     running = found;
-    lastScan = { began, ended: clock.now() };
+    lastScan = { ...before, ended: clock.now() };
     prune();
   }
 
@@ -92,15 +96,19 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
     follow: prune,
     list(configured) {
       const services = new Map(configured.map(({ id, service }) => [id, service]));
-      const guests = [...running].map(
-        ([id, disks]): DiskUser => ({
-          id,
-          service: services.get(id),
-          node: self.name,
-          stage: 'running',
-          disks,
-        }),
-      );
+      const hasMovedAway = (service = ''): boolean =>
+        isRecordedOn(lastScan.ledger, service, self.id) && !isRecordedOn(ledger(), service, self.id);
+      const guests = [...running]
+        .filter(([id]) => !hasMovedAway(services.get(id)))
+        .map(
+          ([id, disks]): DiskUser => ({
+            id,
+            service: services.get(id),
+            node: self.name,
+            stage: 'running',
+            disks,
+          }),
+        );
       // This covers what an earlier daemon has started, and a guest that has arrived since the last scan.
       const recorded = recordedOn(configured, ledger(), self).filter(
         ({ id, service }) =>

@@ -106,9 +106,12 @@ export function describeConflict({ disk, other, otherDisk }: DiskConflict): stri
 
 export function conflictRemedy(conflict: DiskConflict): string {
   if (isBetweenMounts(conflict)) return 'give each its own disk, or put both in one service';
+  const unmanaged = [conflict.user, conflict.other].find(({ service }) => service === undefined);
+  if (unmanaged?.stage === 'running')
+    return `shut down ${guestOf(unmanaged)} on ${unmanaged.node}, or give it its own disk`;
   const areGuests = [conflict.user, conflict.other].every((one) => guestOf(one) !== undefined);
   return areGuests
-    ? 'give each guest its own disk, or mark it <shareable/> in both if they use a cluster file system on it'
+    ? 'give each guest its own disk, or mark it <shareable/> in both if it holds a cluster file system'
     : 'give each its own disk';
 }
 
