@@ -117,7 +117,21 @@ export const WARNINGS = {
     title: ({ node }) => `${node} is recorded as off but still sends heartbeats`,
     impact: () => 'its services may have run twice, and no services are started until it is off',
     render: ({ node }: Named<'node' | 'cause'>) => ({
-      remedies: [advise`power off ${node} manually, and check its fence device and the data of its services`],
+      remedies: [
+        advise`reset ${node} manually if fencing fails, and check its fence device and the data of its services`,
+      ],
+    }),
+  },
+  'fence.recent-false-proof': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'Within the last 24 hours, a node kept running after it was recorded as off.',
+    title: ({ node }) => `the services that failed over from ${node} may have run twice`,
+    render: ({ node }: Named<'node'>) => ({
+      cause: `a fence device or an operator falsely reported that ${node} was off`,
+      remedies: [
+        advise`check their data and the fence device of ${node}. This warning expires after 24 hours`,
+      ],
     }),
   },
   'fence.ran-twice': {

@@ -32,7 +32,9 @@ export function shutdownPlanText(
     ...steps.map((step, index) => `${index + 1}. ${step}`),
     ...(within === undefined
       ? []
-      : [`Guests that are still running after ${within.replace(/^\d+$/, '$& seconds')} are destroyed.`]),
+      : [
+          `Guests that are still running after ${within.replace(/^\d+$/, '$& seconds')} are destroyed, but each first gets at least 15 s to shut down.`,
+        ]),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ].join('\n');
 }

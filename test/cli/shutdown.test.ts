@@ -20,7 +20,7 @@ test('--dry-run prints the plan and changes nothing', async () => {
     (await shutdown(socketPath, '--dry-run --poweroff --within 5min')).stdout,
   ).toBe(`1. Stop service:web on node1
 2. Power off node1, node2
-Guests that are still running after 5min are destroyed.
+Guests that are still running after 5min are destroyed, but each first gets at least 15 s to shut down.
 Warning: all services stay stopped until you run: picket unlock
 `);
   expect(cluster.received).toEqual([]);

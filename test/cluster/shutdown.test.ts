@@ -390,6 +390,6 @@ test('a node without a view does not trust an old record that its peer has left'
   await world.run(30_000);
   expect(await shutDown(world, 1, { wait: true })).toMatchObject({
     code: 'FAIL',
-    message: expect.stringContaining('node2 is not confirmed off'),
+    message: expect.stringMatching(/node2 is not confirmed off.*its own shutdown needs no action/),
   });
 });

@@ -76,7 +76,10 @@ export function createShutdownOutcome(input: () => ShutdownInput): ShutdownOutco
       const remedy =
         unconfirmed.length === 0
           ? []
-          : ['Run picket shutdown on each remaining node, or verify that it is powered off'];
+          : [
+              'Run picket shutdown on each remaining node, or verify that it is powered off',
+              'A node that has completed its own shutdown needs no action',
+            ];
       return result('FAIL', [summary, ...unconfirmed, ...remedy, ...fences].join('. '));
     },
   };

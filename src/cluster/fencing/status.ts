@@ -18,6 +18,7 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
   manualConfirmation,
@@ -34,6 +35,8 @@ export interface FenceStatusInput extends Observation {
   /** Wall-clock ms. */
   readonly now: Millis;
 }
+
+const FALSE_PROOF_WARNING_MS: Millis = 24 * 3_600_000;
 
 export function fenceHistory({
   config,
@@ -76,6 +79,27 @@ export function powerOnWarnings(input: FenceStatusInput): readonly Condition[] {
   });
 }
 
+/** One warning per node that recently had to be fenced again, because that fence does not repair any damaged data. */
+export function recentFalseProofs({ config, ledger, now }: FenceStatusInput): readonly Condition[] {
+  const recent = fenceRecords(ledger).filter(
+    ({ record: { refuted, began, ended } }) =>
+      refuted === true && Math.abs(now - (ended ?? began)) < FALSE_PROOF_WARNING_MS,
+  );
+  return config.nodes.flatMap(({ id, name }) => {
+    const since = recent.findLast(({ record }) => record.node === id)?.record.began;
+    return since === undefined ? [] : [condition('fence.recent-false-proof', { node: name, since })];
+  });
+}
+
+/** Explains why a node that was reset after a false proof does not rejoin immediately. */
+function rejoinAfterReset(id: NodeId, { config, ledger, peers }: FenceStatusInput): readonly Advice[] {
+  const boot = heardAs(peers.find((peer) => peer.id === id))?.boot;
+  if (boot === undefined || boot === nodeRecord(ledger, id).incarnation?.boot) return [];
+  return [
+    advise`${nameOfNode(config.nodes, id)}, which has rebooted, rejoins automatically once the last fence attempt can no longer take effect (20 to 60 s by default)`,
+  ];
+}
+
 function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Condition {
   const { ledger, config, now } = input;
   const run = lastFenceOf(ledger, id)?.record;
@@ -101,6 +125,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     resetSeconds: terms && Math.ceil(resetWithin(terms) / 1_000),
     remedies: [
       ...(hasFailed && !isAlive ? correctDevice(fence, run, input) : []),
+      ...(hasFailed && run.refuted === true ? rejoinAfterReset(id, input) : []),
       ...manualSteps(id, run, input),
     ],
   };

@@ -11,7 +11,7 @@ import type {
 } from '#src/api/types/status.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
-import { fenceHistory, fenceWaits, powerOnWarnings } from '#src/cluster/fencing/status.ts';
+import { fenceHistory, fenceWaits, powerOnWarnings, recentFalseProofs } from '#src/cluster/fencing/status.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
@@ -204,7 +204,8 @@ function joinWarnings(input: StatusInput): readonly Condition[] {
   });
 }
 
-function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): readonly Condition[] {
+function falseFenceWarnings(input: StatusInput): readonly Condition[] {
+  const { ledger, peers, config, offFor } = input;
   const falseFence = findFalseFence({
     ledger,
     peers,
@@ -212,7 +213,8 @@ function falseFenceWarnings({ ledger, peers, config, offFor }: StatusInput): rea
     keepalive: config.heartbeat.keepalive,
     offFor,
   });
-  return falseFence === undefined ? [] : [falseFence];
+  const recent = recentFalseProofs(input).filter(({ node }) => node !== falseFence?.node);
+  return falseFence === undefined ? recent : [falseFence, ...recent];
 }
 
 function versionWarnings({ config, peers }: StatusInput): readonly Condition[] {

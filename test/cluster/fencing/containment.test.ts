@@ -1,7 +1,10 @@
 /** A running node is recorded as off during a partition, so its services run twice until the contact returns. */
 import { afterEach, expect, test, vi } from 'vitest';
+import { recentFalseProofs } from '#src/cluster/fencing/status.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { toLedger } from '#src/membership/ledger.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
+import { readLedger } from '#src/sim/ledger-file.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { check } from '#src/views/status/check.ts';
 import {
@@ -138,6 +141,33 @@ test('a host that was confirmed down while it ran nothing rejoins without a rebo
   expect((await confirmDown(world, 1, 'node2')).code).toBe('SUCCESS');
   await world.repair();
   expect(world.host(2).losses).toBe(0);
+});
+
+test.each(['fenced again', 'reset'])('a warning remains for a day after the node was %s', async (how) => {
+  const world = await falselyFenced(2);
+  world.power.setMode(2, 'fails');
+  world.network.heal();
+  await expectContained(world, 2);
+  const warning = 'the services that failed over from node2 may have run twice';
+  const explainsWait = (): boolean =>
+    statusOf(world, 1).waits.some(({ ends }) => ends.includes('node2, which has rebooted, rejoins'));
+  expect(statusOf(world, 1).warnings.join()).not.toContain(warning);
+  expect(explainsWait()).toBe(false);
+  if (how === 'reset') {
+    world.apply({ kind: 'reset', node: 2 });
+    await world.until('status explains the wait', explainsWait);
+    await world.until('the node rejoins', () => isWhole(world), 180_000);
+  }
+  await expectFencedAgain(world, 2);
+  for (const { id } of world.hosts) {
+    const { state, reasons } = check(statusOf(world, id));
+    expect([state, reasons.join()]).toEqual(['WARNING', expect.stringContaining(warning)]);
+  }
+  const ledger = toLedger(readLedger(world.host(1).disk)?.records ?? []);
+  const input = { config: world.config, ledger, self: 1, peers: [], view: undefined };
+  const after = (hours: number) =>
+    recentFalseProofs({ ...input, now: statusOf(world, 1).at + hours * 3_600_000 });
+  expect([after(23).length, after(24).length]).toEqual([1, 0]);
 });
 
 test('a service that cannot be stopped is named', async () => {

@@ -41,7 +41,7 @@ test('no services start and all nodes warn until the node has really been off', 
   const enable = await asked(world, world.host(1).daemon?.service({ verb: 'enable', service: 'b' }));
   expect(enable).toMatchObject({
     code: 'FENCE',
-    message: expect.stringContaining('Power off node2 manually'),
+    message: expect.stringContaining('Reset node2 manually'),
   });
   await world.run(30_000);
   expect(world.services.starts).toEqual(['service:a@1']);
