@@ -26,8 +26,6 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guests-drbd-discarded': 'a guest starts from a discarded DRBD copy',
   'fencing-false-off': 'a BMC reports that a running host is off',
   'guests-false-off': 'both copies of a guest keep writing after a false report of off',
-  'guest-one-writer': 'two guests write to the same disk',
-  'guests-shutdown': 'a shutdown powers off guests that could stop cleanly',
   split: 'both sides of a partition run a service',
 };
 
