@@ -35,7 +35,7 @@ const PACKAGES = [
   // Hosts with guests. libvirt-daemon-system is omitted because it would start services on this machine.
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
   // Guests with snapshots, a TPM and UEFI.
-  ...['qemu-utils', 'fdisk', 'e2fsprogs', 'swtpm', 'swtpm-tools', 'ovmf'],
+  ...['qemu-utils', 'fdisk', 'swtpm', 'swtpm-tools', 'ovmf'],
   // Programs that the real resource agents call.
   ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
   // The cluster that Picket takes over from.

@@ -48,6 +48,7 @@ test('no node can leave while a service is in the error state, and the message n
   const ledger = ledgerOf(record('service:web', entry('error', { owner: 2, why: 'it runs twice' })));
   const membership = {
     agreement: { ledger, ledgerBeforeDoubt: undefined, view: inView, activeView: inView },
+    usableView: inView,
     announce: (state: string) => void messages.push(state),
     peers: () => [],
   } as unknown as Membership;
