@@ -67,7 +67,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly catalog: AgentCatalog;
   readonly boot: string;
   readonly quorate: () => boolean;
-  readonly reachesWitness: () => boolean;
+  readonly hasWitnessVote: () => boolean;
   /** See QuorumController.mayAct. */
   readonly mayAct: () => boolean;
   readonly runDirectory: string;
@@ -326,7 +326,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     ports: agents,
     readTimer: deps.readBmcTimer,
     wouldFence,
-    reachesWitness: deps.reachesWitness,
+    hasWitnessVote: deps.hasWitnessVote,
     liveness,
     openSessions: devices.logIn,
     closeSessions: devices.checkOpen,

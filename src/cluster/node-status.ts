@@ -109,8 +109,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
         (id === node.self.id
           ? parts.quorum.watchdog?.feedsBmc()
           : membership.peer(id)?.heartbeat?.feedsBmc) === true;
-      const coordinator = agreement.activeView?.epoch.proposer;
-      const input = { config, ledger: agreement.ledger, coordinator, feedsBmc };
+      const input = { config, ledger: agreement.ledger, feedsBmc };
       return {
         ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
         failover: expectedFailovers(input),

@@ -307,7 +307,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ],
     quorate: () => quorum.now().quorate,
     mayAct: () => quorum.mayAct(),
-    reachesWitness: () => quorum.witness()?.reachable === true,
+    hasWitnessVote() {
+      const witness = quorum.witness();
+      return witness?.reachable === true && witness.ours;
+    },
   });
   const readiness = createReadinessWatch({
     ...context,

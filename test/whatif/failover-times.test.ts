@@ -89,8 +89,7 @@ test.each<[keyof typeof CLUSTERS, FailureKind, number]>([
     const ledger = toLedger(readLedger(survivor.disk)?.records ?? []);
     const fed = survivor.daemon?.status().timing?.failover ?? [];
     const feedsBmc = (id: number): boolean => fed[id - 1]?.bmcWatchdog !== 'no';
-    const coordinator = survivor.daemon?.activeView?.epoch.proposer;
-    const { failures } = expectedFailovers({ config, ledger, coordinator, feedsBmc })[node - 1] ?? {};
+    const { failures } = expectedFailovers({ config, ledger, feedsBmc })[node - 1] ?? {};
     const expected = failures?.find((one) => one.kind === kind)?.time ?? undefined;
     const began = world.now;
     happen(simulated, { kind: EVENTS[kind], node }, () => {});

@@ -32,7 +32,8 @@ export interface EvidenceWatchDeps
   readonly self: NodeId;
   readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
   readonly wouldFence: (node: NodeId) => boolean | undefined;
-  readonly reachesWitness: () => boolean;
+  /** Whether the witness responds and grants its vote to this node's view. */
+  readonly hasWitnessVote: () => boolean;
   readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
   /** Logs in to the node's devices, so that the readings and the fence need no login. */
   readonly openSessions: (node: string) => Promise<void>;
@@ -74,12 +75,12 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
 
   /**
    * Without quorum, an early verdict would lead to no fence, and would only stop the services here sooner. The witness
-   * reserves its vote for the current coordinator, so a successor cannot count on it.
+   * passes its vote to the next view of any current holder.
    */
   function keepsQuorum(lost: NodeId): boolean {
-    const { activeView, isCoordinator } = membership().agreement;
+    const { activeView } = membership().agreement;
     const others = activeView?.members.flatMap(({ id }) => (id === lost ? [] : id)) ?? [];
-    return judgeQuorum(votesOf(config()), others, isCoordinator && deps.reachesWitness()).quorate;
+    return judgeQuorum(votesOf(config()), others, deps.hasWitnessVote()).quorate;
   }
 
   /**

@@ -23,7 +23,6 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 export interface FailoverInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
-  readonly coordinator?: NodeId | undefined;
   /** Whether the node reports that it feeds its BMC's watchdog. */
   readonly feedsBmc: (node: NodeId) => boolean;
 }
@@ -115,8 +114,7 @@ function byDevice(
       ? Math.max(investigated, unfedLimit(heartbeat) + TIMER_MARGIN_MS)
       : Infinity;
   const others = config.nodes.flatMap(({ id }) => (id === node.id ? [] : id));
-  // The witness reserves its vote for the coordinator.
-  const keepsQuorum = judgeQuorum(votesOf(config), others, input.coordinator !== node.id).quorate;
+  const keepsQuorum = judgeQuorum(votesOf(config), others, true).quorate;
   const isEarly = heartbeat.fastFailover === true && keepsQuorum;
   const detect = Math.round(Math.min(heartbeat.deadtime, isEarly ? evidenceAt : Infinity));
   // A node that waits for a delay reads the power state in the meantime.

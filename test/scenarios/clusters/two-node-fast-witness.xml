@@ -1,4 +1,4 @@
-<!-- Two nodes with fast failover and a witness. Node 1 is the coordinator, so it holds the vote. -->
+<!-- Two nodes with fast failover and a witness. Node 1 is the coordinator. -->
 <cluster name="fast" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/authkey"><link name="lan"/></heartbeat>
   <watchdog device="/dev/watchdog-bmc" timeout="60s"/>
