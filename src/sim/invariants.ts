@@ -10,7 +10,7 @@ import type { Millis } from '#src/host/ports.ts';
 /** A violation of a safety or liveness rule. */
 export class Violation extends Error {
   override readonly name = 'Violation';
-  /** `S1` .. `S9`, `L1` .. `L3`. */
+  /** `S1` .. `S9`, `L1` .. `L4`. */
   readonly rule: string;
   /** Simulated time. */
   readonly at: Millis;

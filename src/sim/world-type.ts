@@ -52,6 +52,8 @@ export interface World {
   powerOnAll(): void;
   /** Applies an action immediately. The nodes and services that it names must exist. */
   apply(what: Action): void;
+  /** Adds a ground-truth event to the log. */
+  report(text: string): void;
   /** Advances time. Rejects with a Violation, including the seed and the end of the log, if a rule is violated. */
   run(ms: number): Promise<void>;
   /** Advances time until the predicate holds. Rejects after `within` ms. */

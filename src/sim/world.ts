@@ -74,6 +74,8 @@ export interface WorldOptions {
   readonly agents?: AgentRegistry;
   /** Set to false if the hosts get DRBD's programs from `more`. */
   readonly simulatesDrbd?: boolean;
+  /** The index of the link that carries DRBD. By default, that is the first link. */
+  readonly replicationLink?: number;
   /** The host check of each node. By default, hosts are not checked. */
   readonly hostCheckOf?: (node: number) => HostCheck;
   /** How each node reads the watchdog timers of BMCs, if its devices are not those of power.ts. */
@@ -102,6 +104,7 @@ export function createWorldFrom(
   {
     agents,
     simulatesDrbd = agents === undefined,
+    replicationLink = 0,
     hostCheckOf,
     timerReader,
     bootTime,
@@ -233,8 +236,8 @@ export function createWorldFrom(
     },
   });
   const replicates = (): boolean =>
-    network.passes(1, 2, 0) &&
-    network.passes(2, 1, 0) &&
+    network.passes(1, 2, replicationLink) &&
+    network.passes(2, 1, replicationLink) &&
     hosts.every(({ id, answers }) => !hasDrbd(id) || answers);
   const drbd = createDrbdWorld(
     {
@@ -503,6 +506,7 @@ export function createWorldFrom(
       log.note('scenario', JSON.stringify(what));
       if (apply(parts, what)) count(what.kind);
     },
+    report: (text) => recordEvent('world', text),
     run,
     async until(what, predicate, within = 60_000) {
       const end = timeline.now + within;
@@ -546,7 +550,7 @@ export function createWorldFrom(
     connections: sessions.connections,
     refusals: new Map(),
     after: timeline.after,
-    report: (text: string) => recordEvent('world', text),
+    report: world.report,
   };
   return world;
 }

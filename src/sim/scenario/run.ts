@@ -14,7 +14,7 @@ import { namesOf } from './forms.ts';
 import type { Scenario, Step } from './text.ts';
 
 export interface Broken {
-  /** `S1` .. `L3`, or `error` for an unexpected exception. */
+  /** `S1` .. `L4`, or `error` for an unexpected exception. */
   readonly rule: string;
   /** Milliseconds since the start of the scenario. */
   readonly at: Millis;
@@ -60,8 +60,7 @@ async function execute(
   const world = createWorldFrom(config, simulation.seed, undefined, options);
   const names = namesOf(config);
   const refuted: { line: number; detail: string }[] = [];
-  let violation: Broken | undefined;
-  try {
+  const outcome = await outcomeOf(world, async () => {
     for (const step of steps) {
       if (step.at > world.now) await world.run(step.at - world.now);
       if ('what' in step) world.apply(step.what);
@@ -73,6 +72,15 @@ async function execute(
     }
     await world.run(Math.max(0, simulation.length - world.now));
     if (ending === 'repair') await world.repair();
+  });
+  return { ...outcome, refuted };
+}
+
+/** Executes `steps`, which drive the world, and then ends the world. */
+export async function outcomeOf(world: World, steps: () => Promise<void>): Promise<Outcome> {
+  let violation: Broken | undefined;
+  try {
+    await steps();
   } catch (error) {
     violation =
       error instanceof Violation
@@ -85,7 +93,6 @@ async function execute(
     faults: Object.fromEntries(world.faults),
     counts: { ...world.counts },
     simulatedMs: world.now,
-    refuted,
   };
   world.end();
   return outcome;

@@ -1,0 +1,55 @@
+/** The cluster.xml of the reference pair, as `picket init` and `picket guest create` write it. */
+import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
+
+/** The choices that a buyer has when wiring the pair. */
+export interface Wiring {
+  /** Without a direct cable, DRBD replicates over the LAN. */
+  readonly cable: boolean;
+  readonly witness: boolean;
+  /** `bmc`: the hosts feed the watchdogs of their BMCs. `fallback`: `init --watchdog-fallback`, which needs a witness. */
+  readonly watchdog: 'bmc' | 'none' | 'fallback';
+  /** The guests alternate between the hosts. */
+  readonly guests: number;
+}
+
+export const AS_IN_THE_GUIDE: Wiring = { cable: true, witness: false, watchdog: 'bmc', guests: 2 };
+
+export const NODES: readonly number[] = [1, 2];
+/** The indexes of the links. */
+export const LAN = 0;
+export const CABLE = 1;
+export const GUEST_MIB = 4_096;
+
+const WATCHDOGS: Readonly<Record<Wiring['watchdog'], string>> = {
+  bmc: `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`,
+  none: '',
+  fallback: '<watchdog timeout="10s"/><cman no_quorum_policy="stop"/>',
+};
+
+export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
+  const node = (id: number): string => `<clusternode name="node${id}" nodeid="${id}">
+      <address link="lan" ip="10.20.0.${id}"/>${cable ? `<address link="cable" ip="10.30.0.${id}"/>` : ''}
+      <fence>
+        <method name="ipmi"><device name="bmc${id}"/></method>${watchdog === 'fallback' ? '<method name="self"/>' : ''}
+      </fence>
+    </clusternode>`;
+  const device = (id: number): string =>
+    `<fencedevice name="bmc${id}" agent="fence_sim" passwd="secret${id}"/>`;
+  const guest = (name: string): string =>
+    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}"/></service>`;
+  return `<cluster name="pair" config_version="1">
+  <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/key">
+    <link name="lan"/>${cable ? '<link name="cable"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}
+  </heartbeat>
+  ${witness ? '<witness address="10.20.0.250"/>' : ''}${WATCHDOGS[watchdog]}
+  <clusternodes>
+    ${NODES.map(node).join('\n    ')}
+  </clusternodes>
+  <fencedevices>${NODES.map(device).join('')}</fencedevices>
+  <fence_daemon fence_check_interval="45s"/>
+  <rm overcommit="1.0">
+    ${Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ')}
+  </rm>
+</cluster>
+`;
+}

@@ -1,0 +1,118 @@
+/** The single faults of the reference pair, and what a client may see after each. */
+import type { Millis } from '#src/host/ports.ts';
+import type { Action } from '#src/sim/action.ts';
+import type { Pair } from './pair.ts';
+import { PORTS, type Port } from './switch.ts';
+import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
+
+/** The time that the simulated BMC and the start of a simulated guest add to a failover. */
+const HARDWARE_MS: Millis = 2_500;
+const OUTAGE_MS: Millis = 100_000;
+const SPANNING_TREE_MS: Millis = 30_000;
+const RECONNECT_MS: Millis = 10_000;
+const STALL_MS: Millis = 8_000;
+const FOREVER: Millis = 3_600_000;
+
+const HARMLESS = { own: UNAFFECTED, others: UNAFFECTED } as const;
+
+function restartsWithin(ms: Millis): Limit {
+  return { gap: ms + HARDWARE_MS, boots: true, moves: true };
+}
+
+function applies(...actions: readonly ((node: number) => Action)[]): Trial['inject'] {
+  return ({ world }, node) => {
+    for (const action of actions) world.apply(action(node));
+  };
+}
+
+function unplugs(port: (node: number) => Port): Pick<Trial, 'inject' | 'undo'> {
+  return {
+    inject: ({ lan }, node) => lan.set(port(node), 'down'),
+    undo: ({ lan }, node) => lan.set(port(node), 'forwarding'),
+  };
+}
+
+const powerOn = applies((node) => ({ kind: 'power-on', node }));
+
+/** The port of `node` returns first, and that of its peer last. */
+async function restartSwitch({ world, lan, run }: Pair, node: number): Promise<void> {
+  for (const port of PORTS) lan.set(port, 'down');
+  await run(OUTAGE_MS);
+  const began = world.now;
+  const delayOf = (port: Port): Millis =>
+    port.startsWith('host')
+      ? Number(port !== `host${node}`) * SPANNING_TREE_MS
+      : world.dice.below(SPANNING_TREE_MS);
+  for (const port of PORTS) lan.set(port, 'blocking');
+  const returns = PORTS.map((port) => ({ port, at: began + delayOf(port) }));
+  for (const { port, at } of returns.toSorted((a, b) => a.at - b.at)) {
+    await run(at - world.now);
+    lan.set(port, 'forwarding');
+  }
+}
+
+const SWITCH_OUTAGE: Limit = { gap: OUTAGE_MS + SPANNING_TREE_MS + RECONNECT_MS };
+
+async function stallLibvirt({ world, run }: Pair, node: number): Promise<void> {
+  const monitors = (manner: 'hang' | 'ok'): void => {
+    for (const { id: service } of world.config.services)
+      world.apply({ kind: 'behave', service, node, operation: 'monitor', manner });
+  };
+  monitors('hang');
+  await run(STALL_MS);
+  monitors('ok');
+}
+
+export const FAULTS: readonly Trial[] = [
+  {
+    name: 'a host is powered off',
+    inject: applies((node) => ({ kind: 'power-off', node })),
+    undo: powerOn,
+    own: restartsWithin(2_000),
+    others: { gap: 5_000 },
+    off: 'own',
+  },
+  {
+    name: 'a kernel crashes',
+    needs: { watchdog: 'bmc' },
+    inject: applies((node) => ({ kind: 'pause', node, ms: FOREVER })),
+    own: restartsWithin(3_000),
+    others: { gap: 3_000 + HARDWARE_MS },
+    off: 'own',
+  },
+  {
+    name: 'the switch restarts',
+    needs: { cable: true },
+    inject: restartSwitch,
+    own: SWITCH_OUTAGE,
+    others: SWITCH_OUTAGE,
+  },
+  {
+    name: 'a BMC restarts',
+    inject: applies(
+      (node) => ({ kind: 'device', node, mode: 'restarts', ms: 40_000 }),
+      (node) => ({ kind: 'watchdog-lost', node }),
+    ),
+    ...HARMLESS,
+  },
+  { name: 'a BMC loses its cable', ...unplugs((node) => `bmc${node}`), ...HARMLESS },
+  {
+    name: 'a system disk is full',
+    inject: applies((node) => ({ kind: 'disk', node, mode: 'full' })),
+    undo: applies((node) => ({ kind: 'disk', node, mode: 'ok' })),
+    ...HARMLESS,
+  },
+  {
+    name: 'picketd is killed',
+    inject: applies((node) => ({ kind: 'kill-daemon', node, restart: true })),
+    ...HARMLESS,
+  },
+  {
+    name: 'picketd stalls',
+    inject: applies((node) => ({ kind: 'stop-daemon', node, ms: STALL_MS })),
+    ...HARMLESS,
+  },
+  { name: 'libvirtd stalls', inject: stallLibvirt, ...HARMLESS },
+  { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
+  { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
+];

@@ -1,0 +1,92 @@
+/** One fault and no operator: what a client of the reference pair sees, with the fault on either host. */
+import { describe, expect, test } from 'vitest';
+import { agents } from '#src/agents/registry.ts';
+import { clusterText } from '#src/apps/setup/cluster-text.ts';
+import { loadConfig } from '#src/config/load.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { AS_IN_THE_GUIDE, NODES, pairXml } from '#src/sim/pair/config.ts';
+import { FAULTS } from '#src/sim/pair/faults.ts';
+import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
+import { readSimulationConfig } from '#src/sim/scenario/config.ts';
+
+describe.each(FAULTS)('$name', (fault) => {
+  // The first host is the coordinator. The random scenarios of `npm run sim -- --calm` cover the other combinations.
+  test.each(NODES)('on host %i', async (node) => {
+    const witness = FAULTS.indexOf(fault) % 2 === node - 1;
+    const { violation, log } = await runTrial(fault, { ...AS_IN_THE_GUIDE, witness }, node, node);
+    expect(violation, log.join('\n')).toBeUndefined();
+  });
+});
+
+describe('the rule', () => {
+  async function detailOf(trial: Pick<Trial, 'inject'> & Partial<Trial>): Promise<string | undefined> {
+    const harmless = { name: 'a harmless fault', own: UNAFFECTED, others: UNAFFECTED, ...trial };
+    const { violation } = await runTrial(harmless, AS_IN_THE_GUIDE, 1, 1);
+    expect(violation?.rule).toBe('L4');
+    return violation?.detail;
+  }
+
+  test('detects suspended I/O in a guest that keeps running', async () => {
+    const detail = await detailOf({
+      inject({ world }, node) {
+        world.apply({ kind: 'device', node, mode: 'shares-power' });
+        world.apply({ kind: 'power-off', node });
+      },
+    });
+    expect(detail).toMatch(/service:guest2 acknowledged no write for 7\d\.\d s/);
+  });
+
+  test('detects a boot and a power loss', async () => {
+    const detail = await detailOf({ inject: ({ world }, node) => world.apply({ kind: 'reset', node }) });
+    expect(detail).toContain('node1 has lost power');
+    expect(detail).toContain('service:guest1 has booted once');
+  });
+
+  test('detects a guest that writes but is unreachable', async () => {
+    const detail = await detailOf({
+      inject: ({ lan }) => [lan.set('host1', 'down'), lan.set('host2', 'down')],
+    });
+    expect(detail).toContain('service:guest1 acknowledged no write');
+  });
+
+  test('detects a pair that does not become ready again', async () => {
+    const detail = await detailOf({ inject: ({ lan }) => lan.set('bmc1', 'down') });
+    expect(detail).toContain('waiting for "Failover ready"');
+  });
+});
+
+test.each([
+  AS_IN_THE_GUIDE,
+  { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' as const },
+  { ...AS_IN_THE_GUIDE, cable: false, watchdog: 'none' as const },
+])('the pair has the settings that picket init writes for %j', (wiring) => {
+  const { config } = readSimulationConfig(pairXml(wiring), 'pair.xml');
+  const isFallback = wiring.watchdog === 'fallback';
+  const text = clusterText({
+    name: config.name,
+    links: config.heartbeat.links,
+    nodes: config.nodes.map(({ id, name, addresses }) => ({
+      name,
+      ips: addresses.map(({ ip }) => ip),
+      bmc: {
+        ip: `10.20.1.${id}`,
+        user: 'picket',
+        password: 'secret',
+        methods: [{ agent: 'fence_ipmi', attributes: {} }],
+      },
+      outlets: [],
+      self: isFallback,
+    })),
+    ping: wiring.witness ? undefined : '10.20.0.254',
+    witness: wiring.witness ? '10.20.0.250' : undefined,
+    watchdog: isFallback,
+    bmcWatchdog: wiring.watchdog === 'bmc',
+  });
+  const settings = ({ nodes, services: _, heartbeat, watchdog, ...rest }: ClusterConfig): unknown => ({
+    ...rest,
+    heartbeat: { ...heartbeat, auth: '' },
+    watchdog: watchdog?.timeout,
+    methods: nodes.map(({ fence }) => fence.map(({ devices }) => devices.map(({ action }) => action))),
+  });
+  expect(settings(config)).toEqual(settings(loadConfig(text, 'cluster.xml', agents).config as ClusterConfig));
+});
