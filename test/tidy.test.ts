@@ -76,6 +76,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/agents/',
     'fencing/drivers/',
     'cluster/fence-devices/',
+    'preflight/link-use.ts',
   ],
   // Only the CLI imports the storage commands, so they cannot affect a failover.
   'apps/storage/': [
@@ -90,6 +91,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/drbd/',
     'wire/checksum.ts',
     'apps/setup/remove-service.ts',
+    'preflight/link-use.ts',
   ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
   'apps/cli/': [

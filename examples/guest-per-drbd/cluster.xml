@@ -4,7 +4,7 @@
   <!-- Two networks: the switch, and the direct cable that DRBD also uses. -->
   <heartbeat fast_failover="yes" keepalive="500ms" warntime="3s" deadtime="10s" initdead="60s" auth="/etc/picket/authkey">
     <link name="lan"/>
-    <link name="cable"/>
+    <link name="cable" role="replication"/>
     <!-- The router. A server that cannot reach it does not fence its peer. -->
     <ping address="10.20.0.254"/>
   </heartbeat>

@@ -160,7 +160,7 @@ export type Handover = 'running' | 'paused';
 
 export interface MigrationTarget {
   readonly nodeName: string;
-  /** Addresses of the node in cluster.xml, in the order of the links. */
+  /** Addresses of the node in cluster.xml, in order of preference. */
   readonly addresses: readonly string[];
 }
 

@@ -201,7 +201,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     sendReport,
     agreement: () => membership.agreement,
     services: () => config().services.map((service) => service.id),
-    target: (nodeId) => migrationTarget(config(), nodeId),
+    target: (nodeId) => migrationTarget(config(), nodeId, membership.peer(nodeId)),
     confirmed: () => membership.stallCheck.confirmed(),
     restarting: () => membership.state === 'restarting',
     forbidsStart: () =>

@@ -5,8 +5,8 @@ import type { Millis } from '#src/host/ports.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
 import { formatDuration } from './duration.ts';
-import { DEFAULT_AUTH, DEFAULT_PORT, HEARTBEAT, LINK } from './grammar/links.ts';
-import type { HeartbeatConfig } from './model.ts';
+import { DEFAULT_AUTH, DEFAULT_PORT, HEARTBEAT, LINK, LINK_ROLES } from './grammar/links.ts';
+import type { ClusterConfig, HeartbeatConfig } from './model.ts';
 import { readPing } from './ping.ts';
 import type { Problems } from './problems.ts';
 
@@ -18,7 +18,7 @@ export function readHeartbeat(
   element: XmlElement | undefined,
   cluster: XmlElement,
   problems: Problems,
-): HeartbeatConfig {
+): HeartbeatConfig & Pick<ClusterConfig, 'replicationLink'> {
   const bare = emptyElement('heartbeat', cluster);
   const attributes = readAttributes(element ?? bare, '<heartbeat>', problems, HEARTBEAT);
   const timings = readTimings(attributes);
@@ -42,7 +42,16 @@ export function readHeartbeat(
   attributes.finish();
   const { link, ping } = readChildren(element ?? bare, HEARTBEAT, problems);
   const links = readLinks(link, problems);
-  return { ...timings, restartHold, fastDeath, ...fast, port, auth, links, ping: readPing(ping, problems) };
+  return {
+    ...timings,
+    restartHold,
+    fastDeath,
+    ...fast,
+    port,
+    auth,
+    ...links,
+    ping: readPing(ping, problems),
+  };
 }
 
 function readTimings(
@@ -82,17 +91,30 @@ function defaultWarntime(keepalive: Millis, deadtime: Millis): Millis {
   return wanted < deadtime ? wanted : Math.round((keepalive + deadtime) / 2);
 }
 
-function readLinks(elements: readonly XmlElement[], problems: Problems): readonly string[] {
+function readLinks(
+  elements: readonly XmlElement[],
+  problems: Problems,
+): Pick<HeartbeatConfig, 'links'> & Pick<ClusterConfig, 'replicationLink'> {
   const links: string[] = [];
+  let replicationLink: string | undefined;
   for (const element of elements) {
     const attributes = readAttributes(element, '<link>', problems, LINK);
     const name = attributes.name();
+    const role = attributes.choice('role', LINK_ROLES, undefined);
     attributes.accept('addresses');
     attributes.finish();
     readChildren(element, LINK, problems);
     if (name === undefined) continue;
     if (links.includes(name)) attributes.error('name', `link "${name}" is defined twice`);
     else links.push(name);
+    if (role === undefined) continue;
+    if (replicationLink === undefined) replicationLink = name;
+    else
+      attributes.error(
+        'role',
+        `link "${replicationLink}" already has the role replication`,
+        'keep the role on one link',
+      );
   }
-  return links;
+  return { links, ...(replicationLink !== undefined && { replicationLink }) };
 }

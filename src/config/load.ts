@@ -80,7 +80,7 @@ function readCluster(
   const children = readChildren(cluster, CLUSTER, problems);
   const beat = single(children.heartbeat, problems);
   reportToken(cluster, problems);
-  const heartbeat = readHeartbeat(beat, cluster, problems);
+  const { replicationLink, ...heartbeat } = readHeartbeat(beat, cluster, problems);
   const fenceDaemon = together(children.fence_daemon, problems);
   const { fencing, cleanStart } = readFenceDaemon(fenceDaemon, cluster, heartbeat, problems);
   const devices = readFenceDevices(together(children.fencedevices, problems), problems, dangerous);
@@ -118,6 +118,7 @@ function readCluster(
     name,
     version,
     heartbeat: heartbeatConfig,
+    ...(replicationLink !== undefined && { replicationLink }),
     quorum,
     nodes,
     fencing,

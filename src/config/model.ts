@@ -11,6 +11,11 @@ export interface ClusterConfig {
   /** config_version, which only increases. */
   readonly version: number;
   readonly heartbeat: HeartbeatConfig;
+  /**
+   * The name of the link with `role="replication"`, which carries new DRBD resources and migrations. It is not part of
+   * `heartbeat`, because changing it needs no restart.
+   */
+  readonly replicationLink?: string;
   readonly quorum: QuorumConfig;
   /** Sorted by id. */
   readonly nodes: readonly NodeConfig[];

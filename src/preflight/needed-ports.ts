@@ -6,6 +6,7 @@ import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { isLoopback } from '#src/config/address-conflicts.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
+import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Drbd } from '#src/host/ports.ts';
@@ -94,7 +95,7 @@ async function lockManagerPort(input: Input): Promise<readonly NeededPort[]> {
 
 async function migrationPorts(input: Input): Promise<readonly NeededPort[]> {
   const { config, self, agents } = input;
-  const target = { nodeName: self.name, addresses: self.addresses.map(({ ip }) => ip) };
+  const target = { nodeName: self.name, addresses: migrationAddresses(config, self) };
   const all = config.services.flatMap((service): readonly NeededPort[] => {
     const guest = migratable(service, agents).can ? migrantOf(service, agents)?.guest : undefined;
     if (guest?.type !== 'vm' || !mayRunOn(service, config, self.id)) return [];

@@ -58,6 +58,7 @@ test('everything except the peer address and the BMC credentials is detected', a
   expect(found).toEqual({
     name: 'ha-cluster',
     links: ['eth0', 'eth1'],
+    replicationLink: 'eth1',
     nodes: [
       {
         name: 'n1',
@@ -175,4 +176,12 @@ test('prompts for the details of a host that SSH cannot reach', async () => {
     { name: 'n3', ips: ['10.0.0.3'], bmc: undefined },
   ]);
   expect(asker.output.join('\n')).toContain('picket confirm-down n3');
+});
+
+test('the replication link can be specified, and must be one of the networks', async () => {
+  const options = { node: ['10.0.0.2'], fencing: false, yes: true };
+  expect((await answer({ ...options, replicationLink: 'eth0' })).replicationLink).toBe('eth0');
+  await expect(answer({ ...options, replicationLink: 'cable' })).rejects.toThrow(
+    '--replication-link: unknown network cable. Choose from: eth0 eth1',
+  );
 });

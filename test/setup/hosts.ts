@@ -24,6 +24,7 @@ export function inventory(
   more: Partial<HostInventory> = {},
 ): HostInventory {
   const nothing = {
+    linkUses: new Map(),
     gateways: [],
     bmc: undefined,
     guests: [],

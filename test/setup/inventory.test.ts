@@ -55,6 +55,7 @@ test('parses a complete inventory', () => {
         addresses: [{ ip: '10.0.0.1', length: 24, secondary: false, refused: false }],
       },
     ],
+    linkUses: new Map([['10.0.0.1', {}]]),
     gateways: ['10.0.0.254', 'fd00::fe'],
     bmc: '10.20.51.1',
     guests: ['web 0', 'db'],

@@ -21,8 +21,9 @@ export function diskInit(design: DesignName, device = '/dev/sdb'): Planner {
   return (cluster) => planDiskInit(cluster, [device], { design, vg: 'vg0', sshKeys: true });
 }
 
-export function diskCreate(name: string, size = '2G'): Planner {
-  return (cluster) => planDiskCreate(cluster, name, { size: parseSize(size) });
+export function diskCreate(name: string, size = '2G', link?: string): Planner {
+  return (cluster) =>
+    planDiskCreate(cluster, name, { size: parseSize(size), ...(link !== undefined && { link }) });
 }
 
 export function diskGrow(name: string, size: string): Planner {

@@ -28,6 +28,8 @@ test.each<[string, (host: Host) => unknown, number, number]>([
         role: 'Secondary',
         network: 'StandAlone',
         discards: false,
+        addresses: [],
+        secret: undefined,
       }),
     4,
     7792,

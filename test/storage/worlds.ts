@@ -132,13 +132,13 @@ export function contentsOf(world: World, name: string): readonly string[] {
   return copiesOf(world, name).map(({ content }) => content);
 }
 
-/** A copy without scratch files, in which the order of creation does not matter. */
+/** A copy without scratch files and random secrets, in which the order of creation does not matter. */
 export function stateOf(world: unknown): unknown {
   return JSON.parse(
     JSON.stringify(world, (_key, value: unknown) =>
       value instanceof Map
         ? Object.fromEntries([...value].filter(([key]) => !key.startsWith('/run/')))
         : value,
-    ),
+    ).replaceAll(/\b[0-9a-f]{48}\b/g, 'SECRET'),
   );
 }

@@ -8,6 +8,8 @@ export interface ClusterAnswers {
   readonly name: string;
   /** The names of the heartbeat networks. */
   readonly links: readonly string[];
+  /** The link for replication and migration. */
+  readonly replicationLink?: string | undefined;
   readonly nodes: readonly NodeAnswers[];
   /** A router that both nodes of a two-node cluster can reach. */
   readonly ping: string | undefined;
@@ -49,7 +51,9 @@ export function clusterText(answers: ClusterAnswers): string {
     name: 'heartbeat',
     attributes: INIT_HEARTBEAT,
     children: [
-      ...links.map((link) => one('link', { name: link })),
+      ...links.map((link) =>
+        one('link', { name: link, ...(link === answers.replicationLink && { role: 'replication' }) }),
+      ),
       ...(ping === undefined ? [] : [one('ping', { address: ping })]),
     ],
   };

@@ -4,6 +4,7 @@ import { type Interface, parseInterfaces } from '#src/agents/interfaces.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
+import { LIST_ADDRESSES, LIST_ROUTES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { type HostWatchdogs, parseWatchdogs, WATCHDOG_PARTS } from './watchdog-inventory.ts';
 
 export interface HostInventory {
@@ -11,6 +12,7 @@ export interface HostInventory {
   readonly name: string;
   readonly isRoot: boolean;
   readonly interfaces: readonly Interface[];
+  readonly linkUses: LinkUses;
   /** The default gateways that respond to ping. */
   readonly gateways: readonly string[];
   /** The address of the host's BMC, if it can be detected. */
@@ -38,7 +40,9 @@ const BMC_PROBES = LOCAL_BMCS.map(({ address }) => address);
 const SCRIPT = `${PATH_LINE}part() { echo "== $1"; shift; timeout 10 "$@" 2>/dev/null; echo; }
 part name uname -n
 part user id -u
-part interfaces ip -json address show up
+part interfaces ip ${LIST_ADDRESSES.join(' ')} up
+part routes ip ${LIST_ROUTES.join(' ')}
+part speeds sh -c 'grep -H . /sys/class/net/*/speed'
 for route in $( (ip route show default; ip -6 route show default) 2>/dev/null | sed -n 's/.* via \\([^ ]*\\).*/\\1/p' | sort -u); do
   ping -c 1 -W 1 "$route" >/dev/null 2>&1 && part gateway echo "$route"
 done
@@ -77,6 +81,7 @@ export function parseHostInventory(text: string): HostInventory {
     name: fields('name')[0] ?? '',
     isRoot: fields('user')[0] === '0',
     interfaces: parseInterfaces((parts.get('interfaces') ?? '').trim()),
+    linkUses: parseLinkUses(parts.get('interfaces') ?? '', parts.get('routes'), parts.get('speeds')),
     gateways: fields('gateway').flatMap((word) => canonicalIp(word) ?? []),
     bmc: bmc === '0.0.0.0' ? undefined : bmc,
     guests: lines('guests'),

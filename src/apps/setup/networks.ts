@@ -1,5 +1,6 @@
 /** Finds the networks that the hosts share, based on their interface addresses. */
 import { ipBits, unusableIp } from '#src/config/address.ts';
+import { privateLink } from '#src/preflight/link-use.ts';
 import { isName } from './answers.ts';
 import type { HostInventory } from './inventory.ts';
 
@@ -87,6 +88,22 @@ export function heartbeatNetworks(
       ips,
     };
   });
+}
+
+/** Selects the network for replication and migration. Returns undefined if every network is on a bridge. */
+export function replicationNetwork(
+  networks: readonly SharedNetwork[],
+  hosts: readonly (Pick<HostInventory, 'interfaces' | 'linkUses'> | undefined)[],
+  bmcs: readonly string[],
+): string | undefined {
+  const own = hosts.flatMap((host) => (host === undefined ? [] : addressesOf(host)));
+  return privateLink(
+    networks.map(({ name, ips }) => ({
+      name,
+      uses: ips.flatMap((ip, index) => hosts[index]?.linkUses.get(ip) ?? []),
+      hasBmc: own.some((address) => ips.includes(address.ip) && bmcs.some((bmc) => inNetwork(bmc, address))),
+    })),
+  );
 }
 
 function interfaceOf(inventory: PlacedHost['inventory'], ip: string | undefined): string | undefined {

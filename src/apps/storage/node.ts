@@ -5,7 +5,7 @@ import { installCommand, OS_RELEASE, parseDistribution } from '#src/conditions/p
 import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type Clock, errorMessage, HostError, type Millis } from '#src/host/ports.ts';
+import { type Clock, errorMessage, HostError, type Millis, type Random } from '#src/host/ports.ts';
 import {
   CHUNK_BYTES,
   type Exit,
@@ -20,6 +20,7 @@ export interface Cluster {
   readonly local: Node;
   readonly client: Pick<ControlClient, 'status' | 'explain' | 'service' | 'config' | 'guests'>;
   readonly clock: Clock;
+  readonly random: Random;
   /** The operator, for the history of cluster.xml. */
   readonly who: string;
 }

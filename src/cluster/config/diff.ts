@@ -87,6 +87,12 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(`no_quorum_grace becomes ${took(after.quorum.noQuorumGrace)}`);
   if (noQuorumPolicy !== after.quorum.noQuorumPolicy)
     lines.push(`no_quorum_policy becomes ${after.quorum.noQuorumPolicy}`);
+  if (before.replicationLink !== after.replicationLink)
+    lines.push(
+      after.replicationLink === undefined
+        ? 'the replication role is removed'
+        : `the replication link becomes ${after.replicationLink}`,
+    );
   if (before.overcommit !== after.overcommit)
     lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)

@@ -147,7 +147,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
     const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
     const wanted = [...new Set(all)].toSorted();
-    const peers = await findPeers(deps.ports, deps.config().nodes);
+    const peers = await findPeers(deps.ports, deps.config());
     const guests = wanted.flatMap((name) => {
       const { definition, runningCpu } = definedBy(name, hosts) ?? {};
       if (definition === undefined) return [];

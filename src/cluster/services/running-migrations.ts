@@ -7,8 +7,10 @@ import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
 import type { MigrationProgressStatus } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface RunningMigrationsDeps {
@@ -82,9 +84,14 @@ export function migrationWait(
 }
 
 /** Describes a migration target for the agents. Undefined if the node is not in cluster.xml. */
-export function migrationTarget({ nodes }: ClusterConfig, id: number): MigrationTarget | undefined {
-  const node = nodes.find((one) => one.id === id);
-  return node && { nodeName: node.name, addresses: node.addresses.map(({ ip }) => ip) };
+export function migrationTarget(
+  config: ClusterConfig,
+  id: number,
+  peer: PeerView | undefined,
+): MigrationTarget | undefined {
+  const node = config.nodes.find((one) => one.id === id);
+  const isDown = (link: number): boolean => peer?.links[link]?.up === false;
+  return node && { nodeName: node.name, addresses: migrationAddresses(config, node, isDown) };
 }
 
 function readProgress(text: string): MigrationProgressStatus | undefined {

@@ -28,9 +28,15 @@ export const DEFAULT_AUTH = '/etc/picket/authkey';
 const ADDRESSES =
   'as `NODE=IP` pairs separated by spaces or commas. Equivalent to an `<address>` in each `<clusternode>`.';
 
+export const LINK_ROLES = ['replication'] as const;
+
 export const LINK = element(
   {
     name: must(NAME, 'The name that `<address>` uses to refer to this link.'),
+    role: may(
+      choice(...LINK_ROLES),
+      'New DRBD resources replicate over the link with this role, and migrations prefer it. Only one link can have it. To move existing resources too, use `picket drbd set-link`.',
+    ),
     addresses: may(TEXT, `The node addresses on this link, ${ADDRESSES}`),
     ...ignoring(UNICAST),
   },

@@ -2,6 +2,7 @@
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
+import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
@@ -125,15 +126,15 @@ type Peers = FitQuestion['guests'][number]['peers'];
  */
 export async function findPeers(
   { files }: Pick<HostPorts, 'files'>,
-  nodes: ClusterConfig['nodes'],
+  config: ClusterConfig,
 ): Promise<(attributes: Readonly<Record<string, string>>) => Peers> {
   const here = await hostUri(files);
   return (attributes) => {
     const driver = driverOf(hypervisorUri(attributes) ?? here);
     const settings = migrationSettings(attributes, driver);
-    return nodes.map(({ name, addresses }) => {
-      const target = { nodeName: name, addresses: addresses.map(({ ip }) => ip) };
-      return { node: name, uri: routesTo(target, settings, driver)[0]?.uri ?? '' };
+    return config.nodes.map((node) => {
+      const target = { nodeName: node.name, addresses: migrationAddresses(config, node) };
+      return { node: node.name, uri: routesTo(target, settings, driver)[0]?.uri ?? '' };
     });
   };
 }

@@ -12,6 +12,10 @@ function parseResource(text: string) {
     minor: Number(field(/minor (\d+)/)),
     backing: field(/\sdisk "?(\/[^";]+)/),
     port: field(/:(\d+);/),
+    addresses: [...text.matchAll(/^[^#\n]*address\s+(?:ipv4 )?([\d.]+:\d+)/gm)].map(
+      ([, address = '']) => address,
+    ),
+    secret: /shared-secret "(\w+)"/.exec(text)?.[1],
   };
 }
 
@@ -24,7 +28,7 @@ const definitionOf = (host: Host, target: string) =>
   refuse(`'${target}' not defined in your config`);
 
 export function adjust(world: World, host: Host, name: string): void {
-  const { minor, backing } = definitionOf(host, name);
+  const { minor, backing, addresses, secret } = definitionOf(host, name);
   if (volumeAt(world, host, backing).metadata === undefined) refuse('No valid meta data found');
   if ([...host.resources].some(([other, one]) => other !== name && one.minor === minor))
     refuse('Minor is in use');
@@ -34,9 +38,26 @@ export function adjust(world: World, host: Host, name: string): void {
     role: 'Secondary',
     network: 'StandAlone',
     discards: false,
+    addresses,
+    secret,
   };
+  if (resource.network === 'Connected' && String(resource.addresses) !== String(addresses))
+    disconnect(world, host, name);
   if (resource.network === 'StandAlone') resource.network = 'Connecting';
-  host.resources.set(name, resource);
+  host.resources.set(name, Object.assign(resource, { addresses, secret }));
+}
+
+/** With a fencing policy, an orderly disconnect outdates the peer of a Primary, and calls no handler. */
+function disconnect(world: World, host: Host, name: string): void {
+  const both = connectedReplicas(world, name);
+  const primaries = both.filter(({ resource }) => resource.role === 'Primary');
+  if (primaries.length > 1 || primaries.some(({ metadata }) => metadata.disk !== 'UpToDate'))
+    refuse('Need access to UpToDate data');
+  for (const { host: one, resource, metadata } of both) {
+    resource.network = one === host ? 'StandAlone' : 'Connecting';
+    if (primaries.length > 0 && resource.role !== 'Primary' && metadata.disk === 'UpToDate')
+      metadata.disk = 'Outdated';
+  }
 }
 
 export function promote(world: World, host: Host, name: string): void {
@@ -68,7 +89,11 @@ function status(world: World, host: Host, name: string): string {
 export const DRBD_QUERIES: Programs = {
   'drbdsetup status': ({ world, host }) =>
     [...host.resources.keys()].map((name) => status(world, host, name)).join('\n'),
-  'drbdsetup show': ({ host, last }) => definitionOf(host, last).text,
+  'drbdsetup show'({ host, last }) {
+    const { network = 'StandAlone', addresses = [] } = host.resources.get(last) ?? {};
+    const lines = network === 'StandAlone' ? [] : addresses.map((one) => `address ipv4 ${one};\n`);
+    return `${definitionOf(host, last).text.replaceAll(/address[^;]*;/g, '')}${lines.join('')}`;
+  },
   'drbdadm dump-xml'({ host }) {
     const resources = definitionsOf(host).map(({ name, minor, backing, port, text }) => {
       const hosts = [...text.matchAll(/on "?(\w+)"? \{ address ([\d.]+)/g)].map(

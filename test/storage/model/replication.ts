@@ -37,7 +37,7 @@ export function replicate(world: World, elapsed = 0): void {
     const [a, b] = world.hosts
       .filter(({ resources }) => (resources.get(name)?.network ?? 'StandAlone') !== 'StandAlone')
       .map((host) => replicaOf(world, host, name));
-    if (a === undefined || b === undefined || !world.isLinkUp) {
+    if (a === undefined || b === undefined || !canConnect(world, a.resource, b.resource)) {
       for (const one of [a, b])
         if (one) Object.assign(one.resource, { network: 'Connecting', verified: undefined });
     } else if (a.resource.network !== 'Connected') handshake(a, b);
@@ -46,6 +46,11 @@ export function replicate(world: World, elapsed = 0): void {
       advance(b, a, elapsed * BYTES_PER_MS);
     }
   }
+}
+
+function canConnect({ isLinkUp, blocked }: World, a: Resource, b: Resource): boolean {
+  const isBlocked = blocked !== undefined && a.addresses.some((address) => address.startsWith(blocked));
+  return isLinkUp && !isBlocked && String(a.addresses) === String(b.addresses) && a.secret === b.secret;
 }
 
 function handshake(a: Replica, b: Replica): void {
@@ -64,7 +69,12 @@ function handshake(a: Replica, b: Replica): void {
     Object.assign(resource, { network: isSplit ? 'StandAlone' : 'Connected', discards: false });
   if (isSplit) return;
   resize([a, b]);
-  if (sources.length === 0) return;
+  if (sources.length === 0) {
+    const disks = [a, b].map(({ metadata }) => metadata.disk);
+    if (disks.includes('Outdated') && disks.includes('UpToDate'))
+      for (const { metadata } of [a, b]) metadata.disk = 'UpToDate';
+    return;
+  }
   const { metadata, volume } = sources[0] === a ? b : a;
   Object.assign(metadata, {
     disk: 'Inconsistent',

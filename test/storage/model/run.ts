@@ -4,6 +4,7 @@ import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { createNode, fail } from '#src/apps/storage/node.ts';
 import { execute } from '#src/apps/storage/plan.ts';
 import { type Clock, HostError } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
 import type { RemoteHost } from '#src/host/remote-port.ts';
 import { configOf, createClient } from './daemon.ts';
 import { DRBD_CHANGES, DRBD_QUERIES } from './drbd.ts';
@@ -110,7 +111,7 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
   const nodes = config.nodes.map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
   const local = nodes[0] ?? fail('there are no nodes');
   const client = createClient(world, (text) => admit(local.name, text));
-  const result = await planner({ config, nodes, local, client, clock, who: 'root' })
+  const result = await planner({ config, nodes, local, client, clock, random: createRandom(), who: 'root' })
     .then(async (plan) => {
       await execute(plan, (line) => output.push(line));
       return { ...plan.result(), destroys: plan.destroys };

@@ -35,6 +35,9 @@ export interface Resource {
   role: 'Primary' | 'Secondary';
   network: 'StandAlone' | 'Connecting' | 'Connected';
   discards: boolean;
+  /** The settings of the last `connect`: the addresses of both hosts, and the shared secret. */
+  addresses: string[];
+  secret: string | undefined;
   verified?: number | undefined;
 }
 
@@ -66,6 +69,8 @@ export interface World {
   /** The nodes whose data picketd does not consider current. */
   stale: string[];
   isLinkUp: boolean;
+  /** The network in which a firewall blocks DRBD, such as `192.0.2.`. */
+  blocked?: string;
 }
 
 export function bareHost(name: string): Host {

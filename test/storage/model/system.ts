@@ -39,6 +39,15 @@ export const SYSTEM_QUERIES: Programs = {
   ),
   uname: () => 'x86_64\n',
   ip: () => 'virbr0 DOWN\nbr0 UP\n',
+  'ip address'({ world, host }) {
+    const id = world.hosts.indexOf(host) + 1;
+    return JSON.stringify([
+      { ifname: 'eno1', master: 'br0' },
+      { ifname: 'eno2', addr_info: [{ local: `198.51.100.${id}` }] },
+      { ifname: 'br0', linkinfo: { info_kind: 'bridge' }, addr_info: [{ local: `192.0.2.${id}` }] },
+    ]);
+  },
+  'ip route': () => '[{"dst":"default","dev":"br0"}]',
   dmesg: ({ host }) => host.kernelLog.join('\n'),
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
   realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,

@@ -14,6 +14,10 @@ export function declareInit(program: Command, done: (code: number) => void): voi
       '--node <host...>',
       'another host, as a name, an address, or NAME=ADDRESS,ADDRESS with one address per network',
     )
+    .option(
+      '--replication-link <name>',
+      'network for DRBD and migration (default: the one without a bridge or default route)',
+    )
     .option('--bmc <node=address...>', "address of a node's BMC (default: detected on the host)")
     .option('--bmc-user <user...>', 'BMC user (NODE=USER for a single node)')
     .option(

@@ -1,7 +1,8 @@
 /** Collects the settings for the first cluster.xml from the options, the hosts and interactive prompts. */
 import { type GivenHost, type Problem, readHost, readIp, readName } from '#src/apps/setup/answers.ts';
 import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { heartbeatNetworks, type SharedNetwork } from '#src/apps/setup/networks.ts';
+import { heartbeatNetworks, replicationNetwork, type SharedNetwork } from '#src/apps/setup/networks.ts';
+import { listed } from '#src/conditions/format.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
@@ -95,6 +96,12 @@ export async function gatherAnswers(
     asker === undefined || options.node !== undefined
       ? networks
       : await chooseNetworks(asker, hosts, networks);
+  const names = links.map((link) => link.name);
+  if (options.replicationLink !== undefined && names.length > 0 && !names.includes(options.replicationLink))
+    throw new CliError(
+      `--replication-link: unknown network ${options.replicationLink}. Choose from: ${names.join(' ')}`,
+      2,
+    );
   const given = options.witness === undefined ? undefined : must(readIp(options.witness), '--witness');
   const fencing = await gatherFencing(options, hosts, { witness: given }, deps, missing);
   const { witness, watchdog } = fencing;
@@ -106,13 +113,37 @@ export async function gatherAnswers(
     const ips = links.map((link) => link.ips[index] ?? '');
     return { name, ips, ...fencing.of(name) };
   });
+  const replicationLink = chooseReplicationLink(options, hosts, links, nodes, deps);
   const ping =
     witness === undefined && hosts.length === 2 ? await gatherPing(options, hosts, nodes, asker) : undefined;
   const name =
     options.name !== undefined || asker === undefined
       ? must(readName(options.name ?? DEFAULT_NAME), '--name')
       : await askFor(asker, 'Cluster name', DEFAULT_NAME, readName);
-  return { name, links: links.map((link) => link.name), nodes, ping, witness, watchdog };
+  return { name, links: names, replicationLink, nodes, ping, witness, watchdog };
+}
+
+/** A single link needs no role. */
+function chooseReplicationLink(
+  { replicationLink }: InitOptions,
+  hosts: readonly SetupHost[],
+  links: readonly SharedNetwork[],
+  nodes: readonly NodeAnswers[],
+  { report }: GatherDeps,
+): string | undefined {
+  if (replicationLink !== undefined || links.length < 2) return replicationLink;
+  const name = replicationNetwork(
+    links,
+    hosts.map(({ inventory }) => inventory),
+    nodes.flatMap(({ bmc }) => bmc?.ip ?? []),
+  );
+  const ips = links.find((link) => link.name === name)?.ips;
+  report(
+    ips === undefined
+      ? 'No private network was detected, because every network is on a bridge. To select one for replication and migration, use --replication-link.'
+      : `Replication and migration will use ${name} (${listed(ips)}). To select another network, use --replication-link.`,
+  );
+  return name;
 }
 
 async function chooseNetworks(

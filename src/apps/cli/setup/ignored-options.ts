@@ -17,6 +17,7 @@ const NEW_CLUSTER_ONLY = [
   'pduOption',
   'watchdog',
   'watchdogFallback',
+  'replicationLink',
   'witness',
   'name',
 ] as const satisfies readonly (keyof InitOptions)[];

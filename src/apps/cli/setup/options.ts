@@ -26,6 +26,7 @@ export interface InitOptions extends FencingOptions {
   readonly json?: boolean;
   readonly node?: readonly string[];
   readonly name?: string;
+  readonly replicationLink?: string;
   readonly witness?: string;
   /** False with --no-ping. */
   readonly ping?: string | boolean;

@@ -25,15 +25,21 @@ export interface SetupPorts extends GatherDeps {
 const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
 
 /** Runs a fixed command on this host, or over SSH. ssh prompts for a password only if `mayAsk` is set. */
-export function asRoot(reach: string | undefined, command: readonly string[], mayAsk: boolean): Program {
+export function asRoot(
+  reach: string | undefined,
+  command: readonly string[],
+  mayAsk: boolean,
+  keyName?: string,
+): Program {
   // ssh needs the environment, for example to find ssh-agent.
   const env = Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
+  const alias = keyName === undefined ? [] : ['-o', `HostKeyAlias=${keyName}`];
   const ssh =
     reach === undefined
       ? []
-      : ['ssh', ...SSH, ...(mayAsk ? [] : ['-o', 'BatchMode=yes']), '-l', 'root', '--', reach];
+      : ['ssh', ...SSH, ...alias, ...(mayAsk ? [] : ['-o', 'BatchMode=yes']), '-l', 'root', '--', reach];
   const [file = '', ...args] = [...ssh, ...command];
   return { file, args, env };
 }

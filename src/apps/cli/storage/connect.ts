@@ -1,16 +1,17 @@
 /** Opens the connections to the nodes for a storage command. */
 import type { ControlClient } from '#src/api/client.ts';
 import { type Cluster, createNode, type Node } from '#src/apps/storage/node.ts';
-import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { HostError } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
 import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
 import { asRoot } from '../setup/ports.ts';
 import { printError } from '../terminal.ts';
 import { user } from '../user.ts';
+import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
 
 /** `list` skips offline nodes. `change` excludes other storage commands on all nodes. */
 export type Access = 'list' | 'read' | 'change';
@@ -41,8 +42,10 @@ export async function withCluster<T>(
     const nodes: Node[] = [];
     // All commands lock the nodes in the same order.
     for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
+      const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
+      const logins = node.name === status.node ? undefined : loginsTo(node, links);
       const connection =
-        connections.get(node.name) ?? (await connect(node, node.name === status.node, access === 'change'));
+        connections.get(node.name) ?? (await connect(node.name, logins, access === 'change'));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
     }
@@ -56,6 +59,7 @@ export async function withCluster<T>(
       local,
       client,
       clock: createClock(),
+      random: createRandom(),
       who: `${user()} on ${local.name}`,
     };
   }
@@ -67,23 +71,30 @@ export async function withCluster<T>(
   }
 }
 
+/** `logins` is undefined for the local node. */
 async function connect(
-  { name, addresses }: NodeConfig,
-  isLocal: boolean,
+  name: string,
+  logins: readonly Login[] | undefined,
   locks: boolean,
 ): Promise<RemoteConnection> {
-  const address = isLocal ? undefined : (addresses[0]?.ip ?? name);
-  const command = [...(locks ? LOCK : []), isLocal ? commandFile('picket') : 'picket', 'storage-helper'];
+  const command = [
+    ...(locks ? LOCK : []),
+    logins === undefined ? commandFile('picket') : 'picket',
+    'storage-helper',
+  ];
   try {
-    return await openRemoteHost(asRoot(address, command, process.stdin.isTTY));
+    if (logins === undefined) return await openRemoteHost(asRoot(undefined, command, false));
+    return await logIn(logins, process.stdin.isTTY, ({ address, keyName }, mayAsk) =>
+      openRemoteHost(asRoot(address, command, mayAsk, keyName)),
+    );
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     if (error.code === BUSY)
       throw new CliError(`another storage command is running on ${name}. Try again when it has finished`);
     const reason = error.message.replace(/\.$/, '');
-    if (error.code === '255')
+    if (error.code === SSH_FAILED)
       throw new CliError(
-        `cannot log in to ${name} as root: ${reason}. To test the login, run: ssh root@${address} true`,
+        `cannot log in to ${name} as root: ${reason}. To test the login, run: ssh root@${logins?.[0]?.address ?? name} true`,
       );
     throw new CliError(
       `cannot start picket storage-helper on ${name}: ${reason}. Install the same version of Picket on all nodes`,

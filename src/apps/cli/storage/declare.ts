@@ -31,7 +31,7 @@ const newName = checked(parseName);
 const size = checked(parseSize);
 const file = (path: string): string => resolve(path);
 const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
-const LINK = 'heartbeat link that DRBD replicates over (default: that of the other disks, or the last link)';
+const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
 const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
 
 function planned(parent: Command, usage: string, summary: string, example: string): Command {

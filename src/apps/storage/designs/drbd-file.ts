@@ -1,13 +1,18 @@
 /** Chooses the minor, port and addresses of a new DRBD resource, and formats its file. */
 import { listed } from '#src/conditions/format.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { suggestedTimeout } from '#src/preflight/drbd/fencing-check.ts';
+import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses, privateLink } from '#src/preflight/link-use.ts';
 import { fail, type Node } from '../node.ts';
+import { settled } from '../plan.ts';
 import { DRBD_DIRECTORY, hostOf } from '../tools/drbd.ts';
-import type { NewDisk, Survey, SurveyedNode } from './design.ts';
+import type { NewDisk, Survey } from './design.ts';
 
 /** Picket removes only resource files that begin with this line. */
 export const HEADER = '# Created by Picket. Keep this line, and keep the file identical on both nodes.\n';
 const FIRST_PORT = 7789;
+/** DRBD accepts a secret of up to 63 characters. */
+const SECRET_BYTES = 24;
 
 export const resourceFile = (name: string): string => `${DRBD_DIRECTORY}/${name}.res`;
 
@@ -15,18 +20,23 @@ export interface ResourceFile {
   readonly minor: number;
   readonly port: number;
   readonly ips: readonly string[];
+  /** The heartbeat link of these addresses, if they belong to one. */
+  readonly link: string | undefined;
+  /** The text contains the shared secret, so only root may read the file. */
   text(version: 8 | 9): string;
 }
 
 export async function planResourceFile(survey: Survey, group: string, disk: NewDisk): Promise<ResourceFile> {
   const { name, nodes, isShared } = disk;
   const { minor, port } = await freeNumbers(survey, name);
-  const ips = replicationAddresses(survey, disk);
+  const ips = await replicationAddresses(survey, disk);
+  const link = nodes[0]?.addresses.find(({ ip }) => ip === ips[0])?.link;
+  const secret = Buffer.from(survey.random.bytes(SECRET_BYTES)).toString('hex');
   const sections = await Promise.all(
-    nodes.map(async (node, index) => {
-      const ip = ips[index] ?? '';
-      return `\ton "${await hostnameOf(node)}" { address ${ip.includes(':') ? `ipv6 [${ip}]` : ip}:${port}; }`;
-    }),
+    nodes.map(
+      async (node, index) =>
+        `\ton "${await hostnameOf(node)}" { address ${addressText(ips[index] ?? '', port)}; }`,
+    ),
   );
   // With DRBD's defaults, a resync can drop to about 1 MiB/s. Settings in this file would override the operator's own.
   const common = (await survey.local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
@@ -43,7 +53,11 @@ export async function planResourceFile(survey: Survey, group: string, disk: NewD
 ${sections.join('\n')}
 
 \t${version === 8 ? `disk { ${tuning}${fencing} }` : `options { auto-promote no; }\n\tdisk { ${tuning}}`}
-\tnet { ${version === 8 ? net : `${net} ${fencing}`} }
+\tnet {
+\t\t${version === 8 ? net : `${net} ${fencing}`}
+\t\tcram-hmac-alg sha256;
+\t\tshared-secret "${secret}";
+\t}
 \thandlers {
 \t\tfence-peer          "/usr/bin/picket-drbd-fence-peer --timeout ${Math.ceil(suggestedTimeout(survey.config.heartbeat.deadtime) / 1_000)}";
 \t\tunfence-peer        "/usr/bin/picket-drbd-unfence-peer unfence-peer";
@@ -51,7 +65,7 @@ ${sections.join('\n')}
 \t}
 }
 `;
-  return { minor, port, ips, text };
+  return { minor, port, ips, link, text };
 }
 
 async function hostnameOf(node: Node): Promise<string> {
@@ -96,16 +110,46 @@ function numbersIn(text: string, pattern: RegExp): readonly number[] {
   return [...text.matchAll(pattern)].map(([, number]) => Number(number));
 }
 
-/** By default, a resource uses the network of the existing ones, or else the last link, which is usually the direct cable. */
-function replicationAddresses({ config }: Survey, { name, nodes, link }: NewDisk): readonly string[] {
-  const { links } = config.heartbeat;
+/** The link is the requested one, or else the replication link. Without that role, it is inferred. */
+async function replicationAddresses(
+  survey: Survey,
+  { name, nodes, link }: NewDisk,
+): Promise<readonly string[]> {
+  const { config } = survey;
+  const wanted = link ?? config.replicationLink;
+  if (wanted !== undefined) return nodes.map((node) => addressOn(config, node, wanted));
   const existing = (nodes[0]?.definitions ?? [])
     .filter((definition) => definition.name !== name)
     .map((definition) => nodes.flatMap((node) => hostOf(definition, node)?.ips[0] ?? []))
     .find((ips) => ips.length === nodes.length);
-  if (link === undefined && existing !== undefined) return existing;
-  const addressOf = ({ addresses }: SurveyedNode): string =>
-    addresses.find((address) => address.link === (link ?? links.at(-1)))?.ip ??
-    fail(`cluster.xml has no link ${link}; its links are ${listed(links)}`);
-  return nodes.map(addressOf);
+  if (existing !== undefined) return existing;
+  const detected = (await detectPrivateLink(config, nodes)) ?? config.heartbeat.links.at(-1) ?? '';
+  return nodes.map((node) => addressOn(config, node, detected));
+}
+
+export function addressOn({ heartbeat }: ClusterConfig, { addresses }: Node, link: string): string {
+  return (
+    addresses.find((address) => address.link === link)?.ip ??
+    fail(`cluster.xml has no link ${link}; its links are ${listed(heartbeat.links)}`)
+  );
+}
+
+async function detectPrivateLink(config: ClusterConfig, nodes: readonly Node[]): Promise<string | undefined> {
+  const hosts = await settled(
+    nodes.map(async (node) => ({
+      node,
+      uses: parseLinkUses(await node.run(['ip', ...LIST_ADDRESSES]), await node.run(['ip', ...LIST_ROUTES])),
+    })),
+  );
+  return privateLink(
+    config.heartbeat.links.map((name) => ({
+      name,
+      uses: hosts.flatMap(({ node, uses }) => uses.get(addressOn(config, node, name)) ?? []),
+    })),
+  );
+}
+
+/** An address in the syntax of a resource file. */
+export function addressText(ip: string, port: number): string {
+  return `${ip.includes(':') ? `ipv6 [${ip}]` : ip}:${port}`;
 }

@@ -44,7 +44,7 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
   for (const node of nodes) await requireRoom(node, group, disk);
   const sectors = await settled(nodes.map((node) => sectorSizesIn(node, group)));
   requireSameSectors(sectors.flat(), await commonBlockSize(nodes));
-  const { minor, port, ips, text } = await planResourceFile(survey, group, disk);
+  const { minor, port, ips, link, text } = await planResourceFile(survey, group, disk);
   const path = `/dev/drbd${minor}`;
 
   async function connect(): Promise<void> {
@@ -63,11 +63,14 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
     ),
     ...onEach(nodes, `Zero ${id}`, (node) => zeroVolume(node, id)),
     ...onEach(nodes, `Write ${resourceFile(name)} and the metadata of ${path}`, async (node) => {
-      await installResourceFile(node, resourceFile(name), text(await requireDrbd(node)));
+      await installResourceFile(node, resourceFile(name), text(await requireDrbd(node)), 0o600);
       await createMetadata(node, name, minor);
     }),
     ...bringUp(nodes, name),
-    { text: `Connect ${listed(ips)} on TCP port ${port}, and skip the initial sync`, run: connect },
+    {
+      text: `Connect ${listed(ips)}${link === undefined ? '' : ` (link ${link})`} on TCP port ${port}, and skip the initial sync`,
+      run: connect,
+    },
   ];
   if (fill !== undefined)
     steps.push(

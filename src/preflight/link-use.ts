@@ -1,0 +1,93 @@
+/** Detects what else uses the network of a host's address, in order to find the private link between the nodes. */
+import { canonicalIp } from '#src/config/address.ts';
+import { parseJson } from '#src/host/json.ts';
+
+export interface LinkUse {
+  /** The bridge that has the address, or that uses the same network card. Guests connect to a bridge. */
+  readonly bridge?: string;
+  readonly hasDefaultRoute?: true;
+  /** In Mbit/s. */
+  readonly speed?: number;
+}
+
+/** Keyed by the host's addresses. */
+export type LinkUses = ReadonlyMap<string, LinkUse>;
+
+/** The arguments of `ip` whose output `parseLinkUses` reads. */
+export const LIST_ADDRESSES = ['-json', '-details', 'address', 'show'] as const;
+export const LIST_ROUTES = ['-json', 'route', 'show', 'table', 'all', 'default'] as const;
+
+interface Device {
+  readonly ifname?: string;
+  /** The parent of a VLAN, or the other end of a veth pair. */
+  readonly link?: string;
+  readonly master?: string;
+  readonly linkinfo?: { readonly info_kind?: string };
+  readonly addr_info?: readonly { readonly local?: string }[];
+}
+
+interface Route {
+  readonly dev?: string;
+  readonly nexthops?: readonly Route[];
+}
+
+/** `speeds` has a line `/sys/class/net/NAME/speed:MBITS` for each interface. Never throws. */
+export function parseLinkUses(addresses: string, routes = '', speeds = ''): LinkUses {
+  const devices = objectsIn<Device>(parseJson(addresses));
+  const routed = objectsIn<Route>(parseJson(routes)).flatMap((route) =>
+    [route, ...objectsIn<Route>(route.nexthops)].map(({ dev }) => dev),
+  );
+  const speedOf = new Map(
+    [...speeds.matchAll(/([^/]+)\/speed:(\d+)$/gm)].map(([, name, speed]) => [name, Number(speed)]),
+  );
+  const named = (name: string | undefined): readonly Device[] =>
+    devices.filter(({ ifname }) => name !== undefined && ifname === name);
+  const bridgeOf = (device: Device): string | undefined => {
+    const cards = device.linkinfo?.info_kind === 'vlan' ? [device, ...named(device.link)] : [device];
+    return [...cards, ...cards.flatMap(({ master }) => named(master))].find(({ linkinfo }) =>
+      ['bridge', 'openvswitch'].includes(linkinfo?.info_kind ?? ''),
+    )?.ifname;
+  };
+  return new Map(
+    devices.flatMap((device) => {
+      const [bridge, speed] = [bridgeOf(device), speedOf.get(device.ifname)];
+      const use: LinkUse = {
+        ...(bridge !== undefined && { bridge }),
+        ...(routed.includes(device.ifname) && { hasDefaultRoute: true }),
+        ...(speed !== undefined && { speed }),
+      };
+      return objectsIn<{ readonly local?: unknown }>(device.addr_info).map(
+        ({ local }) => [canonicalIp(String(local)) ?? '', use] as const,
+      );
+    }),
+  );
+}
+
+function objectsIn<T>(list: unknown): readonly T[] {
+  return Array.isArray(list) ? list.filter((one) => typeof one === 'object' && one !== null) : [];
+}
+
+export interface LinkCandidate {
+  readonly name: string;
+  /** One entry for each host that could be inspected. */
+  readonly uses: readonly LinkUse[];
+  readonly hasBmc?: boolean;
+}
+
+/**
+ * Selects the link for replication, or returns undefined if every link is on a bridge. A link without the default route
+ * is preferred, then the faster one, then one without BMCs, and then the later one in the list.
+ */
+export function privateLink(links: readonly LinkCandidate[]): string | undefined {
+  const isRouted = ({ uses }: LinkCandidate): number => Number(uses.some((use) => use.hasDefaultRoute));
+  const speed = ({ uses }: LinkCandidate): number => Math.min(...uses.map((use) => use.speed ?? 0));
+  return links
+    .filter(({ uses }) => uses.every(({ bridge }) => bridge === undefined))
+    .toReversed()
+    .toSorted(
+      (a, b) =>
+        isRouted(a) - isRouted(b) ||
+        speed(b) - speed(a) ||
+        Number(a.hasBmc === true) - Number(b.hasBmc === true),
+    )[0]?.name;
+}

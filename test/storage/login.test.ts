@@ -1,0 +1,58 @@
+/** How a storage command logs in to a peer. */
+import { expect, test } from 'vitest';
+import type { NodeStatus } from '#src/api/types/status.ts';
+import { asRoot } from '#src/apps/cli/setup/ports.ts';
+import { logIn, loginsTo, SSH_FAILED } from '#src/apps/cli/storage/login.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { HostError } from '#src/host/ports.ts';
+
+const NODE = {
+  name: 'n2',
+  addresses: [
+    { link: 'cable', ip: '198.51.100.2' },
+    { link: 'lan', ip: '192.0.2.2' },
+  ],
+} as unknown as NodeConfig;
+
+/** `known` is the entry in known_hosts. Returns each attempt as the key's name and the address. */
+async function attempts(known: string, { hasKey = true, mayAsk = false, down = '' } = {}) {
+  const links = NODE.addresses.map(({ link }) => ({ name: link, up: link !== down }));
+  const tried: string[] = [];
+  await logIn(loginsTo(NODE, links as unknown as NodeStatus['links']), mayAsk, async (login, asks) => {
+    const { args } = asRoot(login.address, [], asks, login.keyName);
+    const key = /HostKeyAlias=(\S+)/.exec(args.join(' '))?.[1] ?? args.at(-1);
+    tried.push(`${key} at ${args.at(-1)}`);
+    if (!args.includes('BatchMode=yes')) tried.push('prompt');
+    else if (key !== known) throw new HostError(SSH_FAILED, 'Host key verification failed.');
+    else if (!hasKey) throw new HostError(SSH_FAILED, 'Permission denied (publickey,password).');
+  }).catch((error: Error) => tried.push(error.message));
+  return tried;
+}
+
+test('a host key that is known under the name of the node is accepted for its address', async () => {
+  expect((await attempts('n2')).at(-1)).toBe('n2 at 198.51.100.2');
+});
+
+test('a host key that is known for another address is used', async () => {
+  expect((await attempts('192.0.2.2')).at(-1)).toBe('192.0.2.2 at 192.0.2.2');
+});
+
+test('a link that is down is not tried', async () => {
+  expect(await attempts('n2', { down: 'cable' })).toEqual(['192.0.2.2 at 192.0.2.2', 'n2 at 192.0.2.2']);
+});
+
+test('an unknown host key is an error, or a prompt on a terminal', async () => {
+  expect((await attempts('')).at(-1)).toBe('Host key verification failed.');
+  expect((await attempts('', { mayAsk: true })).slice(-2)).toEqual([
+    '198.51.100.2 at 198.51.100.2',
+    'prompt',
+  ]);
+});
+
+test('the password is requested after the first refusal', async () => {
+  expect((await attempts('192.0.2.2', { hasKey: false, mayAsk: true })).slice(1)).toEqual([
+    '192.0.2.2 at 192.0.2.2',
+    '192.0.2.2 at 192.0.2.2',
+    'prompt',
+  ]);
+});
