@@ -41,6 +41,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'cluster/': [
     ...CORE,
     'agents/carrier.ts',
+    'host/usual-path.ts',
     'api/types/',
     'api/operation.ts',
     'api/operations.ts',

@@ -3,6 +3,7 @@
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
 import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier, type NotifierDeps } from '#src/cluster/events/notifier.ts';
 import { peerEvent } from '#src/cluster/events/peer-events.ts';
@@ -28,6 +29,7 @@ import { minimumOffTime } from '#src/cluster/fencing/off-times.ts';
 import { createPowerUp, type PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
+import { createBridgePorts } from '#src/cluster/health/bridge-ports.ts';
 import { createClockWatch } from '#src/cluster/health/clock-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import {
@@ -41,6 +43,7 @@ import { createOwnWarnings, type OwnWarnings } from '#src/cluster/health/own-war
 import { stallWarnings } from '#src/cluster/health/peer-warnings.ts';
 import { createPortWatch } from '#src/cluster/health/port-watch.ts';
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
+import { createUplinkWatch } from '#src/cluster/health/uplink-watch.ts';
 import { createHealthWatch, type HealthWatchDeps } from '#src/cluster/health/watch.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
@@ -87,6 +90,7 @@ export interface WatchesDeps extends Pick<NodeContext, 'emit' | 'config' | 'memb
   readonly ownWarnings: () => readonly Condition[];
   readonly checkRequirements: FitnessWatchDeps['check'] | undefined;
   readonly strays: NodeStrays;
+  readonly guests: GuestNetworks;
   readonly events: EventLog;
   readonly redact: HealthWatchDeps['redact'];
 }
@@ -246,13 +250,17 @@ export function createWatches(deps: WatchesDeps): Watches {
       nodeRecord(ledger(), id).standing === 'member' &&
       !devices.knownFaults().some(({ node, device }) => node === name && device === label),
   });
+  const networking = { ...deps, ledger, clock, files: ports.files, commands: ports.commands };
+  const uplinks = createUplinkWatch({ ...networking, changed: () => health.follow() });
+  const bridges = createBridgePorts(networking);
+  const networkWarnings = (): readonly Condition[] => [...uplinks.warnings(), ...bridges.warnings()];
   const own = createOwnWarnings({
     self,
     ledger,
     epoch,
     sendReport,
     clock,
-    find: () => [...deps.ownWarnings(), ...fitness.warnings(), ...hardware.warnings()],
+    find: () => [...deps.ownWarnings(), ...fitness.warnings(), ...hardware.warnings(), ...networkWarnings()],
     findMore: () => {
       const { agreement } = membership();
       return unstoredWarnings({
@@ -273,6 +281,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     epoch,
     sendReport,
     unfence: () => unfence.state(),
+    networks: uplinks.networks,
     redact: deps.redact,
     ports,
     emit,
@@ -431,6 +440,8 @@ export function createWatches(deps: WatchesDeps): Watches {
       own.start();
       fitness.start();
       health.start();
+      uplinks.start();
+      bridges.start();
       unfence.follow();
       powerUp.start();
       hosts.start();
@@ -489,6 +500,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       }),
       ...untold(restarts.warnings(), peerWarnings()),
       ...notifier.warnings(),
+      ...networkWarnings(),
       ...fitness.warnings(),
       ...hardware.warnings(),
     ],
@@ -542,6 +554,8 @@ export function createWatches(deps: WatchesDeps): Watches {
       own.stop();
       fitness.stop();
       health.stop();
+      uplinks.stop();
+      bridges.stop();
       unfence.stop();
     },
   };

@@ -290,6 +290,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self: id,
     boot: incarnation.boot,
     copies: drbd.copies,
+    guests: guests.networks,
     catalog: node.catalog,
     checkRequirements: node.checkRequirements,
     dmiDirectory: node.dmiDirectory,

@@ -6,7 +6,7 @@ interface Outcome {
   readonly state: string;
   readonly down: readonly string[];
   readonly bound: readonly string[];
-  readonly causes: readonly { readonly text: string; readonly startsAnyway?: true }[];
+  readonly causes: readonly { readonly kind?: string; readonly text: string; readonly startsAnyway?: true }[];
 }
 
 const MAX_SERVICES = 4;
@@ -46,9 +46,10 @@ export function outcomeText(
   cause: string | undefined,
 ): string {
   const names = down.length > MAX_SERVICES ? firstOf(down, MAX_SERVICES - 1) : listed(down);
-  const isOvercommit = causes.length > 0 && causes.every(({ startsAnyway }) => startsAnyway);
+  const starts = causes.length > 0 && causes.every(({ startsAnyway }) => startsAnyway);
   const [stay, start] = down.length === 1 ? ['stays', 'starts'] : ['stay', 'start'];
-  const fate = isOvercommit ? `${start} on an overcommitted host` : `${stay} down`;
+  const how = causes[0]?.kind === 'network' ? 'without a network' : 'on an overcommitted host';
+  const fate = starts ? `${start} ${how}` : `${stay} down`;
   const impact = down.length === 0 ? 'no service can be recovered' : `${names} ${fate}`;
   return `If ${node} fails, ${impact}${cause === undefined ? '' : `: ${cause}`}`;
 }

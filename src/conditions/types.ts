@@ -83,7 +83,7 @@ export interface Cause {
 
 /** An entry of the catalog. The parameter of `render` declares the facts that the code requires. */
 export interface Definition {
-  /** Defaults to `error`. A `critical` warning means that data is at risk, and has the severity `error` in the API. */
+  /** Defaults to `error`. A `critical` warning means that data is at risk or a guest is unreachable. It has the severity `error` in the API. */
   readonly severity?: Condition['severity'] | 'critical';
   readonly area: Area;
   /** One sentence for the reference. */

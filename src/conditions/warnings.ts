@@ -3,7 +3,7 @@ import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
-import { by } from './format.ts';
+import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
@@ -20,6 +20,7 @@ type Link = Named<'link' | 'description'>;
 type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
+type DeadNetwork = Named<'node' | 'network' | 'cause'> & { readonly since: Millis };
 /** See RaidFault. */
 type RaidArray = Named<'node' | 'name' | 'cause'> & {
   readonly state: 'failed' | 'replace' | 'rebuilding';
@@ -578,6 +579,46 @@ export const WARNINGS = {
       summary: `${guest} ${canStart ? 'would lose state' : 'cannot start'} on ${node}: ${cause}${fix === '' ? '' : `. To fix this, ${fix}`}`,
     }),
   },
+  'network.down': {
+    area: 'guests',
+    meaning: 'A network that guests use has no uplink on a node that runs none of them.',
+    title: ({ node }) => `A guest network is down on ${node}`,
+    impact: ({ node }) => `its guests cannot migrate to ${node}, and would be unreachable after a failover`,
+    render: (facts: DeadNetwork) => ({ cause: noUplink(facts), remedies: [repairUplink(facts)] }),
+  },
+  'guest.cut-off': {
+    severity: 'critical',
+    area: 'guests',
+    meaning: 'A network of running guests has no uplink.',
+    title: ({ node }) => `Guests on ${node} are cut off from their network`,
+    render: (facts: DeadNetwork & { guests: readonly string[]; migrates: boolean }) => ({
+      cause: `${noUplink(facts)}, which affects ${firstOf(facts.guests, 3)}`,
+      remedies: [
+        repairUplink(facts),
+        facts.migrates
+          ? advise`wait for the live migration, which requires a node whose uplink is stable: ${picket('explain', facts.guests[0] ?? '')}`
+          : advise`move the guests with: ${picket('standby', facts.node)}`,
+        ...(facts.migrates
+          ? []
+          : [
+              advise`to migrate guests automatically, set <rm on_network_loss="migrate"> in cluster.xml, ${APPLY_CHANGE}`,
+            ]),
+      ],
+    }),
+  },
+  'guest.detached': {
+    severity: 'critical',
+    area: 'guests',
+    meaning: 'The port of a running guest is not attached to its bridge, and Picket cannot attach it.',
+    title: ({ service, node }) => `${service} is disconnected from its bridge on ${node}`,
+    render: ({ service, node, bridge, cause }: Named<'service' | 'node' | 'bridge' | 'cause'>) => ({
+      cause: `its port was not attached to ${bridge} again: ${cause}`,
+      remedies: [
+        advise`correct the cause on ${node}`,
+        advise`let libvirt create a new port, with: ${picket('migrate', service)}`,
+      ],
+    }),
+  },
   'guest.unresponsive': {
     severity: 'warning',
     area: 'guests',
@@ -796,4 +837,12 @@ function pingLink({ description, node, from, to }: Route, part: string, options:
     summary: description,
     remedies: [advise`check ${part}, then test the link on ${node}: ${ping}`],
   };
+}
+
+function noUplink({ network, cause }: DeadNetwork): string {
+  return `${network} has no uplink (${cause})`;
+}
+
+function repairUplink({ node }: DeadNetwork): Advice {
+  return advise`check the cable, the switch port and the interfaces of ${node}: ${run(node, 'ip', 'link')}`;
 }

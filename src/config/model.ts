@@ -35,6 +35,8 @@ export interface ClusterConfig {
   readonly maxParallel: number;
   /** The guests on a node may need this multiple of its memory. If absent, placement ignores memory. */
   readonly overcommit?: number;
+  /** The response when a guest's network loses its uplink. If absent, Picket only warns. */
+  readonly onNetworkLoss?: 'migrate' | 'ignore';
 }
 
 /** A program or URL that is called for each matching event. */

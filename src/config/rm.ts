@@ -3,7 +3,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { resourceNames } from '#src/config/grammar/resource-rules.ts';
 import { element as bareRule } from '#src/config/grammar/rules.ts';
-import { HEALTH, READ_AS, RM } from '#src/config/grammar/services.ts';
+import { HEALTH, NETWORK_LOSSES, READ_AS, RM } from '#src/config/grammar/services.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { canonicalIp, unusableIp } from './address.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
@@ -24,7 +24,7 @@ import { readServices } from './services.ts';
 
 export type RmConfig = Pick<
   ClusterConfig,
-  'domains' | 'services' | 'health' | 'statusPollInterval' | 'maxParallel' | 'overcommit'
+  'domains' | 'services' | 'health' | 'statusPollInterval' | 'maxParallel' | 'overcommit' | 'onNetworkLoss'
 >;
 
 const INTERVAL = 10_000;
@@ -56,6 +56,7 @@ export function readRm(
       `overcommit must be ${invalid.what}, not "${overcommit}"`,
       '1.0 allows no overcommit, and 1.2 allows 20%',
     );
+  const onNetworkLoss = attributes.choice('on_network_loss', NETWORK_LOSSES, 'warn');
   if (attributes.flag('disabled', false)) {
     const message = `disabled="${attributes.text('disabled')}" prevented rgmanager from starting, so another resource manager runs these services`;
     attributes.error('disabled', message, 'stop that resource manager on every node, then set disabled="0"');
@@ -83,7 +84,8 @@ export function readRm(
   const domains = [...entries.values()].map(({ domain }) => domain);
   const services = expandInstances(asRead(read, reading), nodes ?? [], domains);
   const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
-  return { domains, services, health, statusPollInterval, maxParallel, ...memory };
+  const network = onNetworkLoss === 'warn' ? {} : { onNetworkLoss };
+  return { domains, services, health, statusPollInterval, maxParallel, ...memory, ...network };
 }
 
 /** Reports and removes resources that are direct children of `<rm>`. */

@@ -163,6 +163,8 @@ export interface Migration {
   readonly since: Millis;
   /** A one-line reason for the migration. */
   readonly why: string;
+  /** The service is not restarted on the target if the migration fails. */
+  readonly liveOnly?: true;
 }
 
 /** An independent resource of a running service that is down, including all resources nested in it. */

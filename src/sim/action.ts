@@ -87,6 +87,8 @@ export type Action =
   | { readonly kind: 'heal' }
   /** Sets the state of a host's interface on a link. `heal` does not reset it. */
   | { readonly kind: 'interface'; readonly node: At; readonly link: number; readonly mode: InterfaceMode }
+  /** Deletes the host's bridges, and recreates them after `ms` without the guests' ports. */
+  | { readonly kind: 'restart-network'; readonly node: At; readonly ms: Millis }
   /** A socket call that fails with `error` on that link, on any socket, until it is `ok` again. */
   | {
       readonly kind: 'socket';

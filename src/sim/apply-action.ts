@@ -58,6 +58,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return network.heal();
     case 'interface':
       return notifyNetwork(network, network.interfaces.become(what.node, what.link, what.mode));
+    case 'restart-network':
+      return world.host(what.node).powered && world.bridges.restart(what.node, what.ms);
     case 'socket':
       return notifyNetwork(network, network.interfaces.answer(what.node, what.link, what.call, what.error));
     case 'mtu':

@@ -15,6 +15,7 @@ export interface ClusterPlan {
   readonly fencing?: Partial<ClusterConfig['fencing']>;
   readonly maxParallel?: number;
   readonly overcommit?: number;
+  readonly onNetworkLoss?: ClusterConfig['onNetworkLoss'];
   /** Nodes without a fence method. */
   readonly unfenced?: readonly number[];
 }
@@ -61,6 +62,7 @@ export function clusterConfig(plan: ClusterPlan): ClusterConfig {
     ...RM_DEFAULTS,
     ...(plan.maxParallel === undefined ? {} : { maxParallel: plan.maxParallel }),
     ...(plan.overcommit === undefined ? {} : { overcommit: plan.overcommit }),
+    ...(plan.onNetworkLoss && { onNetworkLoss: plan.onNetworkLoss }),
   };
 }
 

@@ -29,6 +29,7 @@ import { createLedgerStore, type DurableState } from '#src/membership/ledger-sto
 import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { simulatedAgents } from './agents.ts';
+import type { Bridges } from './bridges.ts';
 import { createClock, type Timeline } from './clock.ts';
 import { createDatagrams, type Wires } from './datagrams.ts';
 import type { Disk } from './disk.ts';
@@ -60,6 +61,7 @@ export interface WorldParts {
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
   readonly memory: MemoryWorld;
+  readonly bridges: Pick<Bridges, 'guestsOn' | 'sysfs'>;
   /** The resource agents. Defaults to those in agents.ts. */
   readonly agents?: AgentRegistry | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
@@ -93,7 +95,14 @@ const PATH = '/etc/picket/cluster.xml';
 export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Node) => void): Promise<void> {
   const { self, timeline, dice, disk, processes, log } = parts;
   const clock = createClock(timeline, parts.wallAtStart, life);
-  const files = createFiles({ disk, timeline, dice, life, processes });
+  const files = createFiles({
+    disk,
+    timeline,
+    dice,
+    life,
+    processes,
+    sysfs: () => parts.bridges.sysfs(self.id),
+  });
   const commands = createCommands(timeline, processes, life, parts.follow);
   const directory = createDurableDirectory(files, STATE, log);
   const store = createLedgerStore(files, directory, log);
@@ -127,6 +136,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
         // This uses the daemon's clock, which stalls and stops with the daemon.
         parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
+    guestNetworks: parts.bridges.guestsOn(self.id),
     measureMemory: (config) => parts.memory.measure(self.id, config),
     events,
     runDirectory: '/run/picket',

@@ -1,5 +1,6 @@
 /** The Files port for one run of a daemon, backed by the host's simulated disk and /proc. */
 import { type Files, HostError } from '#src/host/ports.ts';
+import { NET_DIRECTORY } from './bridges.ts';
 import type { Timeline } from './clock.ts';
 import type { Disk } from './disk.ts';
 import type { Life } from './life.ts';
@@ -12,6 +13,8 @@ export interface DiskParts {
   readonly dice: Dice;
   readonly life: Life;
   readonly processes: Processes;
+  /** See Bridges.sysfs. */
+  readonly sysfs?: () => ReadonlyMap<string, string>;
 }
 
 /** The duration of an fsync on a disk with a write cache. */
@@ -21,7 +24,15 @@ const MAX_SYNC_MS = 3;
 const MIN_SLOW_MS = 200;
 const MAX_SLOW_MS = 4_000;
 
-export function createFiles({ disk, timeline, dice, life, processes }: DiskParts): Files {
+export function createFiles({ disk, timeline, dice, life, processes, sysfs }: DiskParts): Files {
+  const kernelFiles = (path: string): ReadonlyMap<string, string> | undefined =>
+    path.startsWith(NET_DIRECTORY) ? sysfs?.() : undefined;
+
+  function contentOf(path: string): Uint8Array | undefined {
+    const text = kernelFiles(path)?.get(path);
+    return disk.files.get(path)?.now ?? (text === undefined ? undefined : Buffer.from(text));
+  }
+
   /** Runs `work` after the sync delay. If the daemon exits first, the write completes or not at random. */
   function synced(path: string, data: Uint8Array, work: () => void): Promise<void> {
     // A daemon that has exited must not start writes, even if its promises are still pending.
@@ -69,7 +80,7 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
   }
 
   return {
-    read: async (path) => processes.read(path) ?? disk.files.get(path)?.now,
+    read: async (path) => processes.read(path) ?? contentOf(path),
     writeDurably: (path, data) =>
       synced(path, data, () => {
         // Both the old and the new file take up space until the rename.
@@ -95,14 +106,15 @@ export function createFiles({ disk, timeline, dice, life, processes }: DiskParts
     },
     async list(directory) {
       if (directory === '/proc') return processes.list();
-      const inside = [...disk.files.keys()].filter((path) => path.startsWith(`${directory}/`));
+      const paths = [...disk.files.keys(), ...(kernelFiles(directory)?.keys() ?? [])];
+      const inside = paths.filter((path) => path.startsWith(`${directory}/`));
       return [...new Set(inside.map((path) => path.slice(directory.length + 1).split('/')[0] ?? ''))];
     },
     makeDirectory: async () => {},
     async stat(path) {
-      const content = disk.files.get(path);
+      const content = contentOf(path);
       if (content === undefined) return undefined;
-      return { size: content.now.byteLength, mode: 0o600, uid: 0, kind: 'file' };
+      return { size: content.byteLength, mode: 0o600, uid: 0, kind: 'file' };
     },
   };
 }

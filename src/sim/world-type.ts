@@ -2,6 +2,7 @@
 
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Action } from './action.ts';
+import type { Bridges } from './bridges.ts';
 import type { Counts } from './counts.ts';
 import type { DrbdWorld } from './drbd.ts';
 import type { SimHost } from './host.ts';
@@ -31,6 +32,7 @@ export interface World {
   readonly config: ClusterConfig;
   readonly dice: Dice;
   readonly network: Network;
+  readonly bridges: Pick<Bridges, 'reaches' | 'restart'>;
   readonly power: PowerWorld;
   readonly services: ServiceWorld;
   readonly drbd: DrbdWorld;

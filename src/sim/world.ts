@@ -12,6 +12,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { apply } from './apply-action.ts';
+import { configuredBridge, createBridges } from './bridges.ts';
 import { createTimeline } from './clock.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
 import { createContact } from './contact.ts';
@@ -80,6 +81,8 @@ export interface WorldOptions {
   readonly hostCheckOf?: (node: number) => HostCheck;
   /** How each node reads the watchdog timers of BMCs, if its devices are not those of power.ts. */
   readonly timerReader?: (by: number) => ReadTimer;
+  /** The bridge of a service, such as `br0` (bridges.ts). By default, this is its attribute `bridge`. */
+  readonly bridgeOf?: (service: ServiceConfig) => string | undefined;
   /** The duration of the next boot. Random by default. */
   readonly bootTime?: () => Millis;
   /** Called when the service's first resource on a node starts or its last one stops. */
@@ -107,6 +110,7 @@ export function createWorldFrom(
     replicationLink = 0,
     hostCheckOf,
     timerReader,
+    bridgeOf = configuredBridge,
     bootTime,
     activeChanged,
     heard,
@@ -126,6 +130,13 @@ export function createWorldFrom(
   const invariants = createInvariants(now, ignored);
   const network = createNetwork(timeline, dice.fork(), config.nodes);
   const contact = createContact({ config, hosts: () => hosts, network, now });
+  const bridges = createBridges({
+    config,
+    timeline,
+    network,
+    bridgeOf,
+    isActive: (service, node) => invariants.where(service).includes(node),
+  });
   const keys = createKeyFiles(config.name);
   const sealers = createSharedSealers();
   const host = (id: number): SimHost => {
@@ -168,6 +179,7 @@ export function createWorldFrom(
       stoppedThere: (service, node) => relations.stoppedThere(service, node),
       activeChanged(service, node, is) {
         counter.active(service, node, is);
+        bridges.activeChanged(service, node);
         recordEvent('world', `${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
         activeChanged?.(service, node, is);
       },
@@ -314,6 +326,7 @@ export function createWorldFrom(
       sessions,
       witness,
       locks,
+      bridges,
       memory,
       readTimer: (timerReader ?? power.timerReader)(self.id),
       programs: new Map([
@@ -321,6 +334,7 @@ export function createWorldFrom(
         [STORAGE_FENCE_PROGRAM, power.program(self.id)],
         [SERVICE_PROGRAM, services.program(self.id)],
         [MOUNT_PROGRAM, locks.program(self.id, services.program(self.id))],
+        ['ip', bridges.ip(self.id)],
         [PING_PROGRAM, pings.program(self.id)],
         ...(drbd.devices.length === 0 || !hasDrbd(self.id)
           ? []
@@ -489,6 +503,7 @@ export function createWorldFrom(
     config,
     dice,
     network,
+    bridges,
     power,
     services,
     hosts,

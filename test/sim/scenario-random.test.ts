@@ -38,7 +38,7 @@ describe('random scenarios', () => {
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
     // Kernels differ only in clusters with a shared file system, which have higher seeds.
-    // Only written scenarios have a missing unit or a dead DRBD disk.
+    // Only written scenarios have a missing unit, a dead DRBD disk or a guest on a bridge.
     // Flapping links and watchdog faults occur only in the seeds for fast failover.
     type Never =
       | 'fast-failover'
@@ -48,6 +48,7 @@ describe('random scenarios', () => {
       | 'watchdog-latency'
       | 'manual-migration'
       | 'manual-start'
+      | 'restart-network'
       | 'confirm-blindly'
       | 'mount'
       | 'unmount'

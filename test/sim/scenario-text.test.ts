@@ -36,6 +36,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   leave: one('leave', { node: NODE }),
   pause: one('pause', { node: NODE, ms: MS }),
   'stop-daemon': one('stop-daemon', { node: NODE, ms: MS }),
+  'restart-network': one('restart-network', { node: NODE, ms: MS }),
   cut: one('cut', { from: NODE, to: NODE, oneWay: fc.boolean() }, { link: LINK }),
   isolate: one('isolate', { node: NODE }, { link: LINK }),
   split: one('split', {

@@ -19,6 +19,7 @@ export const ReadinessCause = object({
         'host',
         'memory',
         'health',
+        'network',
         'failed-start',
         'domain',
         'rule',
@@ -32,7 +33,7 @@ export const ReadinessCause = object({
   fix: optional(text('An instruction that includes the commands of `steps`')),
   steps: optional(steps),
   startsAnyway: optional(
-    onlyTrue('Memory is not enforced, so the services would start and overcommit the node'),
+    onlyTrue('The services would start, but overcommit the memory of the node, or have no network'),
   ),
   pending: optional(onlyTrue('A result that is still expected, and not a known problem')),
 });

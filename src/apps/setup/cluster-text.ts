@@ -77,7 +77,7 @@ export function clusterText(answers: ClusterAnswers): string {
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
-    one('rm', { overcommit: '1.0' }),
+    one('rm', { overcommit: '1.0', on_network_loss: 'migrate' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

@@ -7,6 +7,7 @@ import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Drbd, Host } from '#src/host/ports.ts';
+import type { GuestInterface } from '#src/libvirt/guest-interfaces.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
@@ -15,6 +16,19 @@ import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
 import type { EventLog } from './event-log.ts';
+
+export interface NetworkedGuest {
+  readonly name: string;
+  readonly service: string;
+  readonly interfaces: readonly GuestInterface[];
+}
+
+export interface GuestNetworks {
+  /** All managed guests, as last read from their definitions. */
+  known(): readonly NetworkedGuest[];
+  /** Queries the interfaces of a guest that runs on this host. Undefined if libvirt does not respond. Never rejects. */
+  current(guest: string): Promise<readonly GuestInterface[] | undefined>;
+}
 
 export interface NodeDeps
   extends Pick<MembershipDeps, 'keys' | 'makeSealer' | 'readHeartbeat' | 'store' | 'initial' | 'log'> {
@@ -37,6 +51,8 @@ export interface NodeDeps
   readonly drbd?: Drbd;
   /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */
   readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
+  /** The guests' networks on a simulated host. By default, they are read from libvirt. */
+  readonly guestNetworks?: GuestNetworks;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
     Pick<Host, 'commands' | 'files' | 'https'> &

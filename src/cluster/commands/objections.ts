@@ -193,6 +193,7 @@ function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
     case 'member':
     case 'ready':
     case 'health':
+    case 'network':
     case 'memory':
     case 'failed':
     case 'disk':

@@ -95,6 +95,8 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     );
   if (before.overcommit !== after.overcommit)
     lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
+  if (before.onNetworkLoss !== after.onNetworkLoss)
+    lines.push(`on_network_loss becomes ${after.onNetworkLoss ?? 'warn'}`);
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
     lines.push('<rm> settings');
   return lines;

@@ -28,6 +28,7 @@ import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts'
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
+import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
 import { fenceId } from '#src/cluster/ledger/records.ts';
@@ -48,6 +49,7 @@ import {
 import type { ShutdownDeadline } from '#src/cluster/services/shutdown-deadline.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { createStopFailures } from '#src/cluster/services/stop-failures.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
@@ -267,6 +269,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     awaitsMemory: (service) => canMoveExternally(service, deps.agents) && memory.isAwaited(service.id),
     unhealthy: health.finding,
     healthySince: health.since,
+    networks: health.networks,
+    evacuationReason: (service, from, to) => networkLoss(service, from, to),
     config,
     ledger,
     submit: deps.submit,
@@ -340,6 +344,12 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     startsBlocked,
     recheck: rebooting.check,
   });
+
+  function networkLoss(service: ServiceConfig, from: NodeId, to: NodeId): string | undefined {
+    if (config().onNetworkLoss !== 'migrate') return undefined;
+    const lost = regainedByMove(health.networks(from, service), health.networks(to, service));
+    return lost && faultText(lost);
+  }
 
   function changed(): void {
     deps.changed();

@@ -10,7 +10,7 @@ import {
   STORE_QUESTION,
   SYNC_QUESTION,
 } from '#src/cluster/base/member-questions.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   guestName,
@@ -35,6 +35,7 @@ import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
+import { createGuestNetworks } from './networks.ts';
 import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
@@ -62,6 +63,7 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
+  readonly networks: GuestNetworks;
   /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
   definitionOf(guest: ResourceConfig): Promise<string | undefined>;
   readonly storeDiskUsers: GuestNotes['diskUsers'];
@@ -143,6 +145,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       node.measureMemory?.(active) ??
       (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : meter(guestsOf(active))),
   });
+  const networks = createGuestNetworks({ ports, guests: kept, definitionOf });
   const warn = createGuestWarnings(deps);
   const synchronizer = createSynchronizer({
     self: self.id,
@@ -157,6 +160,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     isMember: () => epoch() !== undefined,
     polled(guest, round) {
       if (round?.result.silent === undefined) liveXml.set(guest, round?.result.local?.live);
+      void networks.update(guest, liveXml.get(guest));
       warn(guest, round);
     },
   });
@@ -171,6 +175,15 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     runsOn: async (guest) => (await askOthers(guest, START_TIMEOUT)).find(({ runs }) => runs)?.node,
     ports,
   });
+
+  async function definitionOf(guest: ResourceConfig): Promise<string | undefined> {
+    const record = guestRecord(agreement().ledger, guest.name);
+    if (record !== undefined) return store.obtain(record.digest);
+    const file = await definitionFile(ports, guest);
+    if (file !== undefined) return file.xml;
+    const local = await readGuest(await libvirtOf(ports, guest.attributes), guest.name);
+    return local.kind === 'known' ? local.definition : undefined;
+  }
 
   async function storeText({ part, text }: Readonly<Record<string, unknown>>): Promise<void> {
     const known = PARTS.find((one) => one === part);
@@ -202,14 +215,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       return objectionOf(guest, await askOthers(guest, HOOK_TIMEOUT)) ?? verdict;
     },
     claimDisks: deps.disks.claimForHook,
-    async definitionOf(guest) {
-      const record = guestRecord(agreement().ledger, guest.name);
-      if (record !== undefined) return store.obtain(record.digest);
-      const file = await definitionFile(ports, guest);
-      if (file !== undefined) return file.xml;
-      const local = await readGuest(await libvirtOf(ports, guest.attributes), guest.name);
-      return local.kind === 'known' ? local.definition : undefined;
-    },
+    definitionOf,
+    networks: node.guestNetworks ?? networks,
     storeDiskUsers: async (users) => (state === undefined ? undefined : notes.diskUsers(users)),
     async answer(question, argument) {
       const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;

@@ -8,9 +8,11 @@ import {
   healthKey,
   healthRecord,
   healthySince,
+  type NetworkState,
   readHealth,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
+import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
@@ -31,6 +33,7 @@ export interface ClusterHealth {
   onReport(node: NodeId, text: string): void;
   finding(node: NodeId, check: string): HealthFinding | undefined;
   since(node: NodeId, service: ServiceConfig): Millis;
+  networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
   /** The reason why the node accepts no services, if it has not reported successful unfencing yet. */
   unfencing(node: NodeId): string | undefined;
   /** Whether the node is making its first unfence attempt, which is bounded by its devices' timeouts. */
@@ -107,6 +110,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
       return finding === undefined || !isFresh ? finding : { ...finding, known: false };
     },
     since: (node, service) => healthySince(recordOf(node), service),
+    networks: (node, { id }) => networksOf(recordOf(node), bootOf(node), id),
     unfencing(node) {
       const state = unfenceState(node);
       if (state === undefined || state.ok) return undefined;

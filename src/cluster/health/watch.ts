@@ -12,6 +12,7 @@ import {
   type HealthState,
   healthKey,
   healthRecord,
+  type NetworkState,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import type { SendReport } from '#src/cluster/ledger/publisher.ts';
@@ -21,6 +22,7 @@ import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Commands, type Files, type Host, type Millis, pause } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface HealthWatchDeps {
@@ -32,6 +34,7 @@ export interface HealthWatchDeps {
   readonly epoch: () => Epoch | undefined;
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
+  readonly networks: () => readonly NetworkState[];
   readonly sendReport: SendReport;
   readonly ports: Pick<Host, 'clock' | 'commands'> & {
     readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
@@ -52,7 +55,6 @@ export interface HealthWatch {
 const RECHECK_MS: Millis = 1_000;
 /** How long a check that times out is repeated before it fails, because the host may only be overloaded. */
 const OVERLOAD_MS: Millis = 60_000;
-const SCRIPT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const LONGEST_REASON = 200;
 
 export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
@@ -143,10 +145,12 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   function record(): HealthRecord | undefined {
     const unfence = deps.unfence();
     const known = unfence === undefined ? [...states] : [...states, [UNFENCE_CHECK, unfence] as const];
-    if (known.length === 0) return undefined;
+    const networks = deps.networks();
+    const mustClear = healthRecord(deps.ledger(), deps.self)?.networks !== undefined;
+    if (known.length === 0 && networks.length === 0 && !mustClear) return undefined;
     // The checks are sorted so that equal records serialize identically.
     const checks = known.sort(([a], [b]) => (a < b ? -1 : 1));
-    return { boot: deps.boot, checks: Object.fromEntries(checks) };
+    return { boot: deps.boot, checks: Object.fromEntries(checks), ...(networks.length > 0 && { networks }) };
   }
 
   const publisher = createPublisher({
@@ -192,7 +196,7 @@ async function runCheck(
       return answer === 'silent' ? `${target} does not respond` : '';
     }
     case 'script': {
-      const env = { PATH: SCRIPT_PATH, LC_ALL: 'C', PICKET_NODE: nodeName };
+      const env = { PATH: USUAL_PATH, LC_ALL: 'C', PICKET_NODE: nodeName };
       const outcome = await commands.run({ file: target, args: [], env, timeout });
       if (outcome.kind === 'exited' && outcome.code === 0) return '';
       return outcome.kind === 'exited'

@@ -12,11 +12,27 @@ export interface HealthState {
   readonly why: string;
 }
 
+/** A bridge or interface that guests use. See network-records.ts. */
+export interface NetworkState {
+  readonly name: string;
+  /**
+   * The uplink is missing in `down` and `lost`, and `lost` has lasted long enough to move guests. The uplink works in
+   * the other states, but has just come back in `returning`, and has failed repeatedly in `flapping`.
+   */
+  readonly state: 'up' | 'down' | 'lost' | 'returning' | 'flapping';
+  /** Why the uplink is missing. Empty if it works. */
+  readonly why: string;
+  /** When the uplink last failed or came back, wall-clock ms. */
+  readonly since: Millis;
+  readonly services: readonly string[];
+}
+
 /** The value of the record `health:ID`. A check that is not listed has not run yet. */
 export interface HealthRecord {
   /** The boot ID at the time of the checks. The record does not apply to a later boot. */
   readonly boot: string;
   readonly checks: Readonly<Record<string, HealthState>>;
+  readonly networks?: readonly NetworkState[];
 }
 
 /**

@@ -10,9 +10,11 @@ import {
   type HealthFinding,
   healthFinding,
   healthRecord,
+  type NetworkState,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
+import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -44,6 +46,7 @@ export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
   /** Why the service would not start on the member, regardless of the other services. */
   obstacle(node: NodeId, service: ServiceConfig): Cause | undefined;
   unhealthy(node: NodeId, check: string): HealthFinding | undefined;
+  networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
   memory(node: NodeId): NodeMemory | undefined;
   /** Whether the service's owner has no usable copy of its data, and reads it from `node`. */
   usesDiskOf(node: NodeId, service: ServiceConfig, owner: NodeId): boolean;
@@ -93,6 +96,7 @@ export function createSurvey(input: SurveyInput): Survey {
     entry,
     obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
+    networks: (node, { id }) => members.get(node)?.networks(id) ?? [],
     memory: (node) => members.get(node)?.memory,
     usesDiskOf(node, service, owner) {
       if (members.get(owner)?.disks(service.id)?.start === undefined) return false;
@@ -112,6 +116,7 @@ interface MemberSurvey {
   readonly memory: NodeMemory | undefined;
   obstacle(service: ServiceConfig): Cause | undefined;
   unhealthy(check: string): HealthFinding | undefined;
+  networks(service: string): readonly NetworkState[];
   disks(service: string): Unready | undefined;
 }
 
@@ -162,6 +167,7 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
     memory: memoryOf(ledger, id),
     obstacle: (service) => unavailable ?? data(service) ?? host(service),
     unhealthy: (check) => healthFinding(health, boot, check),
+    networks: (service) => networksOf(health, boot, service),
     disks: (service) => disks?.[service],
   };
 }

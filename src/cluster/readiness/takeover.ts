@@ -1,10 +1,12 @@
 /** Runs the coordinator's placement on a copy of the services, as if one member had been fenced. */
 
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
 import { createMemoryBudget } from '#src/cluster/services/memory-budget.ts';
 import { createPlacement } from '#src/cluster/services/placer.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { run } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -67,6 +69,7 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
       return found === undefined ? {} : { start: found.text };
     },
     unhealthy: survey.unhealthy,
+    networks: survey.networks,
     startsBlocked: () => undefined,
     doubtAbout: () => undefined,
     apply(id, event) {
@@ -100,8 +103,29 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
       return whyDown(survey, root, ranks).map((cause) => ({ cause, id }));
     }),
   );
-  const causes = [...memoryCauses(survey, index, short), ...merged(refusals)];
+  const cutOff = affected
+    .filter((service) => !unplaced.includes(service))
+    .flatMap((service) =>
+      networkCauses(survey, service, ownerOf(index, service)).map((cause) => ({ cause, id: service.id })),
+    );
+  const causes = [...memoryCauses(survey, index, short), ...merged([...refusals, ...cutOff])];
   return { affected: ids, bound: bound.map(({ id }) => id), causes, moves };
+}
+
+function networkCauses(survey: Survey, service: ServiceConfig, id: NodeId): readonly Cause[] {
+  const node = nameOfNode(survey.config.nodes, id);
+  return survey
+    .networks(id, service)
+    .filter(isDown)
+    .map((network) => ({
+      kind: 'network',
+      node,
+      text: `on ${node}, ${faultText(network)}`,
+      startsAnyway: true,
+      ...fixedBy(
+        advise`check the cable, the switch port and the interfaces of ${node}: ${run(node, 'ip', 'link')}`,
+      ),
+    }));
 }
 
 /** The dependencies that stay down for a cause of their own, or the service itself if it has none. */

@@ -36,7 +36,7 @@ import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
 import { createOrderRunner } from './order-runner.ts';
 import { createPlacement, type NodeFacts, type Placement } from './placer.ts';
-import { createRelocation, type Relocation } from './relocation.ts';
+import { createRelocation, type MovingDeps, type Relocation } from './relocation.ts';
 
 /** Restrictions that an operator sets with these events. */
 const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {
@@ -55,6 +55,7 @@ export interface ShutdownRules {
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
+    Pick<MovingDeps, 'evacuationReason'>,
     Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;

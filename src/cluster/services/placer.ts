@@ -5,6 +5,8 @@
 
 import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
+import { faultText, isDown, lostByMove } from '#src/cluster/ledger/network-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -60,6 +62,8 @@ export interface NodeFacts {
   readonly needsPrerequisites: (service: ServiceConfig) => boolean;
   /** Why the node fails the health check. Undefined if it passes. */
   readonly unhealthy: (node: NodeId, check: string) => Unhealthy | undefined;
+  /** The state of the service's networks on the node. */
+  readonly networks?: (node: NodeId, service: ServiceConfig) => readonly NetworkState[];
 }
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
@@ -82,6 +86,8 @@ export interface RankOptions {
   readonly withGroup?: boolean;
   /** Rank for a live migration, which also takes recent migration failures into account. */
   readonly live?: boolean;
+  /** Accept a node on which the service loses its network, because the service would otherwise be stopped. */
+  readonly anyNetwork?: boolean;
 }
 
 export interface NextTry {
@@ -186,15 +192,30 @@ export function createPlacement(deps: PlacingDeps): Placement {
       });
   }
 
+  function networks(node: NodeId, service: ServiceConfig): readonly NetworkState[] {
+    return deps.networks?.(node, service) ?? [];
+  }
+
+  /** A running guest does not move to a node on which it would lose a network. A guest that is down may start there. */
+  function networkObjections(services: readonly ServiceConfig[], node: NodeId): readonly Objection[] {
+    const [lost] = services.flatMap((service) => {
+      const entry = index().entry(service.id);
+      if (entry?.state !== 'started') return [];
+      return lostByMove(networks(entry.owner, service), networks(node, service)) ?? [];
+    });
+    return lost === undefined ? [] : [{ kind: 'network', message: faultText(lost), passing: false }];
+  }
+
   function isWaiting({ id }: ServiceConfig): boolean {
     const entry = index().entry(id);
     return entry !== undefined && wantsStart(entry);
   }
 
-  /** Whether other services, health checks or memory affect the placement. Usually only the domain and the load do. */
+  /** Whether other services, health checks, networks or memory affect the placement. Usually none of them does. */
   function hasSurroundings(service: ServiceConfig): boolean {
     const hasConstraints = service.exclusive !== 0 || service.needs.length > 0;
-    return hasConstraints || index().isRelated(service) || budget.isEnforced();
+    const hasFault = deps.nodes().some(({ id }) => networks(id, service).some(isDown));
+    return hasConstraints || hasFault || index().isRelated(service) || budget.isEnforced();
   }
 
   /**
@@ -233,8 +254,8 @@ export function createPlacement(deps: PlacingDeps): Placement {
     const found = ranksWith(id, options, leavers(id, later));
     if (later.size === 0 || best(found) !== 0 || found.some(({ passing }) => passing)) return found;
     const owner = index().entry(id)?.owner ?? 0;
-    const isDown = owner === 0 || deps.leaving().has(owner);
-    return isDown ? ranksWith(id, options, leavers(id, NO_NODES)) : found;
+    const hasNoNode = owner === 0 || deps.leaving().has(owner);
+    return hasNoNode ? ranksWith(id, options, leavers(id, NO_NODES)) : found;
   }
 
   function ranksWith(
@@ -265,11 +286,20 @@ export function createPlacement(deps: PlacingDeps): Placement {
       const together = withGroup ? undefined : togetherObjection(about, service, at);
       if (together !== undefined) found.push(together);
       found.push(...budget.objections(service, at));
+      if (options.anyNetwork !== true)
+        found.push(...networkObjections([service, ...(withGroup ? index().together(service) : [])], at));
+      const fault = networks(at, service).find(isDown);
       const strands = waiting.filter(
         (other) => node !== undefined && refusal(other, node) !== undefined,
       ).length;
       const isCrowded = budget.isCrowded(service, at);
-      return { objections: found, company: company(about, service, at), strands, isCrowded };
+      return {
+        objections: found,
+        company: company(about, service, at),
+        strands,
+        isCrowded,
+        cutOff: fault && faultText(fault),
+      };
     };
     return rankOn(service, nodes, around, options);
   }

@@ -5,6 +5,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { stableSince } from '#src/cluster/ledger/network-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -40,6 +41,11 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
   /** Since when the node has passed all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
+  /**
+   * Why the service would work better on `to` than on `from`, where it still runs. It then migrates live, and stays if
+   * it cannot.
+   */
+  readonly evacuationReason?: (service: ServiceConfig, from: NodeId, to: NodeId) => string | undefined;
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   readonly apply: (service: string, event: ServiceEvent) => void;
@@ -70,6 +76,8 @@ export interface Move {
   /** Target node; 0 for any that can take the service. */
   readonly target?: NodeId;
   readonly must?: boolean;
+  /** A failed migration does not fall back to a restart, despite `migrate="fallback"`. */
+  readonly liveOnly?: true;
 }
 
 /** Obstacles that move a running service off its node when another node can take it. */
@@ -170,21 +178,54 @@ export function createRelocation(deps: MovingDeps): Relocation {
     }
   }
 
+  /** Migrates guests off a node on which they are impaired. No service is ever stopped for this. */
+  function evacuate(): void {
+    const { evacuationReason } = deps;
+    if (evacuationReason === undefined || movesBlocked() !== undefined) return;
+    for (const from of deps.members) {
+      const others = [...deps.members].filter((node) => node !== from);
+      const guests = index().on(from);
+      for (const service of guests) {
+        const better = others.filter((to) => evacuationReason(service, from, to) !== undefined);
+        if (better.length === 0 || index().entry(service.id)?.owner !== from) continue;
+        const migrating = guests.filter(({ id }) => index().entry(id)?.state === 'migrating');
+        if (migrating.length >= deps.config().maxParallel) break;
+        const group = [service, ...index().together(service)].filter(
+          ({ id }) => index().entry(id)?.owner !== 0,
+        );
+        if (!group.every((one) => canMove(one) && canMigrate(one) && !hasHardDependents(one, from))) continue;
+        const target = moveRanks(service.id).find(
+          ({ node, eligible }) => eligible && better.includes(node),
+        )?.node;
+        if (target === undefined) continue;
+        const why = `${deps.nodeName(from)}: ${evacuationReason(service, from, target)}`;
+        move(service.id, { target, why, liveOnly: true });
+      }
+    }
+  }
+
+  /** Such a dependent is stopped when its dependency leaves the node. */
+  function hasHardDependents({ id }: ServiceConfig, node: NodeId): boolean {
+    return index()
+      .dependents(id)
+      .some((one) => one.dependMode === 'hard' && index().entry(one.id)?.owner === node);
+  }
+
   function canMigrate(service: ServiceConfig): boolean {
     return deps.migratable(service).can;
   }
 
-  function moveRanks(id: string): readonly NodeRank[] {
+  function moveRanks(id: string, anyNetwork = false): readonly NodeRank[] {
     const service = index().find(id);
     const live = service !== undefined && canMigrate(service);
-    return deps.ranks(id, { withGroup: true, live });
+    return deps.ranks(id, { withGroup: true, live, anyNetwork });
   }
 
-  function move(id: string, { why, target = 0, must = false }: Move): boolean {
+  function move(id: string, { why, target = 0, must = false, liveOnly }: Move): boolean {
     const service = index().find(id);
     const from = index().entry(id)?.owner;
     if (service === undefined || from === undefined) return false;
-    const ranks = moveRanks(id).filter(({ node, eligible }) => eligible && node !== from);
+    const ranks = moveRanks(id, must).filter(({ node, eligible }) => eligible && node !== from);
     const to = target === 0 ? ranks[0]?.node : ranks.find(({ node }) => node === target)?.node;
     const group = [id, ...companions(id)];
     // A service that cannot migrate is placed after it has stopped.
@@ -196,7 +237,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const one = index().find(each);
       const reason = each === id ? why : `${why} (kept together with ${id})`;
       if (live && one !== undefined && canMigrate(one))
-        apply(each, { type: 'migrate', target: to, why: reason });
+        apply(each, { type: 'migrate', target: to, why: reason, ...(liveOnly && { liveOnly }) });
       else apply(each, { type: 'relocate', target: isFixed ? to : target, why: reason });
     }
     return true;
@@ -301,11 +342,20 @@ export function createRelocation(deps: MovingDeps): Relocation {
       });
   }
 
+  /** Since when each member has been fit for the service. A member whose network is not stable is omitted. */
+  function fitSince(service: ServiceConfig): ReadonlyMap<NodeId, Millis> {
+    return new Map(
+      [...deps.memberSince].flatMap(([id, joined]) => {
+        const stable = stableSince(deps.networks?.(id, service) ?? []);
+        return stable === undefined ? [] : [[id, Math.max(joined, stable, deps.healthySince(id, service))]];
+      }),
+    );
+  }
+
   function failbackInput(service: ServiceConfig, entry: ServiceEntry): FailbackInput {
-    const { config, memberSince, healthySince } = deps;
     return {
       service,
-      domains: config().domains,
+      domains: deps.config().domains,
       entry,
       // This is computed lazily, because most services stay where they are for simpler reasons.
       get ranks() {
@@ -314,10 +364,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
       get live() {
         return canMigrate(service);
       },
-      memberSince:
-        service.needs.length === 0
-          ? memberSince
-          : new Map([...memberSince].map(([id, since]) => [id, Math.max(since, healthySince(id, service))])),
+      get memberSince() {
+        return fitSince(service);
+      },
       now: deps.clock.wall(),
     };
   }
@@ -333,6 +382,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     atOnce() {
       moveFromLeaving();
       moveFromUnhealthy();
+      evacuate();
       withdrawDependents();
     },
     whenIdle() {
@@ -364,7 +414,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     },
     companions,
     move,
-    moveRanks,
+    moveRanks: (id) => moveRanks(id),
     waits: () =>
       [...blocked].map(([id, began]) => {
         const until = deps.clock.wall() + timeLeft(began);

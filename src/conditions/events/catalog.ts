@@ -191,6 +191,7 @@ const CATALOG = {
   guest: {
     'define-failed': nodeEvent('info', 'libvirt rejected the definition of a guest', 'service', 'node'),
     defined: nodeEvent('info', 'libvirt has the latest definition of a guest', 'service', 'node'),
+    reattached: nodeEvent('info', 'the port of a guest was attached to its bridge again', 'service', 'node'),
   },
   health: {
     back: nodeEvent('info', 'a health check of this node passes again'),
@@ -213,6 +214,10 @@ const CATALOG = {
     ),
     ok: nodeEvent('info', 'a link fault has cleared', 'link'),
     up: nodeEvent('info', 'heartbeats pass on the link in both directions', 'node', 'link'),
+  },
+  network: {
+    down: nodeEvent('warning', 'a network that guests use has lost its uplink on this node', 'node'),
+    up: nodeEvent('info', 'a network that guests use has an uplink again on this node', 'node'),
   },
   node: {
     fenced: clusterEvent(

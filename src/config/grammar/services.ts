@@ -26,6 +26,7 @@ const TEN_YEARS = 3650 * DAY;
 
 export const READ_AS = ['rgmanager', 'picket'] as const;
 export const RECOVERIES = ['restart', 'relocate', 'disable', 'restart-disable'] as const;
+export const NETWORK_LOSSES = ['warn', 'migrate', 'ignore'] as const;
 export const STOP_FAILURES = ['block', 'fence'] as const;
 export const DEPEND_MODES = ['hard', 'soft'] as const;
 export const HIGHEST_EXCLUSIVE = 1_000_000;
@@ -269,6 +270,11 @@ export const RM = element(
       FACTOR,
       "Limits the guests on a node to this multiple of the node's memory. Guests that do not fit wait. See [Memory](guests.md#memory).",
       'no limit',
+    ),
+    on_network_loss: may(
+      choice(...NETWORK_LOSSES),
+      "The response when a guest's network loses its uplink. `warn` reports it, and keeps other guests from moving there. `migrate` also migrates the guest live to a node that has an uplink. `ignore` disables the monitoring. See [Networks](guests.md#networks).",
+      'warn',
     ),
     read_as: may(
       choice(...READ_AS),

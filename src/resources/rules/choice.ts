@@ -35,6 +35,7 @@ const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
   asked: 'target of the move',
   failed: 'recent failures on the other nodes',
   left: 'relocation from the previous node',
+  network: "node on which the guest's network works",
   group: 'best node for the services that must run with it',
   place: 'preferred node in the failover domain',
   company: 'node without other services',

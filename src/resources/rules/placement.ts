@@ -43,6 +43,8 @@ export interface Surroundings {
   readonly strands: number;
   /** Whether the node lacks the memory for the waiting services that must run with this one. */
   readonly isCrowded?: boolean;
+  /** Why clients could not reach the service on the node. */
+  readonly cutOff?: string | undefined;
 }
 
 export interface PlacementInput {
@@ -90,7 +92,7 @@ export interface NodeRank {
 
 /** The meaning of each value in a score. See {@link rank}. */
 export const CRITERIA = [
-  ...(['able', 'asked', 'failed', 'left', 'group', 'place'] as const),
+  ...(['able', 'asked', 'failed', 'left', 'network', 'group', 'place'] as const),
   ...(['company', 'owner', 'last', 'load', 'id'] as const),
 ] as const;
 
@@ -99,9 +101,9 @@ export const OUTSIDE_DOMAIN = 1000;
 
 /**
  * Ranks all nodes, best first and ineligible last. Eligible nodes are compared by these criteria, in order: the
- * service's target, no recent failure, not the node to leave, room for the whole `keep_together` group, priority in the
- * failover domain, no other services (exclusive="2"), the current owner, the last owner after `enable`, the lowest load
- * and the lowest id. The members of an unrestricted domain precede all other nodes.
+ * service's target, no recent failure, not the node to leave, a working network, room for the whole `keep_together`
+ * group, priority in the failover domain, no other services (exclusive="2"), the current owner, the last owner after
+ * `enable`, the lowest load and the lowest id. The members of an unrestricted domain precede all other nodes.
  */
 export function rank(input: PlacementInput): readonly NodeRank[] {
   const domain = input.domains.find((candidate) => candidate.name === input.service.domain);
@@ -193,6 +195,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
       entry.target === node.id ? 0 : 1,
       lastResort ? 1 : 0,
       input.avoid === node.id ? 1 : 0,
+      around.cutOff === undefined ? 0 : 1,
       around.strands + Number(around.isCrowded === true),
       preference,
       Math.min(around.company, 1),
@@ -220,6 +223,7 @@ function remarks(
     entry.target === node.id && entry.targetBy === 'operator' ? 'requested by an operator' : '',
     failure?.recent === true ? `last resort: ${failureText(failure, now, failureReason)}` : '',
     avoid === node.id ? 'source of the relocation' : '',
+    around.cutOff ?? '',
     around.company === 0 ? '' : 'runs other services',
     around.strands === 0 ? '' : `cannot run ${around.strands} of its keep_together group`,
     around.isCrowded === true ? 'not enough memory for the services that must run with it' : '',

@@ -16,6 +16,7 @@ export type Obstacle =
   | 'failed'
   | 'disk'
   | 'health'
+  | 'network'
   | 'depend'
   | 'exclusive'
   | 'apart'

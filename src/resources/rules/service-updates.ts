@@ -116,7 +116,8 @@ export function partsReported(_: Context, { partial }: EventOf<'parts'>): Patch 
 export function migrating(_: Context, event: EventOf<'migrate'>): Patch {
   const by = event.why === undefined ? 'operator' : 'picket';
   const why = event.why ?? 'requested by an operator';
-  return { migration: { to: event.target, by, since: event.by.now, why }, why };
+  const { target: to, liveOnly } = event;
+  return { migration: { to, by, since: event.by.now, why, ...(liveOnly && { liveOnly }) }, why };
 }
 
 export function moved(entry: Context, event: EventOf<'migrated'>): Patch {

@@ -100,6 +100,7 @@ const FORMS: FormTable<Action['kind']> = {
   split: [keyword('split'), field('groups', groups)],
   heal: [keyword('heal')],
   interface: [keyword('interface'), AT, field('mode', INTERFACE_MODES), keyword('on'), field('link', link)],
+  'restart-network': [keyword('restart-network'), AT, keyword('for'), field('ms', duration)],
   socket: [
     keyword('socket'),
     AT,

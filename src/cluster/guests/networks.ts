@@ -1,0 +1,71 @@
+/** Keeps track of the host interfaces that each guest uses, from the definitions that the synchronizer reads. */
+import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
+import type { KeptGuest } from '#src/config/guests.ts';
+import type { Clock, Millis } from '#src/host/ports.ts';
+import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
+import { type GuestPorts, libvirtOf, readGuest } from '#src/preflight/guests/definition-here.ts';
+
+export interface GuestNetworksDeps {
+  readonly ports: GuestPorts & { readonly clock: Clock };
+  readonly guests: () => ReadonlyMap<string, KeptGuest>;
+  /** See GuestManager.definitionOf. */
+  readonly definitionOf: (guest: KeptGuest['resource']) => Promise<string | undefined>;
+}
+
+export interface TrackedNetworks extends GuestNetworks {
+  /** `live` is the guest's XML if it runs on this host. Never rejects. */
+  update(guest: string, live: string | undefined): Promise<void>;
+}
+
+/** How long the interface of a libvirt network is cached, because each query starts virsh. */
+const NETWORK_CACHE_MS: Millis = 5 * 60_000;
+
+export function createGuestNetworks({ ports, guests, definitionOf }: GuestNetworksDeps): TrackedNetworks {
+  const known = new Map<string, NetworkedGuest>();
+  const latest = new Map<string, object>();
+  const resolved = new Map<string, { readonly at: Millis; readonly name: Promise<string | undefined> }>();
+
+  function resolve(network: string, { resource }: KeptGuest): Promise<string | undefined> {
+    const cached = resolved.get(network);
+    const at = ports.clock.now();
+    if (cached !== undefined && at - cached.at < NETWORK_CACHE_MS) return cached.name;
+    const name = libvirtOf(ports, resource.attributes).then(async (virsh) => {
+      const answer = await virsh(['net-dumpxml', '--network', network]);
+      if (answer.kind === 'done') return interfaceOfNetwork(answer.stdout);
+      return answer.kind === 'silent' ? cached?.name : undefined;
+    });
+    resolved.set(network, { at, name });
+    return name;
+  }
+
+  return {
+    known: () => [...known.values()],
+    async update(name, live) {
+      const guest = guests().get(name);
+      if (guest === undefined) {
+        latest.delete(name);
+        known.delete(name);
+        return;
+      }
+      const mine = {};
+      latest.set(name, mine);
+      const xml = live ?? (await definitionOf(guest.resource));
+      if (xml === undefined) return;
+      const { interfaces, networks } = domainInterfaces(xml);
+      const names = await Promise.all(networks.map((network) => resolve(network, guest)));
+      const more = names.flatMap((network) => (network === undefined ? [] : [{ network }]));
+      if (latest.get(name) === mine)
+        known.set(name, { name, service: guest.service, interfaces: [...interfaces, ...more] });
+    },
+    async current(name) {
+      const local = await readGuest(
+        await libvirtOf(ports, guests().get(name)?.resource.attributes ?? {}),
+        name,
+      );
+      if (local.kind === 'silent') return undefined;
+      return local.kind === 'known' && local.live !== undefined
+        ? domainInterfaces(local.live).interfaces
+        : [];
+    },
+  };
+}

@@ -1,0 +1,118 @@
+/**
+ * Probes the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The results
+ * become part of the node's health record (watch.ts).
+ */
+
+import { probeUplink } from '#src/agents/carrier.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
+import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
+import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { sameJson } from '#src/host/json.ts';
+import { type Cancel, type Files, type Millis, pause } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-history.ts';
+
+export interface UplinkWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit' | 'nodeName'> {
+  readonly self: NodeId;
+  readonly ledger: () => Ledger;
+  readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
+  readonly guests: Pick<GuestNetworks, 'known'>;
+  readonly changed: () => void;
+}
+
+export interface UplinkWatch {
+  start(): void;
+  /** The networks that have had an uplink since this daemon started, sorted by name. */
+  networks(): readonly NetworkState[];
+  warnings(): readonly Condition[];
+  stop(): void;
+}
+
+const INTERVAL_MS: Millis = 1_000;
+/** A loss is confirmed by a second probe, because the files of an interface are not read atomically. */
+const CONFIRM_MS: Millis = 250;
+
+export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
+  const { clock, files } = deps;
+  const histories = new Map<string, UplinkHistory>();
+  let networks: readonly NetworkState[] = [];
+  let timer: Cancel = () => {};
+  let stopped = false;
+
+  function servicesByNetwork(): ReadonlyMap<string, readonly string[]> {
+    const found = new Map<string, string[]>();
+    if (deps.config().onNetworkLoss === 'ignore') return found;
+    for (const { service, interfaces } of deps.guests.known())
+      for (const { network } of interfaces) found.set(network, [...(found.get(network) ?? []), service]);
+    return found;
+  }
+
+  /** Returns the fault, or '' if there is none. Undefined for a host-only network, which needs no uplink. */
+  async function probe(name: string): Promise<string | undefined> {
+    const why = await probeUplink(files, name);
+    if (why.kind !== 'none') return why.kind === 'up' ? '' : why.reason;
+    return histories.has(name) ? why.reason : undefined;
+  }
+
+  async function check(name: string, services: readonly string[]): Promise<readonly NetworkState[]> {
+    const history = histories.get(name) ?? ALWAYS_UP;
+    let why = await probe(name);
+    if (why && history.works) {
+      await pause(clock, CONFIRM_MS);
+      why = await probe(name);
+    }
+    if (why === undefined || stopped) return [];
+    const next = afterProbe(history, why === '', clock.now());
+    histories.set(name, next);
+    const before = networks.find((one) => one.name === name);
+    const since = next === history && before !== undefined ? before.since : clock.wall();
+    const state = stateOf(next, clock.now());
+    const network = { name, state, why, since, services: [...new Set(services)].toSorted() };
+    if (next !== history) announce(network);
+    return [network];
+  }
+
+  function announce(network: NetworkState): void {
+    const node = deps.nodeName(deps.self);
+    if (isDown(network))
+      deps.emit({ name: 'network.down', node, message: `On ${node}, ${faultText(network)}` });
+    else deps.emit({ name: 'network.up', node, message: `On ${node}, ${network.name} has an uplink again` });
+  }
+
+  async function round(): Promise<void> {
+    const wanted = servicesByNetwork();
+    for (const name of histories.keys()) if (!wanted.has(name)) histories.delete(name);
+    const names = [...wanted.keys()].toSorted();
+    const found = (await Promise.all(names.map((name) => check(name, wanted.get(name) ?? [])))).flat();
+    if (stopped) return;
+    timer = clock.after(INTERVAL_MS, () => void round());
+    if (sameJson(found, networks)) return;
+    networks = found;
+    deps.changed();
+  }
+
+  function warning({ name: network, why: cause, since, services }: NetworkState): Condition {
+    const facts = { node: deps.nodeName(deps.self), network, cause, since };
+    const guests = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === deps.self);
+    if (guests.length === 0) return condition('network.down', facts);
+    return condition('guest.cut-off', {
+      ...facts,
+      guests,
+      migrates: deps.config().onNetworkLoss === 'migrate',
+    });
+  }
+
+  return {
+    start: () => void round(),
+    networks: () => networks,
+    warnings: () => networks.filter(isDown).map(warning),
+    stop() {
+      stopped = true;
+      timer();
+    },
+  };
+}

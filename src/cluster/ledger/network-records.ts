@@ -1,0 +1,63 @@
+/** The state of the guests' networks on each node, which is part of the node's health record. */
+import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { type HealthRecord, healthRecord, type NetworkState } from './health-records.ts';
+import { serviceEntry } from './records.ts';
+
+const NONE: readonly NetworkState[] = [];
+
+/** The service's networks on a node with the given boot ID. Older versions report none. */
+export function networksOf(
+  record: HealthRecord | undefined,
+  boot: string | undefined,
+  service: string,
+): readonly NetworkState[] {
+  if (record?.networks === undefined || record.boot !== boot) return NONE;
+  return record.networks.filter(({ services }) => services.includes(service));
+}
+
+export function isDown({ state }: Pick<NetworkState, 'state'>): boolean {
+  return state === 'down' || state === 'lost';
+}
+
+export function faultText({ name, why }: NetworkState): string {
+  return `${name} has no uplink (${why})`;
+}
+
+/**
+ * Returns why clients cannot reach the service on that node, whether or not it runs there. Without `service`, this
+ * covers the services that the node owns.
+ */
+export function cutOffFromClients(ledger: Ledger, node: NodeId, service?: string): string | undefined {
+  const record = healthRecord(ledger, node);
+  if (record === undefined || record.boot !== nodeRecord(ledger, node).incarnation?.boot) return undefined;
+  const isMeant = (id: string): boolean =>
+    service === undefined ? serviceEntry(ledger, id)?.owner === node : id === service;
+  const found = record.networks?.find((one) => isDown(one) && one.services.some(isMeant));
+  return found && faultText(found);
+}
+
+/** Returns a network that a guest would lose by moving from one node to another. */
+export function lostByMove(
+  from: readonly NetworkState[],
+  to: readonly NetworkState[],
+): NetworkState | undefined {
+  return to.find((there) => isDown(there) && !from.some((here) => here.name === there.name && isDown(here)));
+}
+
+/** Returns a network whose outage justifies moving a guest from one node to another. */
+export function regainedByMove(
+  from: readonly NetworkState[],
+  to: readonly NetworkState[],
+): NetworkState | undefined {
+  const works = (name: string): boolean =>
+    to.some((there) => there.name === name && (there.state === 'up' || there.state === 'flapping'));
+  return from.find(({ name, state }) => state === 'lost' && works(name));
+}
+
+/** Since when all these networks have been stable, wall-clock ms. Undefined if one of them is not. */
+export function stableSince(networks: readonly NetworkState[]): Millis | undefined {
+  if (networks.some(({ state }) => state !== 'up')) return undefined;
+  return Math.max(0, ...networks.map(({ since }) => since));
+}

@@ -1,0 +1,123 @@
+/**
+ * Simulates the guests' networks. The bridge `brN` of a host has the uplink `ethN`, which is the host's interface on
+ * heartbeat link N (interfaces.ts). A daemon reads all of this from sysfs, as on a real host.
+ */
+import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Timeline } from './clock.ts';
+import type { Network } from './network.ts';
+import type { Program } from './processes.ts';
+
+export interface BridgeParts {
+  readonly config: ClusterConfig;
+  readonly timeline: Timeline;
+  readonly network: Network;
+  readonly bridgeOf: (service: ServiceConfig) => string | undefined;
+  readonly isActive: (service: string, node: number) => boolean;
+}
+
+export interface Bridges {
+  /** Whether the service is active on the node, and connected to its clients if it has a bridge. */
+  reaches(service: string, node: number): boolean;
+  /** Deletes the node's bridges, and recreates them after `ms` without the guests' ports. False if it has none. */
+  restart(node: number, ms: Millis): boolean;
+  /** Must be called when a service starts or stops on a node, which replaces its port. */
+  activeChanged(service: string, node: number): void;
+  guestsOn(node: number): GuestNetworks;
+  /** The node's files in /sys/class/net, by path. */
+  sysfs(node: number): ReadonlyMap<string, string>;
+  /** `ip link set dev PORT master BRIDGE up`. */
+  ip(node: number): Program;
+}
+
+export const NET_DIRECTORY = '/sys/class/net';
+
+/** Reads the attribute `bridge`, as in `<simguest name="web" bridge="br0"/>`. */
+export function configuredBridge(service: ServiceConfig): string | undefined {
+  return startOrder(service).flatMap(({ attributes }) => attributes['bridge'] ?? [])[0];
+}
+
+export function createBridges({ config, timeline, network, bridgeOf, isActive }: BridgeParts): Bridges {
+  const guests = config.services.flatMap((service, index) => {
+    const bridge = bridgeOf(service);
+    return bridge === undefined ? [] : [{ service: service.id, bridge, port: `vnet${index}` }];
+  });
+  const bridges = [...new Set(guests.map(({ bridge }) => bridge))];
+  const detached = new Set<string>();
+  const restarting = new Set<number>();
+  const linkOf = (bridge: string): number => Number(bridge.slice('br'.length));
+
+  function hasCarrier(node: number, bridge: string): boolean {
+    const mode = network.interfaces.modeOf(node, linkOf(bridge));
+    return mode !== 'down' && mode !== 'no-carrier';
+  }
+
+  function networked(node: number): readonly NetworkedGuest[] {
+    return guests.map(({ service, bridge, port }) => ({
+      name: service,
+      service,
+      interfaces: [
+        { network: bridge, ...(isActive(service, node) && { port: { name: port, isRestricted: false } }) },
+      ],
+    }));
+  }
+
+  /** The host's address is on the bridge, so it disappears with the bridge. An unplugged cable stays unplugged. */
+  function setAddresses(node: number, from: 'up' | 'no-address', to: 'up' | 'no-address'): void {
+    for (const link of bridges.map(linkOf))
+      if (network.interfaces.modeOf(node, link) === from) network.interfaces.become(node, link, to);
+    network.hostChanged();
+  }
+
+  return {
+    reaches(service, node) {
+      const bridge = guests.find((guest) => guest.service === service)?.bridge;
+      if (bridge === undefined || !isActive(service, node)) return isActive(service, node);
+      return hasCarrier(node, bridge) && !restarting.has(node) && !detached.has(`${service}@${node}`);
+    },
+    restart(node, ms) {
+      if (bridges.length === 0 || restarting.has(node)) return false;
+      restarting.add(node);
+      setAddresses(node, 'up', 'no-address');
+      timeline.after(ms, () => {
+        restarting.delete(node);
+        for (const { service } of guests) detached.add(`${service}@${node}`);
+        setAddresses(node, 'no-address', 'up');
+      });
+      return true;
+    },
+    activeChanged: (service, node) => void detached.delete(`${service}@${node}`),
+    guestsOn: (node) => ({
+      known: () => networked(node),
+      current: async (name) => networked(node).find((guest) => guest.name === name)?.interfaces ?? [],
+    }),
+    sysfs(node) {
+      const files = new Map<string, string>();
+      const put = (path: string, text = ''): void => void files.set(`${NET_DIRECTORY}/${path}`, text);
+      const exists = !restarting.has(node);
+      for (const bridge of exists ? bridges : []) {
+        const uplink = `eth${linkOf(bridge)}`;
+        put(`${uplink}/carrier`, hasCarrier(node, bridge) ? '1' : '0');
+        put(`${bridge}/carrier`, '1');
+        put(`${bridge}/brif/${uplink}`);
+      }
+      for (const { service, bridge, port } of guests.filter((guest) => isActive(guest.service, node))) {
+        put(`${port}/tun_flags`);
+        put(`${port}/ifindex`);
+        if (!exists || detached.has(`${service}@${node}`)) continue;
+        put(`${port}/master`);
+        put(`${bridge}/brif/${port}`);
+      }
+      return files;
+    },
+    ip: (node) => (run) => {
+      const [, , , port, , bridge] = run.command.args;
+      const guest = guests.find((one) => one.port === port && one.bridge === bridge);
+      if (guest === undefined || restarting.has(node)) return run.exit(1, '', 'Device does not exist');
+      detached.delete(`${guest.service}@${node}`);
+      run.exit(0);
+    },
+  };
+}
