@@ -1,6 +1,6 @@
 /**
  * Makes this node leave the cluster. It leaves only after its services have moved away and all members have recorded
- * the departure.
+ * the departure. It then takes its DRBD devices down, because every write on a connected peer would depend on this host.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -14,7 +14,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
+import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
@@ -29,7 +29,8 @@ export interface DepartureDeps
   readonly lockspaces: () => Pick<NodeLockspaces, 'here' | 'has'>;
   /** The reason if this node's departure has been canceled. This has an effect only until the node has left. */
   readonly recalled?: () => string | undefined;
-  readonly quorum: Pick<QuorumController, 'letGo' | 'watchdog'>;
+  readonly isShuttingDown: () => boolean;
+  readonly quorum: Pick<QuorumController, 'watchdog'>;
 }
 
 export interface Departure {
@@ -40,6 +41,9 @@ export interface Departure {
   leaveWhenPossible(stays: (why: string) => void): Promise<void>;
   /** Whether this node's departure is postponed until it becomes possible. */
   readonly postponed: boolean;
+  /** See Heartbeat.disksDown. */
+  readonly disksDown: boolean;
+  forbidsPrerequisites(): string | undefined;
   waits(): readonly Condition[];
   leavers(): ReadonlySet<NodeId>;
   /** Members whose departure is postponed until it becomes possible. */
@@ -58,11 +62,15 @@ const UNMOUNT_MS: Millis = 15_000;
  * After this many deadtimes without an active view, this node assumes that no other node can take over its services.
  */
 const VIEWLESS_DEADTIMES = 3;
+const ANNOUNCEMENT_REPEATS = 4;
+const ANNOUNCEMENT_INTERVAL_MS: Millis = 50;
 
 export function createDeparture(deps: DepartureDeps): Departure {
   let leaving = false;
   /** Whether this node retries until it can leave. */
   let keepsRetrying = false;
+  let isTakingDown = false;
+  let disksDown = false;
   /** Why the last attempt to leave failed. */
   let kept = '';
   /** Lockspaces that blocked the last attempt although no service here used them. */
@@ -227,7 +235,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
       if (targets.has(serviceEntry(ledger, id)?.migration?.to ?? 0)) deps.local.breakOff(id);
   }
 
-  /** Services that no other member can run, because this node has the only current copy of their data. */
+  /** Running services for which this node has the only current copy of the data. */
   function onlyHere(): readonly Stuck[] {
     const { activeView, ledger } = deps.membership().agreement;
     return (activeView?.members.length ?? 1) > 1 ? indispensable(deps.self, ledger, deps.config()) : [];
@@ -250,16 +258,59 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const joinBy = deps.clock.now() + deps.config().heartbeat.deadtime;
     while (isRejoining() && deps.clock.now() < joinBy) await deps.nextChange();
     const kept = onlyHere();
-    if (kept.length > 0) return `these services can run only here: ${textOf(kept)}`;
+    if (kept.length > 0) return `these services need this node: ${textOf(kept)}`;
     leaving = true;
     deps.membership().announce('leaving');
     const stays = deps.membership().usableView === undefined ? await stopAll() : await leaveView();
     if (stays !== undefined && !(await tooLate())) return stays;
     leaving = true;
-    // The peer's DRBD treats this announcement as proof that the devices here are down.
-    if (await deps.quorum.letGo()) deps.membership().announce('left');
+    await takeDisksDown();
+    // If a watchdog protects the devices, peers treat this announcement alone as proof that they are down.
+    if (disksDown || !guardsDisks()) deps.membership().announce('left');
     await deps.quorum.watchdog?.left();
+    await repeatAnnouncement();
     return undefined;
+  }
+
+  function guardsDisks(): boolean {
+    return deps.quorum.watchdog?.guardsDisks() === true;
+  }
+
+  function remainingPeers(): readonly PeerView[] {
+    const peers = deps.membership().peers();
+    return peers.filter(({ state, heartbeat }) => isHeard(state) && heartbeat?.state !== 'leaving');
+  }
+
+  /** Whether any node will continue to use DRBD without this one. */
+  function hasDiskPeers(): boolean {
+    const usesDrbd = deps.local.prerequisites.known('drbd').length > 0;
+    return usesDrbd && !deps.isShuttingDown() && remainingPeers().length > 0;
+  }
+
+  async function takeDisksDown(): Promise<void> {
+    // An older peer could not start a service on a device that is Secondary there, as long as this host is powered on.
+    const isAccepted = remainingPeers().every((peer) => hasAbility(peer, 'accepts-disks-down'));
+    const { prerequisites } = deps.local;
+    isTakingDown = isAccepted || guardsDisks() || deps.isShuttingDown();
+    // A peer that is starting this node's former services promotes their devices fastest while they are connected.
+    if (hasDiskPeers()) await pause(deps.clock, settling());
+    if (isTakingDown) await prerequisites.takeDown();
+    disksDown = isTakingDown && !prerequisites.mayBeUp();
+    if (!prerequisites.mayBeUp()) return;
+    const reason = isTakingDown ? 'a device is in use' : 'a peer runs an earlier release';
+    deps.log.warn(
+      { reason },
+      'DRBD is still up, so the peer depends on this host; run drbdadm down all before you cut its power',
+    );
+  }
+
+  /** The peers need one heartbeat with `disksDown` to promote their copies, and a datagram may be lost. */
+  async function repeatAnnouncement(): Promise<void> {
+    if (!disksDown || !hasDiskPeers()) return;
+    for (let repeat = 0; repeat < ANNOUNCEMENT_REPEATS; repeat += 1) {
+      await pause(deps.clock, ANNOUNCEMENT_INTERVAL_MS);
+      deps.membership().announce('left');
+    }
   }
 
   return {
@@ -270,6 +321,10 @@ export function createDeparture(deps: DepartureDeps): Departure {
     get postponed() {
       return isPostponed();
     },
+    get disksDown() {
+      return disksDown;
+    },
+    forbidsPrerequisites: () => (isTakingDown ? 'this node has left the cluster' : undefined),
     async leaveWhenPossible(stays) {
       keepsRetrying = true;
       for (;;) {

@@ -126,7 +126,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const local = createNodeServices({ ...node, agents }, configManager, context, {
     reported,
     mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
-    forbidsPrerequisites: () => quorum.forbidsPrerequisites() ?? shutdown.forbidsPrerequisites(),
+    forbidsPrerequisites: (): string | undefined =>
+      departure.forbidsPrerequisites() ?? quorum.forbidsPrerequisites(),
     force: () => shutdown.deadline.force(),
     hasDeadline: () => shutdown.deadline.remaining() < Infinity,
     isOutdated: (service): boolean => containment.covers(service),
@@ -153,6 +154,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       resumes: () => watches.lifeSign.since() !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
+      disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,
       recordedOff: (peer) => refutation.recordedOff(peer),
@@ -277,6 +279,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     local,
     quorum,
     recalled: () => directives.reboots.recalled(),
+    isShuttingDown: (): boolean => shutdown.current() !== undefined,
   });
   const shutdown: NodeParts['shutdown'] = createShutdownExecutor({
     ...shared,

@@ -18,6 +18,7 @@ export interface OwnHeartbeatDeps {
     readonly state: HeartbeatState;
     readonly ready: boolean;
     readonly toLeave: boolean;
+    readonly disksDown: boolean;
     readonly feedsBmc: boolean;
     readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;
@@ -38,6 +39,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       state,
       ready,
       toLeave,
+      disksDown,
       feedsBmc,
       unfedLimit,
       lacksWitness,
@@ -55,6 +57,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       state,
       ready,
       toLeave,
+      disksDown,
       feedsBmc,
       unfedLimit,
       lacksWitness,

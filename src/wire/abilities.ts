@@ -11,6 +11,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'fast-failover',
   'shutdown',
   'planned-reboots',
+  'accepts-disks-down',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -20,6 +21,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'fast-failover',
   'shutdown',
   'planned-reboots',
+  'accepts-disks-down',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

@@ -318,6 +318,9 @@ export namespace picket {
         /** Heartbeat contained. */
         contained: boolean;
 
+        /** Heartbeat disksDown. */
+        disksDown: boolean;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -422,6 +425,9 @@ export namespace picket {
 
             /** Heartbeat contained */
             contained?: (boolean|null);
+
+            /** Heartbeat disksDown */
+            disksDown?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -971,7 +977,10 @@ export namespace picket {
         SHUTDOWN = 6,
 
         /** PLANNED_REBOOTS value */
-        PLANNED_REBOOTS = 7
+        PLANNED_REBOOTS = 7,
+
+        /** ACCEPTS_DISKS_DOWN value */
+        ACCEPTS_DISKS_DOWN = 8
     }
 
     /**

@@ -551,6 +551,7 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [firewall] Heartbeat firewall
          * @property {number|null} [unfedLimitMs] Heartbeat unfedLimitMs
          * @property {boolean|null} [contained] Heartbeat contained
+         * @property {boolean|null} [disksDown] Heartbeat disksDown
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -805,6 +806,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.contained = false;
 
         /**
+         * Heartbeat disksDown.
+         * @member {boolean} disksDown
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.disksDown = false;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -876,6 +885,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 26, wireType 0 =*/208).uint32(message.unfedLimitMs);
             if (message.contained != null && $Object.hasOwnProperty.call(message, "contained") && message.contained !== false)
                 writer.uint32(/* id 27, wireType 0 =*/216).bool(message.contained);
+            if (message.disksDown != null && $Object.hasOwnProperty.call(message, "disksDown") && message.disksDown !== false)
+                writer.uint32(/* id 28, wireType 0 =*/224).bool(message.disksDown);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1173,6 +1184,15 @@ export const picket = $root.picket = (() => {
                             message.contained = value;
                         else
                             delete message.contained;
+                        continue;
+                    }
+                case 28: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.disksDown = value;
+                        else
+                            delete message.disksDown;
                         continue;
                     }
                 }
@@ -2572,6 +2592,7 @@ export const picket = $root.picket = (() => {
      * @property {number} FAST_FAILOVER=5 FAST_FAILOVER value
      * @property {number} SHUTDOWN=6 SHUTDOWN value
      * @property {number} PLANNED_REBOOTS=7 PLANNED_REBOOTS value
+     * @property {number} ACCEPTS_DISKS_DOWN=8 ACCEPTS_DISKS_DOWN value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2582,6 +2603,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[5] = "FAST_FAILOVER"] = 5;
         values[valuesById[6] = "SHUTDOWN"] = 6;
         values[valuesById[7] = "PLANNED_REBOOTS"] = 7;
+        values[valuesById[8] = "ACCEPTS_DISKS_DOWN"] = 8;
         return values;
     })();
 

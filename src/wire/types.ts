@@ -85,7 +85,8 @@ export type Ability =
   | 'controls-guests'
   | 'fast-failover'
   | 'shutdown'
-  | 'planned-reboots';
+  | 'planned-reboots'
+  | 'accepts-disks-down';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';
@@ -129,6 +130,8 @@ export interface Heartbeat {
   readonly lacksWitness?: boolean;
   /** Whether the sender was recorded as off in this boot, and is halting its services. Absent in older versions. */
   readonly contained?: boolean;
+  /** Whether the sender has left and has taken all its DRBD devices down. Absent in older versions. */
+  readonly disksDown?: boolean;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];

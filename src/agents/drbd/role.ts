@@ -163,6 +163,13 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
   const tools = toolsFor(operation);
   const { clock } = operation.ports;
   const began = clock.now();
+  const before = await queryResource(tools, name);
+  if (before !== undefined && !('problem' in before) && servesPeer(before))
+    return {
+      ok: false,
+      reason: `DRBD ${name} stays up because the peer is Primary and has no up-to-date copy`,
+      timedOut: false,
+    };
   for (;;) {
     const why = (await tools.down(name))?.reason;
     const found = await queryResource(tools, name);
@@ -171,6 +178,18 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
       return { ok: false, reason: why ?? `DRBD ${name} is still up`, timedOut: false };
     await pause(clock, RETRY_MS, operation.cancel);
   }
+}
+
+/** Whether a Primary peer would be left without access to current data. */
+function servesPeer({ disks, connections }: DrbdResource): boolean {
+  const isCurrent = (states: readonly string[]): boolean =>
+    states.length > 0 && states.every((disk) => disk === 'UpToDate');
+  const connected = connections.filter(({ state }) => state === 'Connected');
+  return (
+    isCurrent(disks) &&
+    connected.some(({ peerRole }) => peerRole === 'Primary') &&
+    !connected.some(({ peerDisks }) => isCurrent(peerDisks))
+  );
 }
 
 /**

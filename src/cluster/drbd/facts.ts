@@ -107,7 +107,8 @@ export function drbdFacts(
  * peer has reconnected. An earlier fence is also no proof if the peer sent a heartbeat after it, or if the lost
  * connection was made after it. In both cases the peer has booted again, and may be running without its daemon.
  *
- * A fence by timeout, or the peer's announcement that it has left, is proof only if its watchdog protects its disks.
+ * A fence by timeout is proof only if the peer's watchdog protects its disks. A peer that has left and taken its devices
+ * down is like one that was powered off, because its copies attach as Consistent at best.
  */
 export function drbdProof(
   deps: Omit<DrbdFactsDeps, 'quorum' | 'isChosen'>,
@@ -133,8 +134,13 @@ export function drbdProof(
     const words = `fenced with ${last.record.method}: ${last.record.evidence}`;
     return { id: isFenced ? id : `fence ${last.id}`, words };
   }
+  // The peer takes down only the resources in its own version of cluster.xml.
+  const isTakenDown =
+    seen?.heartbeat?.disksDown === true &&
+    seen.heartbeat.configVersion === deps.config().version &&
+    deps.isConfigured(note.resource);
   const hasLeft =
-    isGuarded &&
+    (isGuarded || isTakenDown) &&
     standing === 'left' &&
     seen?.heartbeat?.state === 'left' &&
     sameIncarnation(seen.incarnation, incarnation);

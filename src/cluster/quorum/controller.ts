@@ -66,8 +66,6 @@ export interface QuorumController
   viewChanged(): void;
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
-  /** Called when leaving. Takes down the devices that need the watchdog's protection. False if any is still up. */
-  letGo(): Promise<boolean>;
   readonly watchdog: WatchdogController | undefined;
   witness(): WitnessStatus | undefined;
 }
@@ -91,7 +89,6 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const { config, membership, ports, log, emit } = deps;
   const { clock, commands } = ports;
   let formed: QuorumVerdict = { quorate: false, reason: 'no view' };
-  let hasLeft = false;
   let recheck: Cancel = () => {};
   const watch = createQuorumWatch({ ...deps, changed });
   const ping = createPingWatch({ config, commands, clock, emit });
@@ -209,15 +206,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     forbidsStart,
     forbidsPrerequisites() {
       if (!guardsDisks()) return undefined;
-      if (hasLeft) return 'this node has left the cluster';
       if (membership().state !== 'joining') return forbidsStart();
       return 'a node that is fenced by its watchdog brings up its DRBD devices only after joining the cluster';
-    },
-    async letGo() {
-      if (!guardsDisks()) return true;
-      hasLeft = true;
-      await deps.local.prerequisites.takeDown();
-      return !deps.local.prerequisites.mayBeUp();
     },
     watchdog,
     useKeys: watch.useKeys,

@@ -28,13 +28,17 @@ export interface Stuck {
 /** The services that keep this node from leaving, because their storage is not up to date on any other node. */
 export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }: Known): readonly Stuck[] {
   const name = nameOfNode(nodes, node);
-  if (standbyDirective(ledger, node)?.stop === true) return [];
+  const mayStop = standbyDirective(ledger, node)?.stop === true;
+  const unready = readinessRecordOf(ledger, node)?.services;
   return services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);
-    const why = readinessRecordOf(ledger, node)?.services[id]?.leave;
-    if (why === undefined || entry?.state !== 'started' || entry.owner !== node) return [];
-    const ends = advise`that is resolved; to stop the service anyway, run: ${picket('standby', name, '--stop')}`;
-    return [{ id, why, ends }];
+    const { leave: why, move } = unready?.[id] ?? {};
+    if (why === undefined || entry?.state !== 'started') return [];
+    // An owner without a current copy reads and writes through this node, provided that the copies are connected.
+    const isHere = entry.owner === node;
+    if (isHere ? mayStop : move !== undefined) return [];
+    const stop = isHere ? picket('standby', name, '--stop') : picket('disable', id);
+    return [{ id, why, ends: advise`that is resolved; to stop the service anyway, run: ${stop}` }];
   });
 }
 

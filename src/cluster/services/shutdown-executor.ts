@@ -1,4 +1,4 @@
-/** This node's part in `picket shutdown`. Once all services have stopped, it leaves, takes DRBD down and exits. */
+/** This node's part in `picket shutdown`. Once all services have stopped, it leaves and exits. */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type ShutdownRecord, type ShutdownTerms, shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
@@ -12,7 +12,7 @@ export interface ShutdownExecutorDeps
   extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'nextChange'> {
   readonly self: Member;
   readonly node: Pick<NodeDeps, 'exit'>;
-  readonly local: Pick<LocalServices, 'prerequisites' | 'deadlineSet'>;
+  readonly local: Pick<LocalServices, 'deadlineSet'>;
   /** See Departure.leaveWhenPossible. */
   readonly leave: (stays: (why: string) => void) => Promise<void>;
   /** Reevaluates the services if this node is the coordinator. */
@@ -31,7 +31,6 @@ export interface ShutdownExecutor {
   follow(): void;
   /** Applies the terms to this node only, because it is not a member or is already leaving. */
   leaveAlone(terms: ShutdownTerms): void;
-  forbidsPrerequisites(): string | undefined;
 }
 
 export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExecutor {
@@ -73,7 +72,6 @@ export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExec
     });
     failure = undefined;
     hasLeft = true;
-    await deps.local.prerequisites.takeDown();
     exit();
   }
 
@@ -108,6 +106,5 @@ export function createShutdownExecutor(deps: ShutdownExecutorDeps): ShutdownExec
       if (next !== undefined && next !== record) adopt(next);
     },
     leaveAlone: (terms) => adopt({ ...terms, phase: 'leaving', members: [self], since: clock.wall() }),
-    forbidsPrerequisites: () => (hasLeft ? 'this node is shutting down' : undefined),
   };
 }

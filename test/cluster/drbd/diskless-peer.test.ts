@@ -63,6 +63,8 @@ async function outdatedWithoutReboot(...beforeStart: readonly Action[]): Promise
   const device = world.drbd.devices.find(({ name }) => name === 'r1');
   if (device === undefined) throw new Error('there is no r1');
   await play(world, { kind: 'leave', node: 1 });
+  // An operator brings the device up again.
+  world.drbd.side(device, 1).up = true;
   world.drbd.disconnect(device, 1);
   world.drbd.changed();
   await world.run(10_000);
