@@ -886,7 +886,7 @@ export const picket = $root.picket = (() => {
             if (message.contained != null && $Object.hasOwnProperty.call(message, "contained") && message.contained !== false)
                 writer.uint32(/* id 27, wireType 0 =*/216).bool(message.contained);
             if (message.disksDown != null && $Object.hasOwnProperty.call(message, "disksDown") && message.disksDown !== false)
-                writer.uint32(/* id 28, wireType 0 =*/224).bool(message.disksDown);
+                writer.uint32(/* id 32, wireType 0 =*/256).bool(message.disksDown);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1186,7 +1186,7 @@ export const picket = $root.picket = (() => {
                             delete message.contained;
                         continue;
                     }
-                case 28: {
+                case 32: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.bool())

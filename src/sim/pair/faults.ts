@@ -14,6 +14,7 @@ const STALL_MS: Millis = 8_000;
 const FOREVER: Millis = 3_600_000;
 
 const HARMLESS = { own: UNAFFECTED, others: UNAFFECTED } as const;
+const MIGRATES: Limit = { ...UNAFFECTED, moves: true };
 
 function restartsWithin(ms: Millis): Limit {
   return { gap: ms + HARDWARE_MS, boots: true, moves: true };
@@ -32,6 +33,10 @@ function unplugs(port: (node: number) => Port): Pick<Trial, 'inject' | 'undo'> {
   };
 }
 
+const pullCords = applies(
+  (node) => ({ kind: 'device', node, mode: 'shares-power' }),
+  (node) => ({ kind: 'power-off', node }),
+);
 const powerOn = applies((node) => ({ kind: 'power-on', node }));
 
 /** The port of `node` returns first, and that of its peer last. */
@@ -61,6 +66,12 @@ async function stallLibvirt({ world, run }: Pair, node: number): Promise<void> {
   monitors('hang');
   await run(STALL_MS);
   monitors('ok');
+}
+
+async function stopAndUnplug(pair: Pair, node: number): Promise<void> {
+  pair.world.apply({ kind: 'leave', node });
+  await pair.until('picketd to stop', () => !pair.world.host(node).hasDaemon, 120_000);
+  pullCords(pair, node);
 }
 
 export const FAULTS: readonly Trial[] = [
@@ -113,6 +124,14 @@ export const FAULTS: readonly Trial[] = [
     ...HARMLESS,
   },
   { name: 'libvirtd stalls', inject: stallLibvirt, ...HARMLESS },
+  {
+    name: 'Picket is stopped on a host, which is then unplugged',
+    inject: stopAndUnplug,
+    undo: powerOn,
+    own: MIGRATES,
+    others: UNAFFECTED,
+    off: 'own',
+  },
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
 ];
