@@ -48,6 +48,8 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
     quorum: () => parts.quorum().now(),
+    cutOff: async () => (await parts.quorum().cutOff()).sign,
+    checkDevices: () => void parts.watches().refreshDevices(POWER_READ_TIMEOUT_MS),
     suspect: (id) => parts.watches().suspect(id),
     powerOff: async (target, cancel) => {
       const doubted = doubtedDevices(parts.config().nodes, parts.membership().agreement.ledger, target);

@@ -3,11 +3,13 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
+  CUT_OFF_QUESTION,
   DEVICES_QUESTION,
   DISKS_QUESTION,
   DOCTOR_QUESTION,
   LOCKSPACES_QUESTION,
   type MemberQuestion,
+  OUTDATE_QUESTION,
   PORTS_QUESTION,
   REPLICATION_QUESTION,
   REPORT_QUESTION,
@@ -349,6 +351,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
   async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
+    if (question === OUTDATE_QUESTION) return drbd.outdate(argument);
+    if (question === CUT_OFF_QUESTION) return quorum.cutOff();
     if (question === YIELD_QUESTION) return drbd.yielded(argument);
     if (question === REPLICATION_QUESTION) return replication.answer();
     if (question === DISKS_QUESTION) return disks.answer(argument);

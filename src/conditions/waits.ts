@@ -268,7 +268,7 @@ export const WAITS = {
   },
   'drbd.suspended': {
     area: 'storage',
-    meaning: 'DRBD resources wait until their peer is fenced.',
+    meaning: 'DRBD resources wait until their peer has outdated its copy or is fenced.',
     render: (
       facts: Named<'node' | 'cause' | 'end'> & Nodes & { resources: readonly string[]; isFrozen: boolean },
     ) => ({

@@ -8,6 +8,8 @@ export interface Drbd {
   resumeIo(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Primary. Without its peer, DRBD first calls the fence-peer handler, which can take minutes. */
   promote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
+  /** Marks the copy of a disconnected Secondary as Outdated in its metadata. A connected copy stays UpToDate. */
+  outdate(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Secondary. */
   demote(resource: string): Promise<DrbdFailure | undefined>;
   /** The resource's host names in DRBD's configuration, including diskless hosts. Empty if they cannot be determined. */

@@ -112,6 +112,12 @@ export async function drbdadm(
       if (world.isUsed(device, node)) return HELD;
       mine.role = 'Secondary';
       return undefined;
+    case 'outdate':
+      // The kernel reports success for a connected copy, but leaves it UpToDate.
+      if (device.connected) return undefined;
+      if (mine.role === 'Primary') return refused('(-2) Need access to UpToDate data');
+      if (mine.disk !== 'Inconsistent' && !mine.missing) mine.disk = 'Outdated';
+      return undefined;
     case 'resume-io':
       if (mine.frozen) world.resume(device, node);
       return undefined;

@@ -1,6 +1,6 @@
 /**
  * Simulates kernel DRBD on the first two hosts and tracks which copy has which data, for checking S5 and S6. A Primary
- * that loses its peer suspends writes until the handler confirms that the peer is off. A host that boots alone cannot
+ * that loses its peer suspends writes until the handler confirms that the peer is off or Outdated. A host that boots alone cannot
  * determine whether its copy is current.
  */
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -37,7 +37,7 @@ export interface DrbdParts {
 export interface DrbdWorld {
   readonly devices: readonly Device[];
   side(device: Device, node: number): Side;
-  /** Calls the fence-peer handler as the kernel does. Resolves with true if the peer is off. */
+  /** Calls the fence-peer handler as the kernel does. Resolves with true if the node may continue alone. */
   ask(device: Device, node: number): Promise<boolean>;
   /** Pings the peer, as DRBD does before a promotion. Resolves with false after the ping timeout if it is unreachable. */
   ping(device: Device): Promise<boolean>;
@@ -47,7 +47,7 @@ export interface DrbdWorld {
   isUsed(device: Device, node: number): boolean;
   /** The node continues without its peer, and starts a new data generation. */
   goOn(device: Device, node: number): void;
-  /** Like `goOn`, but also verifies the claim that the peer is off. */
+  /** Like `goOn`, but also verifies the claim that the peer is off or Outdated. */
   resume(device: Device, node: number): void;
   /** Takes the node's side down and notifies the peer if it is reachable. */
   down(device: Device, node: number): void;
@@ -122,8 +122,9 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       const answer =
         daemon === undefined ? await gone : await Promise.race([daemon.drbd.fencePeer(call), gone]);
       if (answer === undefined) continue;
-      const isOff = answer.outcome === 'fenced' && device.era === era && !device.connected;
-      return isOff && verifyPeerOff(device, node, peer);
+      if (device.era !== era || device.connected) return false;
+      if (answer.outcome === 'outdated') return verifyPeerOutdated(device, node, peer);
+      return answer.outcome === 'fenced' && verifyPeerOff(device, node, peer);
     }
     leaveNote(node, name, peer.name);
     return false;
@@ -137,6 +138,13 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
         `${device.name} on node ${node} was allowed to continue alone, but its peer never went down`,
       );
     return true;
+  }
+
+  /** Verifies that the peer cannot promote its copy, or has gone down since the last connection. */
+  function verifyPeerOutdated(device: Device, node: number, peer: SimHost): true {
+    const { role, disk, missing } = side(device, peer.id);
+    const isUsable = role === 'Primary' || (disk === 'UpToDate' && !missing);
+    return !isUsable || verifyPeerOff(device, node, peer);
   }
 
   /** The handler script first reads the answer that picketd has prepared in advance. */
@@ -356,7 +364,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => continueAlone(device, side(device, node)),
     resume(device, node) {
-      verifyPeerOff(device, node, host(3 - node));
+      verifyPeerOutdated(device, node, host(3 - node));
       continueAlone(device, side(device, node));
     },
     down(device, node) {

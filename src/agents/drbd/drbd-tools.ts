@@ -113,6 +113,7 @@ export function createDrbd(
     // drbdadm would refuse to run if any of its configuration files had an error.
     down: (resource) => act(['down', resource], ACT_LIMIT, 'drbdsetup'),
     promote: (resource, timeout) => act(['primary', resource], timeout),
+    outdate: (resource) => act(['outdate', resource]),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),

@@ -256,8 +256,9 @@ export interface DrbdFencePeerCommand extends DrbdPeerHints {
 export type DrbdFencePeerResult = Infer<typeof DrbdFencePeerResult>;
 export const DrbdFencePeerResult = object({
   outcome: oneOf(
-    ['fenced', 'connected', 'frozen'],
+    ['fenced', 'outdated', 'connected', 'frozen'],
     '`fenced`: the peer is confirmed off and this node has all data, so DRBD may continue. ' +
+      '`outdated`: the peer is alive and cannot use its copy before a resync, so DRBD may continue. ' +
       '`connected`: the peer is back and was not fenced. `frozen`: DRBD must not resume I/O.',
   ),
   message: outcome.message,

@@ -1,7 +1,7 @@
 /**
- * `picket-drbd-fence-peer`: DRBD's fence-peer handler. If picketd confirms that the peer is off, it prints `fenced` and
- * exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts 0 to DRBD's exit code 7. This program does not
- * use DRBD's codes directly, because Node.js itself can exit with 5 or 7 when it crashes, and DRBD would act on that.
+ * `picket-drbd-fence-peer`: DRBD's fence-peer handler. If picketd allows DRBD to continue, it prints `fenced` or
+ * `outdated` and exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts that to DRBD's exit codes. This program
+ * does not use them directly, because Node.js itself can exit with 4, 5 or 7 when it crashes, and DRBD would act on that.
  */
 
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
@@ -38,12 +38,12 @@ await run(NAME, async () => {
     throw error;
   });
   const text = `${call.resource}: ${oneLine(answer.message)}`;
-  if (answer.outcome !== 'fenced') {
+  if (answer.outcome !== 'fenced' && answer.outcome !== 'outdated') {
     printError(`${NAME}: ${answer.outcome === 'frozen' ? `not fenced, ${text}` : text}`);
     return 1;
   }
   printError(`${NAME}: ${text}`);
-  print('fenced');
+  print(answer.outcome);
   return 0;
 });
 

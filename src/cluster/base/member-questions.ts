@@ -19,7 +19,11 @@ export const SYNC_QUESTION = 'guest-sync';
 export const DISKS_QUESTION = 'disk-users';
 /** Passes an operator's decision about DRBD data to the node that has the copy; see drbd/use-data.ts. */
 export const USE_DATA_QUESTION = 'drbd-use-data';
-/** Asks a member to have the sender fenced, because it has lost most DRBD copies; see drbd/lost-majority.ts. */
+/** Asks a member to mark its DRBD copies as Outdated; see drbd/outdate.ts. */
+export const OUTDATE_QUESTION = 'drbd-outdate';
+/** Asks a member to test whether it is cut off from its clients; see drbd/live-peer.ts. */
+export const CUT_OFF_QUESTION = 'cut-off';
+/** Asks a member to have the sender fenced, so that its services can fail over; see drbd/claim-requests.ts. */
 export const YIELD_QUESTION = 'drbd-yield';
 /** Asks for the kernel's state of the member's DRBD resources; see drbd/replication.ts. */
 export const REPLICATION_QUESTION = 'drbd-state';
@@ -39,6 +43,8 @@ const MEMBER_QUESTIONS = [
   ...([RUNNING_QUESTION, DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION, USE_DATA_QUESTION] as const),
   ...([LOCKSPACES_QUESTION, DOCTOR_QUESTION, DEVICES_QUESTION, PORTS_QUESTION, REPORT_QUESTION] as const),
   DISKS_QUESTION,
+  OUTDATE_QUESTION,
+  CUT_OFF_QUESTION,
   YIELD_QUESTION,
   REPLICATION_QUESTION,
 ] as const;

@@ -66,6 +66,8 @@ export interface NodeCommands {
   bars(peer: Member): boolean;
   /** Drops the fence request of a drill. Any other request remains. */
   withdrawDrill(node: NodeId): void;
+  /** Drops the fence request that Picket itself made for that reason. Any other request remains. */
+  withdraw(node: NodeId, why: string): void;
   /** Drops fence requests that the new active view must not execute. */
   viewFormed(): void;
   /**
@@ -187,13 +189,14 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   }
 
   /** The result when the request was dropped because the node restarted or there is no quorum to fence it. */
-  function requestDropped(node: NodeConfig, { before }: FenceRequest, ledger: Ledger): CommandResult {
+  function requestDropped(node: NodeConfig, { before, why }: FenceRequest, ledger: Ledger): CommandResult {
     const last = lastFenceOf(ledger, node.id);
     if (last !== undefined && last.id !== before && last.record.state === 'fenced') {
       return result('SUCCESS', `${node.name} was fenced with ${last.record.method} and has restarted`);
     }
     const alone = quorumWithout(node.id);
     if (!alone.quorate) return noQuorum(node, alone);
+    if (why !== undefined) return result('AGAIN', `the request to fence ${node.name} no longer applies`);
     return result('AGAIN', `${node.name} restarted before it was fenced; see picket status`);
   }
 
@@ -360,6 +363,11 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     },
     withdrawDrill(node) {
       if (requests.get(node)?.drill) requests.delete(node);
+    },
+    withdraw(node, why) {
+      if (requests.get(node)?.why !== why) return;
+      requests.delete(node);
+      deps.membership().consider();
     },
     viewFormed() {
       outdatedProofs.clear();

@@ -8,7 +8,7 @@ import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCallState, nextDrbdState } from './call-machine.ts';
-import type { DrbdDecision } from './decision.ts';
+import type { DrbdDecision, PeerCopy } from './decision.ts';
 import { type LastFence, lastFence } from './facts.ts';
 import type { DrbdNote } from './notes.ts';
 
@@ -35,6 +35,13 @@ export interface DrbdCall {
   /** Whether `before` was taken in a view with the full ledger history. */
   beforeIsKnown: boolean;
   proof: string | undefined;
+  /** Since when the peer has continuously been a live member of this node's view, in monotonic ms. */
+  liveSince: Millis | undefined;
+  /** Changes whenever a reply from the peer that is still in flight no longer applies. */
+  loss: number;
+  /** The peer's last reply about its copy, and when it arrived, in monotonic ms. */
+  copy: PeerCopy | undefined;
+  copyAt: Millis;
   power: { readonly at: Millis; readonly off: string | undefined; readonly isOn: boolean } | undefined;
   readingPower: boolean;
   resumeTries: number;
@@ -77,6 +84,10 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
     before: undefined,
     beforeIsKnown: false,
     proof: undefined,
+    liveSince: undefined,
+    loss: 0,
+    copy: undefined,
+    copyAt: 0,
     power: undefined,
     readingPower: false,
     resumeTries: 0,
@@ -88,6 +99,12 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
     impatient: () => {},
     poke: () => {},
   };
+}
+
+/** The peer's copy is Outdated only until DRBD reconnects, so each answer to DRBD needs a new reply from the peer. */
+export function forgetPeerCopy(call: DrbdCall): void {
+  call.loss += 1;
+  call.copy = undefined;
 }
 
 /** Calls for the same resource and peer share a key. */
@@ -106,6 +123,7 @@ export function hold(
     call.askedAt = clock.now();
     call.resumeTries = 0;
   }
+  forgetPeerCopy(call);
   call.state = nextDrbdState(call.state, 'asked');
   call.impatient();
   call.impatient = clock.after(patience, impatient);

@@ -2,6 +2,8 @@
  * Handles claims. A claim is a request to fence a live member because DRBD has lost its connection to that member. The
  * coordinator decides each claim and fences the target, unless it is the target itself. A claim can also request that a
  * fenced node be fenced again. A node that yields requests its own fence.
+ *
+ * A request excludes its target from the view, so it is withdrawn if the fence fails or is no longer needed.
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -10,17 +12,17 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { YIELD_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
-import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaim, type DrbdClaims } from './claims.ts';
+import { outranks } from './host-rank.ts';
 
 export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
-  readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain'>;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain' | 'withdraw'>;
   readonly forward: (command: string, argument: object) => Promise<CommandResult>;
   readonly ask: ClusterRpc['ask'];
   /** `why` is set if the target requested its own fence. */
@@ -33,10 +35,14 @@ export interface DrbdClaiming {
    * `ready`, see DrbdClaim.
    */
   claim(target: NodeConfig, ready: boolean): string;
+  /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
+  withdraw(target: NodeId): void;
   /** Requests that a fenced node be fenced again. Must be repeated until the node is lost. */
   renew(target: NodeConfig): void;
   /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
   yield(): string;
+  /** False for a while after this node's own fence has been refused or has failed. */
+  mayYield(): boolean;
   /** Fences a member at its own request. */
   yielded(request: unknown): CommandResult;
   /** Decides another member's claim, as coordinator. */
@@ -45,8 +51,9 @@ export interface DrbdClaiming {
 
 const REPEAT_MS: Millis = 1_000;
 const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
-const YIELDED =
-  'it has lost its DRBD connection to most copies, and requested a fence so that its services can fail over';
+const YIELDED = 'it has lost its DRBD connection, and requested a fence so that its services can fail over';
+/** How long a node that could not be fenced is left alone, so that it can rejoin and settle the loss from its side. */
+const SPARE_MS: Millis = 60_000;
 const YIELD_TIMEOUT_MS: Millis = 5_000;
 
 interface Sent {
@@ -61,16 +68,31 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
   const running = new Map<NodeId, Promise<unknown>>();
   const sent = new Map<NodeId, Sent>();
-  /** Why the last fence of each node could not begin. */
-  const refusals = new Map<NodeId, string>();
+  /** Why the last fence of each node failed or could not begin, and when, in monotonic ms. */
+  const failures = new Map<NodeId, { readonly at: Millis; readonly message: string }>();
+
+  function recentFailure(target: NodeId): string | undefined {
+    const failure = failures.get(target);
+    return failure !== undefined && deps.clock.now() - failure.at < SPARE_MS ? failure.message : undefined;
+  }
+
+  function spare(target: NodeId, reasons: readonly string[]): void {
+    for (const why of reasons) deps.operators().withdraw(target, why);
+    current()?.spare(target);
+  }
 
   function current(): DrbdClaims | undefined {
     const { agreement } = deps.membership();
     const epoch = agreement.activeView?.epoch;
     if (epoch === undefined || !agreement.isCoordinator) return undefined;
     if (!sameEpoch(claims?.epoch, epoch)) {
-      const weight = (node: NodeId): number => weightOf(deps.config(), committedLedger(agreement), node);
-      claims = { epoch, of: createDrbdClaims(() => deps.clock.now(), weight) };
+      const hasPriority = (one: NodeId, other: NodeId): boolean =>
+        outranks(
+          { config: deps.config(), ledger: committedLedger(agreement), view: agreement.activeView },
+          one,
+          other,
+        );
+      claims = { epoch, of: createDrbdClaims(() => deps.clock.now(), hasPriority) };
     }
     return claims?.of;
   }
@@ -85,9 +107,9 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       running.delete(target.id);
       const last = sent.get(target.id);
       if (last !== undefined) last.words = message;
-      if (code === 'SUCCESS' || code === 'FAIL') return void refusals.delete(target.id);
-      refusals.set(target.id, message);
-      current()?.spare(target.id);
+      if (code === 'SUCCESS') return void failures.delete(target.id);
+      if (code !== 'AGAIN') failures.set(target.id, { at: deps.clock.now(), message });
+      spare(target.id, [LOST, YIELDED]);
     });
   }
 
@@ -98,12 +120,21 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       deps.operators().fenceAgain(claim.target, claim.outdatedProof);
       return result('AGAIN', 'it is being fenced again');
     }
+    if (claim.isWithdrawn) {
+      spare(claim.target, [LOST]);
+      return result('AGAIN', 'the claim was withdrawn');
+    }
+    const failure = recentFailure(claim.target);
+    if (failure !== undefined) return result('FAIL', failure);
     const verdict = here.hear(claim);
     switch (verdict.kind) {
       case 'wait':
         return result('AGAIN', 'the link may recover');
       case 'yield':
-        return result('AGAIN', 'the peer has also lost the connection and has the higher fencing priority');
+        return result(
+          'AGAIN',
+          'the peer has also lost the connection, and is healthier or has the higher fencing priority',
+        );
       case 'fence': {
         // The coordinator does not fence itself. If it is the target, the claimant fences it, and the coordinator's own
         // claim against the claimant is refused.
@@ -120,6 +151,8 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const view = agreement.activeView;
     if (view === undefined) return 'this node has not joined a view';
     if (agreement.isCoordinator) return heard(claim).message;
+    const failure = recentFailure(target.id);
+    if (failure !== undefined) return failure;
     const { code, message } = await deps.forward('drbd-claim', claim);
     const isSameView = sameEpoch(deps.membership().agreement.activeView?.epoch, view.epoch);
     if (code === 'SUCCESS' && isSameView && view.epoch.proposer === target.id) fence(target);
@@ -133,7 +166,10 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
     if (member === undefined) return 'this node has not joined a view';
     const answer = await deps.ask(member, YIELD_QUESTION, { node: deps.self }, YIELD_TIMEOUT_MS);
-    return answer instanceof Error ? answer.message : (answer as CommandResult).message;
+    if (answer instanceof Error) return answer.message;
+    const { code, message } = answer as CommandResult;
+    if (code !== 'SUCCESS') failures.set(deps.self, { at: deps.clock.now(), message });
+    return message;
   }
 
   /** Limits the rate of the requests about a node, and returns the last reply. */
@@ -150,12 +186,22 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
 
   return {
     claim: (target, ready) => repeat(target.id, ready, () => send(target, ready)),
+    withdraw(target) {
+      if (sent.get(target)?.ready !== true) return;
+      sent.delete(target);
+      spare(target, [LOST]);
+      const claim: DrbdClaim = { asker: deps.self, target, ready: false, isWithdrawn: true };
+      if (!deps.membership().agreement.isCoordinator) void deps.forward('drbd-claim', claim);
+    },
+    mayYield: () => recentFailure(deps.self) === undefined,
     yield: () => repeat(deps.self, true, sendYield),
     yielded(request) {
       const target = deps.config().nodes.find(({ id }) => id === (request as { node?: NodeId } | null)?.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
+      const failure = recentFailure(target.id);
+      if (failure !== undefined) return result('FAIL', failure);
       fence(target, YIELDED);
-      return result('SUCCESS', refusals.get(target.id) ?? 'the fence was requested');
+      return result('SUCCESS', 'the fence was requested');
     },
     renew({ id }) {
       const { agreement } = deps.membership();

@@ -20,6 +20,8 @@ export interface DrbdClaim {
    * claim is never `ready`, so that older coordinators do not act on it.
    */
   readonly outdatedProof?: Millis;
+  /** The asker no longer needs the fence. Such a claim is never `ready` either. */
+  readonly isWithdrawn?: true;
 }
 
 export type DrbdVerdict =
@@ -38,13 +40,13 @@ export interface DrbdClaims {
 /** How long a claim is valid. It is repeated every second until it is withdrawn. */
 const FRESH_MS: Millis = 5_000;
 
-/** `weight` returns a node's fencing priority. The lower ID wins a tie. */
-export function createDrbdClaims(now: () => Millis, weight: (node: NodeId) => number): DrbdClaims {
+export function createDrbdClaims(
+  now: () => Millis,
+  hasPriority: (one: NodeId, other: NodeId) => boolean,
+): DrbdClaims {
   const receivedAt = new Map<string, Millis>();
   const doomed = new Map<NodeId, NodeId>();
   const key = (asker: NodeId, target: NodeId): string => `${asker}>${target}`;
-  const hasPriority = (one: NodeId, other: NodeId): boolean =>
-    weight(one) === weight(other) ? one < other : weight(one) > weight(other);
 
   return {
     hear({ asker, target, ready }) {

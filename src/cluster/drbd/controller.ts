@@ -1,6 +1,6 @@
 /**
  * Handles DRBD's fence-peer calls, which DRBD makes when it has lost a peer and suspended its I/O. The controller has
- * the peer fenced if necessary, reports to DRBD when it is off, and resumes the I/O if the handler timed out first.
+ * a live peer outdate its copy, or has the peer fenced. It then answers DRBD, or resumes the I/O if the handler timed out.
  *
  * A node is fenced once regardless of the number of resources: a lost node has a single fence, and all claims against a
  * live node are merged. A false report that the peer is off would let two nodes write. Without proof, the I/O therefore
@@ -25,6 +25,7 @@ import {
   type DrbdCall,
   drbdCallKey,
   drbdWaits,
+  forgetPeerCopy,
   hold,
   newDrbdCall,
   noteFences,
@@ -36,13 +37,15 @@ import type { DrbdClaim } from './claims.ts';
 import { createConnectionTimes } from './connection-times.ts';
 import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
 import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData, isFrozen } from './decision.ts';
-import { drbdFacts, drbdProof, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
+import { drbdFacts, drbdProof, isLiveMember, lastFence, POWER_FRESH_MS, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdStatusCache } from './kernel-status.ts';
+import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
 import { decideLostMajority } from './lost-majority.ts';
 import { createMissedCalls } from './missed-calls.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
+import { createOutdater, type OutdateReply } from './outdate.ts';
 import { connectionTo, findDrbdPeer } from './peer.ts';
 import { createProvenOff } from './proven-off.ts';
 import { whyNotResume } from './resume.ts';
@@ -53,6 +56,7 @@ import { routeUseData } from './use-data-routing.ts';
 export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began'>,
     OffNowDeps,
+    Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
     Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -82,6 +86,8 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   decided(command: unknown): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
+  /** Outdates local copies at the request of their Primary. */
+  outdate(request: unknown): Promise<OutdateReply>;
   /** Fences a member that yields. */
   yielded(request: unknown): CommandResult;
   waits(): readonly Condition[];
@@ -101,6 +107,13 @@ const THAW_MS: Millis = 10_000;
 const ASKED_AGAIN_MS: Millis = 5_000;
 /** How long a handler that was called for a promotion is kept waiting. The start is retried afterward. */
 const PROMOTION_HOLD_MS: Millis = 8_000;
+const NEGOTIATING: ReadonlySet<DrbdDecision['kind']> = new Set([
+  'outdate',
+  'announce',
+  'claim',
+  'will-yield',
+  'yield',
+]);
 const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
@@ -138,6 +151,20 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     isConfigured: (resource: string) => known().some(({ name }) => name === resource),
     connectedSince,
   };
+  const livePeer = createLivePeer({
+    ...factsDeps,
+    self: deps.self.id,
+    copies,
+    mayYield: claiming.mayYield,
+    cancel: ending.signal,
+  });
+  const outdate = createOutdater({
+    drbd: deps.drbd,
+    objection(resource) {
+      if (copies.isAhead(resource)) return 'may have newer data';
+      return callsOf(resource).some(({ state }) => state === 'held') ? 'is being promoted' : undefined;
+    },
+  });
 
   /**
    * When the resource last connected to the peer. A stall of this node is treated as a connection, because one may have been made
@@ -224,7 +251,17 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       ]);
     }
     if (calls.get(key) === call && call.state === 'over') calls.delete(key);
+    if (ending.signal.aborted) return;
+    if (callsOf(call.note.resource).length === 0) copies.endAlone(call.note.resource);
+    withdrawUnneededClaim(call);
     void saveNotes();
+  }
+
+  function withdrawUnneededClaim({ note }: DrbdCall): void {
+    const peer = peerOf(note);
+    if ('problem' in peer) return;
+    const isWaiting = (other: DrbdCall): boolean => other.state !== 'over' && peerOf(other.note) === peer;
+    if (![...calls.values()].some(isWaiting)) claiming.withdraw(peer.id);
   }
 
   async function evaluate(call: DrbdCall): Promise<void> {
@@ -238,7 +275,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (isSeen && !call.frozen) copies.resumed(drbd);
     call.decision = decide(call, drbd);
     if (isSeen && isClaim(call.decision)) call.decision = decideClaim(call, call.decision, drbd);
-    if (isSeen && call.frozen && call.state === 'frozen' && call.decision.kind === 'fenced')
+    if (isSeen && call.frozen && call.state === 'frozen' && isSettled(call.decision))
       call.decision = decideResume(call.decision, drbd);
     // Before a promotion, the kernel calls the handler four times before it gives up, and cannot be interrupted.
     const isUsed = isSeen ? drbd.role === 'Primary' : call.frozen;
@@ -249,6 +286,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     switch (call.state) {
       case 'held':
       case 'frozen':
+        if (isSeen) negotiate(call, call.decision, drbd);
         return act(call, call.decision);
       case 'answered': {
         const isOver = clock.now() - call.answeredAt >= THAW_MS && call.decision.kind !== 'connected';
@@ -275,7 +313,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         discardFindings(call, peer);
       }
       noteFences(call, membership().agreement, peer.id);
-      return decideDrbd(drbdFacts(factsDeps, { ...call, peer }, drbd));
+      call.liveSince = isLiveMember(deps, peer.id) ? (call.liveSince ?? clock.now()) : undefined;
+      const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
+      return decideDrbd(drbdFacts(factsDeps, { ...call, peer, copy }, drbd));
     }
     const { resource } = call.note;
     const isBack =
@@ -294,6 +334,12 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (isSeen && connectionTo(drbd, call.note)?.state === 'Connected') return true;
     const mayBeUnreported = call.isMissed || (isSeen && drbd.connections.length > 1);
     return mayBeUnreported && (connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt;
+  }
+
+  function negotiate(call: DrbdCall, { kind }: DrbdDecision, drbd: DrbdResource): void {
+    const peer = peerOf(call.note);
+    if (NEGOTIATING.has(kind) && mayOutdate(drbd) && !('problem' in peer))
+      livePeer.negotiate(call, peer, drbd.role === 'Primary');
   }
 
   /** Replaces a claim if this node has lost most of the copies, or is yielding because of another resource. */
@@ -322,14 +368,14 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         (decision?.kind === 'will-yield' || decision?.kind === 'yield'),
     );
     if (yielding === undefined) return claim;
-    const why = `this node has lost most copies of ${yielding.note.resource}, so it does not have a peer fenced`;
+    const why = `this node yields because of ${yielding.note.resource}, so it does not have a peer fenced`;
     return { kind: 'wait', why, ends: `${drbd.name} is connected again, or this node is fenced` };
   }
 
   /** Checks the other peers before `resume-io`. Unlike a handler's answer, that command applies to all lost peers. */
   function decideResume(proven: DrbdDecision, drbd: DrbdResource): DrbdDecision {
     const off = [...calls.values()]
-      .filter((call) => call.note.resource === drbd.name && decide(call, drbd).kind === 'fenced')
+      .filter((call) => call.note.resource === drbd.name && isSettled(decide(call, drbd)))
       .map(({ note }) => connectionTo(drbd, note));
     const why = whyNotResume(drbd, off);
     if (why !== undefined)
@@ -346,6 +392,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     switch (decision.kind) {
       case 'fenced':
         return target === undefined ? undefined : fenced(call, target);
+      case 'outdated':
+        return release(call, 'outdated');
       case 'connected':
         if (call.state !== 'held') return;
         step(call, 'settle');
@@ -358,6 +406,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       case 'refuse':
         return freeze(call, 'refuse');
       case 'wait':
+      case 'outdate':
       case 'will-yield':
         return;
       case 'yield': {
@@ -384,19 +433,24 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   /** Lets DRBD continue. The proof is reread synchronously, so that nothing can change before the answer is sent. */
   async function fenced(call: DrbdCall, peer: NodeConfig): Promise<void> {
     const proof = drbdProof(factsDeps, { ...call, peer });
-    const detail = call.decision?.why ?? '';
     if (proof !== undefined) {
       call.proof = proof.id;
       notes.markReported(proofKey(call.note.resource, peer.id), proof.id);
     }
-    if (call.state === 'held') {
-      step(call, 'settle');
-      answer(call, clock, 'fenced');
-      void saveNotes();
-      return emitCallEvent(call, 'drbd.fenced', `is allowed to continue because ${detail}`);
-    }
-    if (call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
+    return release(call, 'fenced');
+  }
+
+  async function release(call: DrbdCall, outcome: 'fenced' | 'outdated'): Promise<void> {
+    const detail = call.decision?.why ?? '';
+    const isHeld = call.state === 'held';
+    if (!isHeld && call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
     if (!step(call, 'settle')) return;
+    forgetPeerCopy(call);
+    if (isHeld) {
+      answer(call, clock, outcome);
+      void saveNotes();
+      return emitCallEvent(call, `drbd.${outcome}`, `is allowed to continue because ${detail}`);
+    }
     call.resumeTries += 1;
     const problem = (await deps.drbd?.resumeIo(call.note.resource))?.reason;
     kernelStatus.forget();
@@ -461,6 +515,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   function discardFindings(call: DrbdCall, peer: NodeConfig): void {
     call.proof = undefined;
     call.power = undefined;
+    forgetPeerCopy(call);
     call.beforeIsKnown = false;
     // DRBD makes a new call only if it has reconnected to the peer since the last one.
     notes.forgetHere(proofKey(call.note.resource, peer.id));
@@ -545,6 +600,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     copies: { follow, unready: copies.unready },
     decided: (command) => choice.decide(command as DrbdUseDataCommand),
     claimed: (claim) => claiming.heard(claim),
+    outdate,
     yielded: (request) => claiming.yielded(request),
     waits: () => drbdWaits(calls.values(), deps.self.name, nameOf),
     warnings: () => [
@@ -564,6 +620,15 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       }
     },
   };
+}
+
+/** With more than two copies, the peer's copy may still be in use through another node. */
+function mayOutdate(drbd: DrbdFacts['drbd']): drbd is DrbdResource {
+  return drbd !== undefined && !('problem' in drbd) && drbd.connections.length <= 1 && hasAllData(drbd);
+}
+
+function isSettled({ kind }: DrbdDecision): boolean {
+  return kind === 'fenced' || kind === 'outdated';
 }
 
 function isClaim({ kind }: DrbdDecision): boolean {

@@ -38,26 +38,44 @@ export function observe(
   // With three copies, two stale ones can be in sync while the current data is on a disk that is not attached.
   const isCompared = state.connected && state.disklessPeer !== 'Secondary';
   if (isCompared && state.synchronized)
-    return { boot, verified: true, supersedes: marksOf(peers, () => true) };
+    return { boot, verified: true, supersedes: marksOf(peers, ({ isPending }) => isPending !== true) };
   const wasVerified = isVerified(copies);
   const needsComparison = isDoubtful(copies, state, previous);
   const isOnlyCopy = state.connected && state.disklessPeer !== undefined;
   // A copy that is UpToDate right after a boot must have continued without its peer earlier. It is marked as diverged,
   // in case that mark was lost or never stored.
-  const isAhead =
+  const hasMovedOn =
     state.upToDate &&
     !state.synchronized &&
     !needsComparison &&
     (state.writable || isOnlyCopy || !wasVerified);
-  const kept = state.inconsistent ? undefined : divergenceOf(copies, own);
+  const kept = state.inconsistent ? undefined : confirmed(divergenceOf(copies, own), state);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
   return {
     boot,
     verified: wasVerified || isCompared || state.writable || havePeersReported(copies, state),
     ...(needsComparison && { needsComparison }),
-    diverged: kept ?? (isAhead ? mark : undefined),
+    diverged: kept ?? (hasMovedOn ? mark : undefined),
     supersedes: own.record?.supersedes,
   };
+}
+
+/** Once the copy is writable alone, it has a new data generation, and every handshake leads to a resync. */
+function confirmed(mark: Divergence | undefined, state: ReplicaState): Divergence | undefined {
+  if (mark === undefined || !state.writable) return mark;
+  const { isPending: _, ...rest } = mark;
+  return mark.isPending ? rest : mark;
+}
+
+/** The mark of a copy that is about to continue without a live peer. A new ID escapes any `supersedes` in flight. */
+export function pendingMark(copies: Copies, now: Millis): Divergence {
+  const mark = divergenceOf(copies, copies.own);
+  return { ...mark, since: mark?.chosenBy === undefined ? now : mark.since, isPending: true };
+}
+
+/** Whether this node's copy may have data that its peers lack. */
+export function isAhead(copies: Copies): boolean {
+  return divergenceOf(copies, copies.own) !== undefined;
 }
 
 /**

@@ -19,7 +19,17 @@ import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite, ServicePrerequisites } from '#src/resources/node/local-types.ts';
-import { afterAbsence, type Copies, type Copy, choose, observe, splitBrain, whyStale } from './copy-rules.ts';
+import {
+  afterAbsence,
+  type Copies,
+  type Copy,
+  choose,
+  isAhead,
+  observe,
+  pendingMark,
+  splitBrain,
+  whyStale,
+} from './copy-rules.ts';
 import { createCopyWarnings } from './copy-warnings.ts';
 
 export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
@@ -52,6 +62,17 @@ export interface CopyTracker {
   prepareResume(drbd: DrbdResource): boolean;
   /** Removes that mark if those peers are still connected. Call this once I/O has resumed. */
   resumed(drbd: DrbdResource): void;
+  /**
+   * Marks this copy as diverged before it continues without a live peer. DRBD forgets that the peer's copy is Outdated
+   * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
+   */
+  announceAlone(resource: string): void;
+  /** Whether all members have stored that mark. True for a resource that is not in cluster.xml, which needs none. */
+  isAnnounced(resource: string): boolean;
+  /** Call this when DRBD can no longer act on the answer. The mark then follows the state of the copy again. */
+  endAlone(resource: string): void;
+  /** Whether this copy may have data that its peers lack. */
+  isAhead(resource: string): boolean;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -74,6 +95,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const beforeChoice = new Map<string, CopyRecord | undefined>();
   /** The precautionary marks from `prepareResume`, with the peers that were connected. */
   const precautions = new Map<string, { readonly mark: Divergence; readonly peers: Set<string> }>();
+  /** The marks from `announceAlone`. */
+  const announced = new Map<string, Divergence>();
   const stored = (resource: string): CopyRecord | undefined =>
     copyRecordsOf(committedLedger(agreement()), self.id)[resource];
   const publisher = createPublisher({
@@ -118,6 +141,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         unobserved.delete(name);
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
       }
+      const [record, diverged] = [records.get(name), announced.get(name)];
+      if (record !== undefined && diverged !== undefined) records.set(name, { ...record, diverged });
       lastStates.set(name, replica);
     }
     publisher.follow();
@@ -176,6 +201,20 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       records.set(drbd.name, { ...record, diverged: undefined });
       follow();
     },
+    announceAlone(resource) {
+      if (!announced.has(resource))
+        announced.set(resource, pendingMark(copiesOf(resource), Math.round(clock.wall())));
+      follow();
+    },
+    isAnnounced(resource) {
+      if (!known().some(({ name }) => name === resource)) return true;
+      const mark = stored(resource)?.diverged;
+      return mark?.isPending === true && mark.since === announced.get(resource)?.since;
+    },
+    endAlone(resource) {
+      if (announced.delete(resource)) follow();
+    },
+    isAhead: (resource) => isAhead(copiesOf(resource)),
     warnings() {
       const splits = known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []);
       // Only the remedy for the split brain reconnects such a resource.

@@ -7,6 +7,14 @@
 import type { DrbdResource } from '#src/host/ports.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
 
+/** The result of asking a live peer to outdate its copy (live-peer.ts). */
+export interface PeerCopy {
+  /** `healthier`: the peer was not asked, because it should take over. See OutdateResult for the others. */
+  readonly state: 'asked' | 'outdated' | 'connected' | 'refused' | 'healthier';
+  /** A phrase that follows the peer's name. For `healthier`, the fault of this node. */
+  readonly why: string;
+}
+
 export interface DrbdFacts {
   readonly resource: string;
   /** The resource's kernel state, or why it is unavailable; undefined if the resource does not exist. */
@@ -26,6 +34,8 @@ export interface DrbdFacts {
     readonly proof: string | undefined;
     /** Whether the peer is recorded as fenced but its device reports on, so that another fence can provide the proof. */
     readonly isRenewable: boolean;
+    /** Undefined if outdating the peer's copy is not an option. */
+    readonly copy?: PeerCopy | undefined;
     /** The peer's power state, as read since DRBD asked; undefined before the first reading. */
     readonly power: { readonly off: string | undefined } | undefined;
   };
@@ -35,14 +45,16 @@ export interface DrbdFacts {
 
 export type DrbdDecision = {
   /**
-   * `fenced` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The other
-   * kinds wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce` gives
-   * notice of a claim against the peer, `claim` requests that the peer be fenced, and `renew` requests that a fenced
-   * peer be fenced again. `will-yield` and `yield` replace `announce` and `claim` if this node is to be fenced instead
-   * (lost-majority.ts).
+   * `fenced`, `outdated` and `connected` are passed to DRBD. `refuse` answers immediately that DRBD cannot continue. The
+   * other kinds wait for the event in `ends`: `wait` does nothing else, `look` reads the peer's power state, `announce`
+   * gives notice of a claim against the peer, `claim` requests that the peer be fenced, and `renew` requests that a fenced
+   * peer be fenced again. `will-yield` and `yield` replace `announce` and `claim` if this node is to be fenced instead.
+   * These four kinds also ask the peer to outdate its copy, and `outdate` does only that.
    */
   readonly kind:
     | 'fenced'
+    | 'outdated'
+    | 'outdate'
     | 'connected'
     | 'refuse'
     | 'wait'
@@ -102,7 +114,7 @@ export function isFrozen({ role, suspended }: DrbdResource): boolean {
   return role === 'Primary' && suspended.includes('fencing');
 }
 
-/** Decides what to do about a peer that is a live member. It is fenced only to resume I/O, never for a promotion. */
+/** Decides what to do about a peer that is a live member. It is fenced only if it cannot outdate its copy, and never for a promotion. */
 function aboutMember(
   { peer, resource, graceOver }: DrbdFacts,
   drbd: DrbdResource,
@@ -112,18 +124,28 @@ function aboutMember(
   if (!peer.heard)
     return decision('wait', `${peer.name} sends no heartbeats and will be fenced after deadtime`, ends);
   const alive = `${peer.name} is a live member`;
-  // Before a promotion, the kernel calls the handler four times before it gives up, and the start waits for that.
-  if (drbd.role !== 'Primary')
-    return decision('refuse', `${alive}, and ${resource} is not in use here`, ends);
-  if (!isFrozen(drbd))
+  const { copy } = peer;
+  if (drbd.role === 'Primary' && !isFrozen(drbd))
     return decision('wait', `${alive}, and I/O on ${resource} is not suspended for fencing`, ends);
+  if (copy?.state === 'outdated') return decision('outdated', `${peer.name} ${copy.why}`, '');
+  const reply = copy === undefined ? '' : `; it ${copy.why}`;
+  const outdated = `${peer.name} has outdated its copy, or ${reconnected}`;
+  const isOpen = copy?.state === 'asked' || copy?.state === 'connected';
+  if (drbd.role !== 'Primary') {
+    if (isOpen) return decision('outdate', `${peer.name} ${copy.why}`, outdated);
+    // Before a promotion, the kernel calls the handler four times before it gives up, and the start waits for that.
+    return decision('refuse', `${alive}, and ${resource} is not in use here${reply}`, ends);
+  }
+  if (copy?.state === 'healthier') {
+    const why = `this node is cut off from its clients (${copy.why}), so ${peer.name} fences it and takes over`;
+    const repaired = `${reconnected}, or this node is fenced`;
+    return graceOver
+      ? decision('yield', why, repaired)
+      : decision('will-yield', `${why} unless the link recovers`, repaired);
+  }
   if (!graceOver)
-    return decision(
-      'announce',
-      `${alive}, and the link may recover`,
-      `${reconnected}, or ${peer.name} is fenced`,
-    );
-  return decision('claim', `${alive}, but the link has not recovered`, ends);
+    return decision('announce', `${alive}, and the link may recover${reply}`, isOpen ? outdated : ends);
+  return decision('claim', `${alive}, but the link has not recovered${reply}`, ends);
 }
 
 /**

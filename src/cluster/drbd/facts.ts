@@ -11,7 +11,7 @@ import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { DrbdFacts } from './decision.ts';
+import type { DrbdFacts, PeerCopy } from './decision.ts';
 import type { DrbdNote } from './notes.ts';
 import { connectionTo } from './peer.ts';
 
@@ -35,6 +35,9 @@ export interface DrbdCallFacts {
   readonly peer: NodeConfig;
   /** When DRBD last asked, in monotonic ms. */
   readonly askedAt: Millis;
+  /** See DrbdCall. */
+  readonly liveSince: Millis | undefined;
+  readonly copy: PeerCopy | undefined;
   /** The peer's last fence when DRBD asked, and whether it had completed. */
   readonly before: LastFence;
   /** ID of the proof that was reported for this call. */
@@ -56,6 +59,16 @@ export interface DrbdProof {
 /** How long a power reading remains valid. */
 export const POWER_FRESH_MS: Millis = 10_000;
 
+/** With DRBD's default settings, an idle Secondary can detect a loss much later than its Primary. */
+const DETECTION_MS: Millis = 30_000;
+
+/** Whether the peer sends heartbeats and is a member of a view in which this node may act. */
+export function isLiveMember(deps: Pick<DrbdFactsDeps, 'membership' | 'quorum'>, peer: NodeId): boolean {
+  const membership = deps.membership();
+  const isMember = membership.agreement.activeView?.members.some(({ id }) => id === peer) === true;
+  return isMember && heardAs(membership.peer(peer)) !== undefined && deps.quorum().quorate;
+}
+
 export function proofKey(resource: string, peer: NodeId): string {
   return `${resource}>${peer}`;
 }
@@ -71,7 +84,7 @@ export function drbdFacts(
   call: DrbdCallFacts,
   drbd: DrbdResource | { readonly problem: string } | undefined,
 ): DrbdFacts {
-  const { note, peer, askedAt, power } = call;
+  const { note, peer, askedAt, liveSince, copy, power } = call;
   const membership = deps.membership();
   const { activeView } = membership.agreement;
   const isSure = membership.stallCheck.since === undefined && activeView !== undefined;
@@ -81,6 +94,9 @@ export function drbdFacts(
   const reading = power !== undefined && now - power.at < POWER_FRESH_MS ? power : undefined;
   // A fence by timeout would prove nothing, because no watchdog is armed on a host that boots without its daemon.
   const mayTimeOut = fencesItself(deps.config().nodes, peer.id);
+  // The link cannot recover while the peer is away, so a member's time counts from its return.
+  const graceFrom = standing === 'member' ? Math.max(askedAt, liveSince ?? now) : askedAt;
+  const grace = peerGrace(deps.config().heartbeat.deadtime);
   return {
     resource: note.resource,
     chosen: deps.isChosen(note.resource),
@@ -93,9 +109,10 @@ export function drbdFacts(
       heard: heardAs(membership.peer(peer.id)) !== undefined,
       proof: drbdProof(deps, call)?.words,
       isRenewable: standing === 'fenced' && reading?.isOn === true && !mayTimeOut,
+      copy,
       power: reading && { off: reading.off },
     },
-    graceOver: now - askedAt >= peerGrace(deps.config().heartbeat.deadtime),
+    graceOver: now - graceFrom >= grace + (copy?.state === 'connected' ? DETECTION_MS : 0),
   };
 }
 

@@ -250,8 +250,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       ...(asked === undefined
         ? { ...withPermit(deps.permit(node)), comeback: comebackOf(node) }
         : withPermit(turns && permitForRequest(node, run, turns))),
-      // A drill that fails withdraws its request, and the node may then rejoin.
-      ...(run.record.drill && { comeback: comebackOf(node) }),
+      // Drills and DRBD withdraw a request that fails, and the node may then rejoin.
+      ...((run.record.drill || !run.record.asked) && { comeback: comebackOf(node) }),
       ...withHelp(helpFor(node, run, wishFor(node, run))),
     };
     run.job = deps.startFence(request, (progress) => void observe(node, run, progress));

@@ -13,6 +13,11 @@ export interface Divergence {
   readonly chosenBy?: string;
   /** The node had lost its record, so it cannot rule out that its copy was chosen. */
   readonly historyLost?: true;
+  /**
+   * The copy is about to continue without a live peer. No peer may supersede the mark, because a peer can see both
+   * copies in sync during a handshake that never completes on this node.
+   */
+  readonly isPending?: true;
 }
 
 export interface CopyRecord {

@@ -185,7 +185,7 @@ describe('claims', () => {
     let now = 0;
     const claims = createDrbdClaims(
       () => now,
-      (node) => weights[node] ?? 0,
+      (one, other) => ((weights[one] ?? 0) - (weights[other] ?? 0) || other - one) > 0,
     );
     return {
       ask: (asker, target, ready = true) => claims.hear({ asker, target, ready }).kind,

@@ -57,13 +57,25 @@ test('a call that arrives after the fence is answered immediately, and only once
   expect(drbd.answers).toEqual(['r0@1 fenced']);
 });
 
-test('a live peer behind a dead link is fenced after a grace period, and the Primary resumes', async () => {
+test('a live peer behind a dead link outdates its copy, also for a resource that is not in cluster.xml', async () => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  drbd.primary('r0', 1);
+  drbd.cut('r0');
+  await answered(drbd, 'r0@1 outdated');
+  await drbd.world.run(60_000);
+  expect(drbd.frozen('r0', 1)).toBe(false);
+  expect(drbd.world.power.powerCommands).toEqual([]);
+  expect(waits(drbd, 1)).toEqual([]);
+});
+
+test('a live peer that cannot outdate its copy is fenced after a grace period, and the Primary resumes', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0', 'r1']);
+  drbd.failOutdate();
   for (const name of ['r0', 'r1']) drbd.primary(name, 1);
   for (const name of ['r0', 'r1']) drbd.cut(name);
   await drbd.world.run(10_000);
   expect(drbd.world.power.powerCommands).toEqual([]);
-  expect(waits(drbd, 1)[0]).toContain('node2 is a live member, and the link may recover');
+  expect(waits(drbd, 1)[0]).toContain('and the link may recover; it cannot outdate its copy');
   await answered(drbd, 'r0@1 fenced', 'r1@1 fenced');
   expect(drbd.frozen('r0', 1)).toBe(false);
   expect(eventsOf(drbd.world, 1).filter(({ name }) => name === 'drbd.claimed')).toHaveLength(1);
@@ -75,6 +87,7 @@ test('the coordinator is also fenced if it is the peer that DRBD lost', async ()
   for (const plan of [TWO, THREE]) {
     const drbd = await clusterWithDrbd(plan, ['r0']);
     expect(statusOf(drbd.world, 2).view?.coordinator).toBe('node1');
+    drbd.failOutdate();
     drbd.primary('r0', 2);
     drbd.cut('r0');
     await answered(drbd, 'r0@2 fenced');
@@ -113,6 +126,62 @@ test('no node is fenced if the link recovers during the grace period', async () 
   await drbd.world.run(60_000);
   expect(drbd.world.power.powerCommands).toEqual([]);
   expect(waits(drbd, 1)).toEqual([]);
+});
+
+test.each([1, 2])('of two Primaries, node %i survives if only it can fence its peer', async (able) => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  const { world } = drbd;
+  await world.run(30_000);
+  world.apply({ kind: 'device-path', node: able, by: 3 - able, up: false });
+  drbd.primary('r0', 1, 2);
+  drbd.cut('r0');
+  await world.until('the survivor continues', () => drbd.answers.length > 0, 30_000);
+  expect(drbd.answers).toEqual([`r0@${able} fenced`]);
+});
+
+test('a fence that fails is withdrawn, so that the peer can fence instead', async () => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  const { world } = drbd;
+  world.power.setMode(2, 'does-nothing');
+  drbd.primary('r0', 1, 2);
+  drbd.cut('r0');
+  await world.until('node 2 continues', () => !drbd.frozen('r0', 2), 180_000);
+  expect(world.host(2).losses).toBe(0);
+});
+
+test.each([1, 2])('a fence by node %i is not executed after the link has recovered', async (primary) => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  const { world } = drbd;
+  const peer = 3 - primary;
+  world.power.setMode(peer, 'hangs');
+  drbd.failOutdate();
+  drbd.primary('r0', primary);
+  drbd.cut('r0');
+  const isClaimed = () => eventsOf(world, primary).some(({ name }) => name === 'fence.started');
+  await world.until('the fence begins', isClaimed);
+  drbd.heal('r0');
+  await world.run(2_000);
+  world.power.setMode(peer, 'ok');
+  await world.until('the peer is back', () => isWhole(world), 180_000);
+  await world.run(60_000);
+  expect(world.host(peer).losses).toBe(0);
+});
+
+test('the grace period starts again when the peer returns from an outage of the network', async () => {
+  const drbd = await clusterWithDrbd(TWO, ['r0']);
+  const { world } = drbd;
+  for (const { id } of world.hosts) world.power.setMode(id, 'fails');
+  drbd.primary('r0', 1, 2);
+  world.network.cut(1, 2);
+  drbd.cut('r0');
+  await world.run(40_000);
+  world.network.heal();
+  await world.until('both are members', () => isWhole(world), 120_000);
+  for (const { id } of world.hosts) world.power.setMode(id, 'ok');
+  await world.run(11_000);
+  drbd.heal('r0');
+  await world.run(60_000);
+  expect(world.hosts.map(({ losses }) => losses)).toEqual([0, 0]);
 });
 
 test('a disk that is not up to date causes no fence and stays suspended', async () => {

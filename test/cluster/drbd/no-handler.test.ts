@@ -43,12 +43,13 @@ test('a Primary stays suspended until there is proof, also across a restart of t
   await world.until('resume-io', () => resumed.length > 0);
 });
 
-test('a live peer is fenced before I/O resumes, once for each loss', async () => {
+test('a live peer outdates its copy before I/O resumes, once for each loss', async () => {
   const { world, resumed, cut, heal, copy } = await withoutHandler(2);
   for (const losses of [1, 2]) {
     cut(1, 2);
     await world.until('resume-io', () => resumed.length === losses);
-    expect(world.power.powerCommands.filter((command) => command === 'off node2')).toHaveLength(losses);
+    expect(copy(2).disk).toBe('Outdated');
+    expect(world.power.powerCommands).toEqual([]);
     heal();
     await world.run(90_000);
     expect(copy(1).connected.has(2)).toBe(true);

@@ -26,6 +26,8 @@ export interface SimDrbd {
   frozen(resource: string, node: number): boolean;
   /** Makes the next calls of `drbdadm resume-io` fail. */
   failResume(times: number): void;
+  /** Makes `drbdadm outdate` fail from now on. */
+  failOutdate(): void;
   /** Makes `drbdsetup` hang, or respond again. */
   hang(hangs: boolean): void;
   /** `drbdadm primary` calls the handler first if there is no peer. */
@@ -63,6 +65,7 @@ export async function clusterWithDrbd(
   const resumed: string[] = [];
   let failures = 0;
   let isHung = false;
+  let canOutdate = true;
   const of = (name: string): Resource => {
     const found = all.get(name);
     if (found === undefined) throw new Error(`there is no ${name}`);
@@ -85,8 +88,13 @@ export async function clusterWithDrbd(
   const admin =
     (node: number): Program =>
     (run) => {
-      const [, name = ''] = run.command.args;
+      const [command, name = ''] = run.command.args;
       run.after(50, () => {
+        if (command === 'outdate') {
+          if (!canOutdate) return run.exit(20, '', 'r0: Failure: (118) IO error(s) occurred');
+          if (!of(name).connected) side(name, node).disk = 'Outdated';
+          return run.exit(0);
+        }
         resumed.push(`${name}@${node}`);
         failures -= 1;
         if (failures >= 0) return run.exit(10, '', 'r0: Failure: (126) UnknownMandatoryTag');
@@ -119,8 +127,10 @@ export async function clusterWithDrbd(
     const { disk } = side(name, node);
     if (result.outcome === 'fenced' && disk !== 'UpToDate')
       throw new Error(`${name}@${node} was allowed to continue with a disk that is ${disk}`);
-    if (result.outcome === 'fenced' && !of(name).connected && of(name).era === era)
-      side(name, node).frozen = false;
+    if (of(name).connected || of(name).era !== era) return result;
+    if (result.outcome === 'outdated' && side(name, peer).disk !== 'Outdated')
+      throw new Error(`${name}@${node} was allowed to continue, but the copy of node${peer} is not Outdated`);
+    if (result.outcome === 'fenced' || result.outcome === 'outdated') side(name, node).frozen = false;
     return result;
   }
 
@@ -147,11 +157,17 @@ export async function clusterWithDrbd(
     heal(name) {
       of(name).connected = true;
       of(name).era += 1;
-      for (const one of of(name).sides.values()) one.frozen = false;
+      for (const one of of(name).sides.values()) {
+        one.frozen = false;
+        if (one.disk === 'Outdated') one.disk = 'UpToDate';
+      }
     },
     frozen: (name, node) => side(name, node).frozen,
     failResume: (times) => {
       failures = times;
+    },
+    failOutdate: () => {
+      canOutdate = false;
     },
     hang: (hangs) => {
       isHung = hangs;

@@ -56,7 +56,8 @@ export async function clusterWithDrbd9(nodes: number, primary = 1): Promise<Drbd
     // The handler first reads the answer that picketd prepares for a promotion.
     const prepared = new TextDecoder().decode(disk.files.get('/run/picket/drbd-off-r0')?.now);
     const isKnownOff = prepared.split(/\s/).includes(`node${peerId}`);
-    if (!isKnownOff && (await daemon?.drbd.fencePeer(call))?.outcome !== 'fenced') return false;
+    const outcome = isKnownOff ? 'fenced' : (await daemon?.drbd.fencePeer(call))?.outcome;
+    if (outcome !== 'fenced' && outcome !== 'outdated') return false;
     mine.outdated.add(peerId);
     mine.frozenFor.delete(peerId);
     return true;
@@ -77,6 +78,7 @@ export async function clusterWithDrbd9(nodes: number, primary = 1): Promise<Drbd
         }
       }
       const hasSource = [...mine.connected].some((peer) => copy(peer).disk === 'UpToDate');
+      if (mine.disk === 'Outdated' && hasSource) mine.disk = 'UpToDate';
       if (mine.disk === 'Consistent' && (hasSource || unknownTo(node).length === 0)) mine.disk = 'UpToDate';
     }
   }
@@ -113,6 +115,7 @@ export async function clusterWithDrbd9(nodes: number, primary = 1): Promise<Drbd
     update();
     if (command === 'primary') return promote(node);
     if (command === 'adjust') copy(node).isUp = true;
+    if (command === 'outdate' && copy(node).connected.size === 0) copy(node).disk = 'Outdated';
     if (command === 'secondary') copy(node).role = 'Secondary';
     if (command === 'resume-io') {
       drbd.beforeResume?.();

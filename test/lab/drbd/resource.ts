@@ -97,6 +97,8 @@ export interface Resource {
   disconnect(node: string): Promise<Refusal | undefined>;
   /** Returns false if two Primaries cannot be forbidden because both sides are Primary. */
   allowTwoPrimaries(node: string, allow: boolean): Promise<boolean>;
+  /** Succeeds without any effect while the side is connected, as in the kernel. */
+  outdate(node: string): Promise<Refusal | undefined>;
   resumeIo(node: string): Promise<void>;
   /** The host has died and lost its kernel state. */
   die(node: string): void;
@@ -427,6 +429,14 @@ export function createResource(
         const done = allow(side, yes);
         await settle();
         return done;
+      }),
+    outdate: (node) =>
+      administer(node, async (side) => {
+        if (side.link === 'Connected') return undefined;
+        if (side.role === 'Primary') return '-2';
+        if (!worse(side.disk, 'Outdated')) side.disk = 'Outdated';
+        await settle();
+        return undefined;
       }),
     resumeIo: (node) =>
       administer(node, async (side) => {

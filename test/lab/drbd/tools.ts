@@ -32,6 +32,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     changed(await resource.primary(node, options.includes('--force'))),
   secondary: async (resource, node) => changed(await resource.secondary(node)),
   down: async (resource, node) => changed(await resource.down(node)),
+  outdate: async (resource, node) => changed(await resource.outdate(node)),
   disconnect: async (resource, node) => changed(await resource.disconnect(node)),
   async connect(resource, node, options) {
     await resource.connect(node, options.includes('--discard-my-data'));

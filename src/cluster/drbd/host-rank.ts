@@ -1,0 +1,72 @@
+/** Determines from the ledger which of two members that have lost their DRBD connection is the better one to keep. */
+import { weightOf } from '#src/cluster/fencing/race-weights.ts';
+import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
+import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { healthFinding, healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+
+export interface RankFacts {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly view: View | undefined;
+}
+
+/** Why the node cannot serve the clients of those services, by default its own. Undefined if nothing is known. */
+export function whyUnhealthy(
+  { config, ledger, view }: RankFacts,
+  node: NodeId,
+  services: readonly ServiceConfig[] = servicesOn(node, config, ledger),
+): string | undefined {
+  const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
+  const findings = services.flatMap(({ needs }) =>
+    needs.map((check) => healthFinding(healthRecord(ledger, node), boot, check)),
+  );
+  return findings.find((finding) => finding?.known === true)?.words;
+}
+
+/** Whether `node` could fence `owner`, and then run all of its services. */
+export function canTakeOver(facts: RankFacts, node: NodeId, owner: NodeId): boolean {
+  const { config, ledger } = facts;
+  if (inMaintenance(ledger) || directive(ledger, LOCK) || standbyDirective(ledger, node)) return false;
+  const services = servicesOn(owner, config, ledger).filter(({ instanceOf }) => instanceOf === undefined);
+  const copies = readinessRecordOf(ledger, node)?.services;
+  const canStart = (service: ServiceConfig): boolean =>
+    mayRunOn(service, config, node) &&
+    serviceEntry(ledger, service.id)?.frozen !== true &&
+    copies?.[service.id]?.start === undefined;
+  return (
+    canFence(facts, node, owner) &&
+    services.every(canStart) &&
+    (whyUnhealthy(facts, node, services) ?? whyUnhealthy(facts, node)) === undefined
+  );
+}
+
+/** Whether `one` survives if each of the two nodes requests a fence of the other. */
+export function outranks(facts: RankFacts, one: NodeId, other: NodeId): boolean {
+  const { config, ledger } = facts;
+  const services = [one, other].flatMap((node) => servicesOn(node, config, ledger));
+  const rank = (node: NodeId, peer: NodeId): readonly number[] => [
+    Number(canFence(facts, node, peer)),
+    Number(whyUnhealthy(facts, node, services) === undefined),
+    weightOf(config, ledger, node),
+    -node,
+  ];
+  const theirs = rank(other, one);
+  const differences = rank(one, other).map((value, index) => value - (theirs[index] ?? 0));
+  return (differences.find((difference) => difference !== 0) ?? 0) > 0;
+}
+
+/** Any member is enough, because a fence that fails is delegated. */
+function canFence({ config, ledger, view }: RankFacts, node: NodeId, target: NodeId): boolean {
+  if (deviceMethods(config.nodes.find(({ id }) => id === target)).length === 0) return false;
+  const name = nameOfNode(config.nodes, target);
+  const fencers = [node, ...(view?.members ?? []).flatMap(({ id }) => (id === target ? [] : id))];
+  return fencers.some((id) => deviceFaults(ledger, id).every((fault) => fault.node !== name));
+}

@@ -1,0 +1,86 @@
+/**
+ * Marks the local copies as Outdated at the request of a peer that has lost its DRBD connection to them. DRBD stores the
+ * mark in its metadata and refuses to promote such a copy, so the peer can continue without fencing this node.
+ */
+import type { Drbd, DrbdResource } from '#src/host/ports.ts';
+import { createSlots } from '#src/resources/node/slots.ts';
+
+export interface OutdateResult {
+  /**
+   * `detached`: the copy has no usable disk at the moment, so DRBD cannot store the mark. `connected`: DRBD has not
+   * detected the loss on this node yet, and ignores the command until it does.
+   */
+  readonly state: 'outdated' | 'detached' | 'connected' | 'refused';
+  /** A phrase that follows the name of the node. */
+  readonly why: string;
+}
+
+export interface OutdateReply {
+  /** By resource name. */
+  readonly copies: Readonly<Record<string, OutdateResult>>;
+}
+
+export interface OutdaterDeps {
+  readonly drbd: Drbd | undefined;
+  /** Why the copy must not be outdated, although it is not in use. */
+  readonly objection: (resource: string) => string | undefined;
+}
+
+/** Thirty concurrent programs would delay the heartbeats. */
+const CONCURRENCY = 4;
+const UNPROMOTABLE: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent']);
+const WITHOUT_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed']);
+
+/** Returns the handler of the peer's request, which never rejects. */
+export function createOutdater({
+  drbd,
+  objection,
+}: OutdaterDeps): (request: unknown) => Promise<OutdateReply> {
+  const slots = createSlots(() => CONCURRENCY);
+
+  async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
+    const found = (await drbd?.query()) ?? { problem: 'DRBD is not available' };
+    if ('problem' in found) return names.map(() => refusal(`cannot query DRBD (${found.problem})`));
+    return names.map((name) => stateOf(found.find((resource) => resource.name === name)));
+  }
+
+  async function outdate(name: string): Promise<OutdateResult | undefined> {
+    const release = await slots.acquire();
+    const why = objection(name);
+    const failure = why === undefined ? await drbd?.outdate(name) : undefined;
+    release();
+    if (why !== undefined) return refusal(why);
+    return failure && refusal(`cannot outdate its copy (${failure.reason})`);
+  }
+
+  return async (request) => {
+    const { resources } = (request ?? {}) as { readonly resources?: unknown };
+    const names = Array.isArray(resources) ? resources.filter((name) => typeof name === 'string') : [];
+    const before = await inspect(names);
+    const failures = await Promise.all(names.map(async (name, index) => before[index] ?? outdate(name)));
+    // The command also succeeds without any effect if DRBD has just reconnected, so only the state is evidence.
+    const after = failures.includes(undefined) ? await inspect(names) : [];
+    const results = names.map((name, index) => [name, failures[index] ?? after[index] ?? CONNECTED] as const);
+    return { copies: Object.fromEntries(results) };
+  };
+}
+
+const CONNECTED: OutdateResult = { state: 'connected', why: 'has not detected the loss yet' };
+
+/** Returns undefined if the copy still has to be outdated. */
+function stateOf(resource: DrbdResource | undefined): OutdateResult | undefined {
+  if (resource === undefined) return { state: 'detached', why: 'has taken its copy down' };
+  const { role, disks, connections } = resource;
+  if (role === 'Primary') return refusal('is Primary too');
+  if (connections.length > 1) return refusal('has more than one peer');
+  if (connections.some(({ state }) => state === 'Connected')) return CONNECTED;
+  const attached = disks.filter((disk) => !WITHOUT_DISK.has(disk));
+  if (!attached.every((disk) => UNPROMOTABLE.has(disk))) return undefined;
+  return attached.length > 0
+    ? { state: 'outdated', why: 'has marked its copy as Outdated' }
+    : { state: 'detached', why: 'has no disk' };
+}
+
+function refusal(why: string): OutdateResult {
+  return { state: 'refused', why };
+}
