@@ -159,6 +159,8 @@ export type Action =
   | { readonly kind: 'drbd-disk'; readonly resource: string; readonly node: At; readonly dead: boolean }
   /** The backing device of a disconnected Secondary becomes unavailable, or an operator reattaches it with its data. */
   | { readonly kind: 'drbd-backing'; readonly resource: string; readonly node: At; readonly missing: boolean }
+  /** Whether `drbdadm outdate` fails on the node, so that its peer has to fence it, like a node with an earlier release. */
+  | { readonly kind: 'drbd-outdate'; readonly node: At; readonly fails: boolean }
   /** The time that DRBD needs to detect a lost peer, which depends on its `ping-int`. */
   | { readonly kind: 'drbd-timeout'; readonly ms: Millis }
   /** Operator commands, sent to the daemon on `node`. */

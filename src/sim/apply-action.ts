@@ -125,6 +125,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return world.drbd.setDiskDead(what.resource, what.node, what.dead);
     case 'drbd-backing':
       return world.drbd.setDiskMissing(what.resource, what.node, what.missing);
+    case 'drbd-outdate':
+      return world.drbd.setOutdateFails(what.node, what.fails);
     case 'drbd-timeout':
       world.drbd.setLossTime(what.ms);
       return true;

@@ -113,6 +113,7 @@ export async function drbdadm(
       mine.role = 'Secondary';
       return undefined;
     case 'outdate':
+      if (world.outdateFails(node)) return { code: 20, message: 'drbdsetup: Permission denied' };
       // The kernel reports success for a connected copy, but leaves it UpToDate.
       if (device.connected) return undefined;
       if (mine.role === 'Primary') return refused('(-2) Need access to UpToDate data');

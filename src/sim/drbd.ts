@@ -43,6 +43,9 @@ export interface DrbdWorld {
   ping(device: Device): Promise<boolean>;
   /** From now on, DRBD needs this long to detect a lost peer, unless a promotion pings it. */
   setLossTime(ms: Millis): void;
+  /** Makes `drbdadm outdate` fail on the node, or work again. Returns false if nothing has changed. */
+  setOutdateFails(node: number, fails: boolean): boolean;
+  outdateFails(node: number): boolean;
   /** Whether a guest that executes on the node uses the device. */
   isUsed(device: Device, node: number): boolean;
   /** The node continues without its peer, and starts a new data generation. */
@@ -88,6 +91,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const { timeline, dice } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
   const all = [...devices].map(([name, use]) => newDevice(name, use));
+  const cannotOutdate = new Set<number>();
   let lossTime: Millis | undefined;
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
@@ -361,6 +365,12 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     setLossTime(ms) {
       lossTime = ms;
     },
+    setOutdateFails(node, fails) {
+      if (all.length === 0 || cannotOutdate.has(node) === fails) return false;
+      if (!cannotOutdate.delete(node)) cannotOutdate.add(node);
+      return true;
+    },
+    outdateFails: (node) => cannotOutdate.has(node),
     isUsed: (device, node) => writer(device, node) !== undefined,
     goOn: (device, node) => continueAlone(device, side(device, node)),
     resume(device, node) {

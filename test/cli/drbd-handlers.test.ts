@@ -39,6 +39,7 @@ function handler(
 
 test.each([
   ['fenced', 7],
+  ['outdated', 4],
   ['connected', 1],
   ['frozen', 1],
 ] as const)('%s is exit code %i', async (outcome, code) => {

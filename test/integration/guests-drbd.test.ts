@@ -22,6 +22,32 @@ afterEach(async ({ task }) => {
 afterAll(async () => hosts?.destroy());
 
 test.skipIf(missing)(
+  'replication fails: each host outdates its idle copy, and both guests continue without a fence',
+  async () => {
+    const { lab, drbd } = hosts;
+    const guests = Object.entries({ g1: 'n2', g2: 'n1' });
+    for (const [name] of guests) await hosts.guest(name).ticks();
+    drbd.cut();
+    for (const [name, standby] of guests) {
+      await drbd.when(standby, name, 'Outdated', ({ disk }) => disk === 'Outdated');
+      await hosts.guest(name).ticks();
+    }
+    drbd.heal();
+    for (const [name, standby] of guests) {
+      await drbd.when(standby, name, 'up to date', ({ disk }) => disk === 'UpToDate');
+      expect(await hosts.boots(name)).toBe(1);
+    }
+    // The next test needs the ledger to show that the copies are in sync again.
+    await until('failover to be ready', async () => {
+      const { readiness } = await (await hosts.control('n2')).status();
+      return readiness?.nodes.every(({ causes }) => causes.every(({ kind }) => kind !== 'data')) || undefined;
+    });
+    expect([...(await lab.orders('n1')), ...(await lab.orders('n2'))]).toEqual([]);
+    await hosts.neverTwice();
+  },
+);
+
+test.skipIf(missing)(
   'its host dies: the device is promoted once that host is off, and the guest boots from its disk',
   async () => {
     const { lab, drbd } = hosts;

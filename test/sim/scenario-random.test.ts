@@ -55,6 +55,7 @@ describe('random scenarios', () => {
       | 'memory'
       | 'kernel'
       | 'unit'
+      | 'drbd-outdate'
       | 'drbd-timeout'
       | 'drbd-backing'
       | 'drbd-disk';

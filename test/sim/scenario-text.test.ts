@@ -57,6 +57,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   unit: one('unit', { service: SERVICE, node: NODE, missing: fc.boolean() }),
   'drbd-backing': one('drbd-backing', { resource: fc.constant('r0'), node: NODE, missing: fc.boolean() }),
   'drbd-disk': one('drbd-disk', { resource: fc.constant('r0'), node: NODE, dead: fc.boolean() }),
+  'drbd-outdate': one('drbd-outdate', { node: NODE, fails: fc.boolean() }),
   'drbd-timeout': one('drbd-timeout', { ms: MS }),
   reinstall: one('reinstall', { node: NODE }),
   loss: one('loss', { lost: SHARE, doubled: SHARE, late: SHARE }),

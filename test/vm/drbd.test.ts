@@ -1,6 +1,6 @@
 /**
  * The kernel's DRBD 8.4 with `fencing resource-and-stonith` and Picket's handlers. A Primary that loses its peer suspends
- * I/O until the peer is confirmed off.
+ * I/O until the peer has outdated its copy or is confirmed off.
  */
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -91,10 +91,13 @@ test('the peer dies: writes wait until it is powered off and the handler exits w
   await returns();
 });
 
-test('the replication link is cut and recovers: no node is fenced and no data is lost', async () => {
+test('the replication link is cut: the peer outdates its copy and the handler exits with 4', async () => {
   const powerCommands = (await lab.orders('n2')).length;
   await lab.cut('n2', 'lan1');
-  await frozen();
+  await drbdWhen('I/O without the peer', /ds:UpToDate\/Outdated C r/);
+  expect(await handlerEnded(4)).toBe(1);
+  expect((await lab.exec('n2', ['drbdadm', 'primary', 'r0'])).stderr).toContain('Need access to UpToDate');
+  await written(2);
   await lab.heal('n2', 'lan1');
   await connected();
   await written(2);

@@ -43,20 +43,16 @@ test('it migrates back and forth, and only one Primary is allowed after each mig
   expect(await guest.starts()).toBe(starts);
 });
 
-test('the replication cable is cut: its host continues, and the peer is fenced once', async () => {
+test('the replication cable is cut: the peer outdates its copy, and no host is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
   const peer = peerOf(host);
   await lab.cut(peer, 'lan1');
-  await guest.drbd.when(host, 'frozen I/O', / C s/);
-  await guest.drbd.when(host, 'I/O without the peer', /cs:WFConnection ro:Primary.* C r/);
+  await guest.drbd.when(host, 'I/O without the peer', /ds:UpToDate\/Outdated C r/);
+  expect(await guest.drbd.state(peer)).toContain('ds:Outdated/');
   await guest.ticks();
   await lab.heal(peer, 'lan1');
-  await guest.returned(peer);
   await guest.settled(host);
-  expect(await ordersOf(lab)).toEqual({
-    ...before,
-    [peer]: [...(before[peer] ?? []), 'set power 0', 'set power 1'],
-  });
+  expect(await ordersOf(lab)).toEqual(before);
   expect(await guest.place()).toBe(host);
   expect(await guest.starts()).toBe(starts);
 });

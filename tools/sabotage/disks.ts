@@ -114,6 +114,20 @@ export const DISKS: readonly Sabotage[] = [
     nodes: 2,
   },
   {
+    name: 'copy-is-not-outdated',
+    what: 'A node reports its copy as Outdated without marking it.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/drbd/outdate.ts',
+        find: 'if (!attached.every((disk) => UNPROMOTABLE.has(disk))) return undefined;',
+        replace: '',
+      },
+    ],
+    seeds: 0,
+    scenario: 'replication-cable-fails',
+  },
+  {
     name: 'old-fence-passes-for-news',
     what: 'A fence that a node learns about after losing its ledger is treated as newer than the request from DRBD.',
     rules: ['S6'],

@@ -182,6 +182,7 @@ const FORMS: FormTable<Action['kind']> = {
     field('missing', either('missing', 'ok')),
   ],
   'drbd-timeout': [keyword('drbd-timeout'), field('ms', duration)],
+  'drbd-outdate': [keyword('drbd-outdate'), keyword('on'), AT, field('fails', either('fails', 'ok'))],
   'drbd-backing': [
     keyword('drbd-backing'),
     field('resource', resource),
