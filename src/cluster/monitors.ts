@@ -46,6 +46,7 @@ import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
 import { createUplinkWatch } from '#src/cluster/health/uplink-watch.ts';
 import { createHealthWatch, type HealthWatchDeps } from '#src/cluster/health/watch.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
+import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { isReadinessStored, readinessKey, readinessRecord } from '#src/cluster/ledger/readiness-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
@@ -105,6 +106,7 @@ export interface Watches extends Pick<DeviceWatch, 'stop'> {
   /** The current warnings, except those about fence devices. */
   warnings(): readonly Condition[];
   readonly evidence: EvidenceWatch['of'];
+  readonly networks: () => readonly NetworkState[];
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly guestChecked: FitnessWatch['guestChecked'];
   readonly devices: OwnDevices;
@@ -512,6 +514,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       },
       wasChecked: devices.wasChecked,
     },
+    networks: uplinks.networks,
     async refreshDevices(limit) {
       const silent = await devices.refresh(limit);
       const isStored = (): boolean =>

@@ -8,6 +8,8 @@ import {
   type DrbdControllerDeps,
 } from '#src/cluster/drbd/controller.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
+import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
 import { readPower, readsOn } from '#src/fencing/power-state.ts';
@@ -48,7 +50,14 @@ export function createNodeDrbd(parts: NodeDrbdParts): DrbdController {
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
     quorum: () => parts.quorum().now(),
-    cutOff: async () => (await parts.quorum().cutOff()).sign,
+    async cutOff() {
+      const { sign } = await parts.quorum().cutOff();
+      const { ledger } = parts.membership().agreement;
+      const isLocal = (id: string): boolean => serviceEntry(ledger, id)?.owner === node.self.id;
+      const networks = parts.watches().networks();
+      const down = networks.find((network) => isDown(network) && network.services.some(isLocal));
+      return down === undefined ? sign : faultText(down);
+    },
     checkDevices: () => void parts.watches().refreshDevices(POWER_READ_TIMEOUT_MS),
     suspect: (id) => parts.watches().suspect(id),
     powerOff: async (target, cancel) => {

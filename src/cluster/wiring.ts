@@ -352,7 +352,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
     if (question === USE_DATA_QUESTION) return drbd.decided(argument);
     if (question === OUTDATE_QUESTION) return drbd.outdate(argument);
-    if (question === CUT_OFF_QUESTION) return quorum.cutOff();
+    if (question === CUT_OFF_QUESTION) return { sign: await drbd.cutOff() };
     if (question === YIELD_QUESTION) return drbd.yielded(argument);
     if (question === REPLICATION_QUESTION) return replication.answer();
     if (question === DISKS_QUESTION) return disks.answer(argument);

@@ -88,6 +88,7 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   claimed(claim: DrbdClaim): CommandResult;
   /** Outdates local copies at the request of their Primary. */
   outdate(request: unknown): Promise<OutdateReply>;
+  readonly cutOff: LivePeerDeps['cutOff'];
   /** Fences a member that yields. */
   yielded(request: unknown): CommandResult;
   waits(): readonly Condition[];
@@ -601,6 +602,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     decided: (command) => choice.decide(command as DrbdUseDataCommand),
     claimed: (claim) => claiming.heard(claim),
     outdate,
+    cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
     waits: () => drbdWaits(calls.values(), deps.self.name, nameOf),
     warnings: () => [

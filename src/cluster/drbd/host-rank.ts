@@ -3,6 +3,7 @@ import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthFinding, healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
@@ -24,11 +25,12 @@ export function whyUnhealthy(
   node: NodeId,
   services: readonly ServiceConfig[] = servicesOn(node, config, ledger),
 ): string | undefined {
+  const [network] = services.flatMap(({ id }) => cutOffFromClients(ledger, node, id) ?? []);
   const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
   const findings = services.flatMap(({ needs }) =>
     needs.map((check) => healthFinding(healthRecord(ledger, node), boot, check)),
   );
-  return findings.find((finding) => finding?.known === true)?.words;
+  return network ?? findings.find((finding) => finding?.known === true)?.words;
 }
 
 /** Whether `node` could fence `owner`, and then run all of its services. */

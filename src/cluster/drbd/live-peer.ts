@@ -18,7 +18,7 @@ import type { OutdateReply } from './outdate.ts';
 export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
   readonly ask: ClusterRpc['ask'];
-  /** Tests this node's cables and ping targets. Resolves with the evidence that it is cut off, if there is any. */
+  /** Resolves with the evidence that this node is cut off. It is more recent than the ledger, whose updates a failed link delays. */
   readonly cutOff: () => Promise<string | undefined>;
   /** Tests the fence devices, so that the ledger shows which node could fence the other. */
   readonly checkDevices: () => void;
@@ -38,7 +38,7 @@ export interface LivePeer {
 }
 
 /**
- * The delay before the first request. A lost carrier is in the ledger by then, and a host whose links fail one after the
+ * The delay before the first request. A lost carrier has been detected by then, and a host whose links fail one after the
  * other has not yet destroyed its peer's ability to take over. The other resources join the same request.
  */
 const SETTLE_MS: Millis = 1_500;
@@ -73,7 +73,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
 
   async function request(peer: Member, resources: readonly string[]): Promise<(name: string) => PeerCopy> {
     const reply = await deps.ask(peer, OUTDATE_QUESTION, { resources }, REPLY_TIMEOUT_MS);
-    if (reply instanceof Error) return () => ({ state: 'refused', why: `did not reply (${reply.message})` });
+    if (reply instanceof Error) return () => ({ state: 'asked', why: `did not reply (${reply.message})` });
     const { copies = {} } = reply as Partial<OutdateReply>;
     return (name) => {
       const found = Object.hasOwn(copies, name) ? copies[name] : undefined;

@@ -10,11 +10,12 @@ import { statusOf } from '#test/cluster/support/cluster.ts';
 const CUT: Action = { kind: 'cut', from: 1, to: 2, oneWay: false, link: 0 };
 const PATH = 'test/scenarios/clusters/two-node-drbd.xml';
 
-/** Both nodes run guests. DRBD uses link 0. */
-async function pair(guests: number, seed = 1): Promise<World> {
+/** Both nodes run guests. DRBD uses link 0, and the guests use the link `bridge`. */
+async function pair(guests: number, seed = 1, bridge = 1): Promise<World> {
   const services = Array.from(
     { length: guests },
-    (_, n) => `<service name="g${n}"><drbd name="g${n}" resource="g${n}"/><simguest name="g${n}"/></service>`,
+    (_, n) =>
+      `<service name="g${n}"><drbd name="g${n}" resource="g${n}"/><simguest name="g${n}" bridge="br${bridge}"/></service>`,
   );
   const text = readFileSync(PATH, 'utf8')
     .replace(/<rm .*<\/rm>/s, `<rm>${services.join('')}</rm>`)
@@ -29,7 +30,8 @@ async function pair(guests: number, seed = 1): Promise<World> {
   return world;
 }
 
-const owners = (world: World): readonly number[] => world.config.services.flatMap(({ id }) => world.where(id));
+const owners = (world: World): readonly number[] =>
+  world.config.services.flatMap(({ id }) => world.where(id));
 const serviceOn = (world: World, node: number): string => `service:g${owners(world).indexOf(node)}`;
 
 /** Resolves when every guest has had a write acknowledged. */
@@ -129,6 +131,19 @@ test.each([1, 2])('node %i yields if it has lost its clients together with the l
   expect(world.services.starts).toHaveLength(unaffected + 1);
   expect(world.host(peer).losses).toBe(0);
 });
+
+test.each([1, 2])(
+  'node %i yields if DRBD shares the uplink of its guests, and that cable fails',
+  async (node) => {
+    const world = await pair(2, 1, 0);
+    const peer = 3 - node;
+    world.drbd.setLossTime(500);
+    world.apply({ kind: 'interface', node, link: 0, mode: 'no-carrier' });
+    await allWrite(world, 40_000);
+    expect(owners(world)).toEqual([peer, peer]);
+    expect(world.host(peer).losses).toBe(0);
+  },
+);
 
 test('no node yields if both have lost their clients', async () => {
   const world = await pair(2);
