@@ -47,7 +47,7 @@ export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
   </clusternodes>
   <fencedevices>${NODES.map(device).join('')}</fencedevices>
   <fence_daemon fence_check_interval="45s"/>
-  <rm overcommit="1.0">
+  <rm overcommit="1.0" on_network_loss="migrate">
     ${Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ')}
   </rm>
 </cluster>
