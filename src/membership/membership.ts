@@ -377,7 +377,10 @@ export class Membership {
   #moveSessions(): void {
     const now = this.#now();
     const steadyFor = (peer: NodeId): Millis => now - this.#detector.steadySince(peer, now);
-    moveSessions(this.#sessions, this.peers(), this.#deps.config, steadyFor);
+    const { config, ports } = this.#deps;
+    moveSessions(this.#sessions, this.peers(), config, steadyFor, (address) =>
+      ports.kernel?.carrier(address),
+    );
   }
 
   async #handle(from: Member, request: Request): Promise<Reply> {

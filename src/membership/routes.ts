@@ -36,7 +36,8 @@ export function routesTo(
 
 /**
  * Whether a session uses a link that has had no heartbeat for warntime while another link is healthy. The session could
- * hang indefinitely, and the peer would appear dead although its heartbeats arrive.
+ * hang indefinitely, and the peer would appear dead although its heartbeats arrive. Two keepalives are enough if the
+ * link is known to be unplugged.
  *
  * After a stall of either node, all links are silent and then resume one by one. The other link therefore proves nothing
  * until it delivers a heartbeat at least one keepalive into the `steadyFor` ms since the last gap.
@@ -48,10 +49,13 @@ export function isStranded(
   seen: readonly LinkView[],
   timing: { readonly keepalive: Millis; readonly warntime: Millis },
   steadyFor: Millis,
+  isUnplugged: (link: number) => boolean = () => false,
 ): boolean {
   const current = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
   const silentFor = seen[current]?.silentFor;
-  if (silentFor === undefined || silentFor < timing.warntime) return false;
+  if (silentFor === undefined) return false;
+  if (silentFor < timing.warntime && (silentFor <= 2 * timing.keepalive || !isUnplugged(current)))
+    return false;
   const recent = Math.min(2 * timing.keepalive, steadyFor - timing.keepalive);
   return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= recent);
 }
@@ -62,10 +66,17 @@ export function moveSessions(
   peers: readonly PeerView[],
   config: { readonly links: readonly HeartbeatLink[]; readonly keepalive: Millis; readonly warntime: Millis },
   steadyFor: (peer: NodeId) => Millis,
+  hasCarrier: (address: string) => boolean | undefined,
 ): void {
-  for (const { id, links } of peers) {
+  for (const { id, links, heartbeat } of peers) {
     const remote = sessions.remoteOf(id);
-    if (remote === undefined || !isStranded(id, remote, config.links, links, config, steadyFor(id))) continue;
+    const isUnplugged = (link: number): boolean =>
+      heartbeat?.carriers?.[link] === 'down' || hasCarrier(config.links[link]?.local.host ?? '') === false;
+    if (
+      remote === undefined ||
+      !isStranded(id, remote, config.links, links, config, steadyFor(id), isUnplugged)
+    )
+      continue;
     sessions.drop(id, 'switching from a failed link to a working one');
     sessions.connect(id);
   }

@@ -29,6 +29,16 @@ test.each([
 });
 
 test.each([
+  [2_000, false],
+  [2_001, true],
+])('a session whose link is unplugged has been silent for %i ms', (silentFor, stranded) => {
+  const seen = [{ ...silent, silentFor }, fine];
+  const remote = { host: '10.0.0.2', port: 694 };
+  expect(isStranded(2, remote, LINKS, seen, TIMING, 60_000, (link) => link === 0)).toBe(stranded);
+  expect(isStranded(2, remote, LINKS, seen, TIMING, 60_000, (link) => link === 1)).toBe(false);
+});
+
+test.each([
   ['the heartbeat that ended the stall', 500, false],
   ['a heartbeat one keepalive later', 1_500, true],
 ])('after a stall, the other link has delivered %s', (_, steadyFor, stranded) => {
