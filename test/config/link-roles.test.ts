@@ -49,3 +49,12 @@ test.each([
   const peer = { links: states.map((up) => ({ up })) } as unknown as PeerView;
   expect(migrationTarget(good(xml('', role)), 2, peer)).toEqual({ nodeName: 'n2', addresses });
 });
+
+test('a migration avoids a link that is silent, before that link is declared down', () => {
+  const config = good(xml('', ''));
+  const addressesWith = (silentFor: number): readonly string[] | undefined => {
+    const links = [silentFor, 100].map((ms) => ({ up: true, silentFor: ms, reason: '' }));
+    return migrationTarget(config, 2, { silentFor: 100, links } as unknown as PeerView)?.addresses;
+  };
+  expect(addressesWith(config.heartbeat.warntime + 100)).toEqual(addressesWith(100)?.toReversed());
+});

@@ -90,7 +90,11 @@ export function migrationTarget(
   peer: PeerView | undefined,
 ): MigrationTarget | undefined {
   const node = config.nodes.find((one) => one.id === id);
-  const isDown = (link: number): boolean => peer?.links[link]?.up === false;
+  // A guest leaves a dead uplink before the deadtime of that link may have passed.
+  const isDown = (link: number): boolean => {
+    const { up, silentFor = 0 } = peer?.links[link] ?? {};
+    return up === false || silentFor - (peer?.silentFor ?? 0) >= config.heartbeat.warntime;
+  };
   return node && { nodeName: node.name, addresses: migrationAddresses(config, node, isDown) };
 }
 
