@@ -66,6 +66,14 @@ groups:
           summary: "{{ $labels.service }} is not running, although it is not disabled"
           description: "Run picket explain {{ $labels.service }} to see what the service is waiting for."
 
+      - alert: PicketGuestCutOff
+        expr: max by (cluster) (picket_conditions{code=~"guest.cut-off|guest.detached"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A running guest is cut off from its network"
+          description: "Run picket status to find the node, the bridge and the interface that has failed."
+
       - alert: PicketServiceUnsteady
         expr: max by (cluster, service) (picket_service_failures_in_a_row) >= 3
         labels: {severity: warning}

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, node, service, wounded } from '#test/api/sample-status.ts';
 import { tempDirectory } from '#test/api/serve.ts';
@@ -120,6 +121,19 @@ const CASES: Readonly<Record<string, Case>> = {
       },
     }),
     alerts: ['PicketFailoverNotReady node="node1"'],
+  },
+  'a guest that is detached from its bridge': {
+    hosts: both({
+      conditions: [
+        condition('guest.detached', {
+          service: 'vm:a',
+          node: 'node1',
+          bridge: 'br0',
+          cause: 'vm:a is frozen',
+        }),
+      ],
+    }),
+    alerts: ['PicketGuestCutOff'],
   },
   'a link that is down': {
     hosts: both({

@@ -51,6 +51,9 @@ export const GuestReport = schemaOf<Report>()(
     ),
     findings: list(finding, 'Findings that apply to every node'),
     unwatched: optional(flag('The guest is managed, and has neither a liveness check nor a watchdog device')),
+    staysWithoutUplink: optional(
+      flag('The guest is managed and uses a host network, and `on_network_loss` is `warn`'),
+    ),
   }),
 );
 

@@ -26,6 +26,7 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Files, Host, Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
 import { find, readTree } from '#src/libvirt/xml-tree.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -179,7 +180,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         const alone = judge(name, services.get(name)?.service ?? null, hosts, fits);
         const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
         if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
-        return isUnwatched(services.get(name), definition) ? { ...report, unwatched: true } : report;
+        const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
+        return {
+          ...report,
+          ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
+          ...(onlyWarns &&
+            domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
+        };
       }),
     };
   }

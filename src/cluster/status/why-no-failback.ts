@@ -2,6 +2,8 @@
 
 import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -62,7 +64,7 @@ export function whyNotOnPreferredNode(
   if (domain === undefined || node === undefined || entry.frozen) return AT_HOME;
   const { name } = node;
   const prefers = `its failover domain prefers ${name}`;
-  const { standing, since } = nodeRecord(ledger, node.id);
+  const { standing, since, incarnation } = nodeRecord(ledger, node.id);
   if (standing !== 'member')
     return {
       because: [`${prefers}, which is not a member`],
@@ -76,7 +78,12 @@ export function whyNotOnPreferredNode(
   }
   const isLive = live(service);
   const stays = whyNoFailback(service, domain, entry, since, isLive);
-  if (stays === undefined) return { because: [`${prefers}, so it will fail back automatically`], next: [] };
+  if (stays === undefined) {
+    const networks = networksOf(healthRecord(ledger, node.id), incarnation?.boot, service.id);
+    const unstable = networks.find(({ state }) => state !== 'up');
+    const when = unstable === undefined ? '' : ` once the uplink of ${unstable.name} is stable there`;
+    return { because: [`${prefers}, so it will fail back automatically${when}`], next: [] };
+  }
   const move = isLive
     ? advise`to move it back without downtime, run: ${picket('migrate', service.id, name)}`
     : advise`to move it back, which restarts it, run: ${picket('relocate', service.id, name)}`;

@@ -2,6 +2,7 @@
 
 import type { Explanation, Why } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -207,11 +208,21 @@ function running({ service, entry, input, explained }: Case, where: string): Fin
     whyNotReturned(service, entry, input, explained) ??
     whyNotOnPreferredNode(service, entry, input, explained);
   const restricted = restrictions(id, entry, input.ledger, home.next.length > 0);
+  const fault = cutOffFromClients(input.ledger, entry.owner, id);
+  const cutOff = fault === undefined ? [] : [`it is cut off from its clients, because ${fault}`];
+  const reconnect = cutOff.map(() => advise`to see which nodes can take it, run: ${picket('explain', id)}`);
   return {
     is: entry.frozen ? `is assumed to be running${where}` : `is running${where}`,
     since,
-    because: [...parts, ...restricted.map(({ why }) => why), ...restarted, ...chosen, ...home.because],
-    next: [...restricted.map(({ end }) => end), ...repair, ...home.next],
+    because: [
+      ...cutOff,
+      ...parts,
+      ...restricted.map(({ why }) => why),
+      ...restarted,
+      ...chosen,
+      ...home.because,
+    ],
+    next: [...restricted.map(({ end }) => end), ...reconnect, ...repair, ...home.next],
   };
 }
 

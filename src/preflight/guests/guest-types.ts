@@ -117,6 +117,8 @@ export interface GuestReport {
   readonly findings: readonly Finding[];
   /** The guest is managed, but nothing would detect that it hangs. */
   readonly unwatched?: boolean;
+  /** The guest is managed and uses a host network, but would not migrate if that network lost its uplink. */
+  readonly staysWithoutUplink?: boolean;
 }
 
 export interface GuestNode {

@@ -5,7 +5,7 @@ import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
-import { asStep, type Finding, type Well, withRemedy } from './finding.ts';
+import { asStep, type Finding, type Note, type Well, withRemedy } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
   // Another check reports a node that is offline or does not respond.
@@ -43,6 +43,20 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
     return [{ area: 'guests', severity: worst.severity, nodes: about, text, steps }];
   };
   return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
+}
+
+export function uplinkNotes({ guests }: GuestsResult): readonly Note[] {
+  const names = guests.flatMap(({ name, staysWithoutUplink }) => (staysWithoutUplink ? name : []));
+  if (names.length === 0) return [];
+  return [
+    {
+      area: 'guests',
+      nodes: [],
+      text: `Picket does not migrate ${firstOf(names, 5)} when a host loses its network uplink`,
+      remedies: ['set on_network_loss="migrate" in <rm>, once all nodes run this version'],
+      procedure: ['To make this change, run: picket config edit'],
+    },
+  ];
 }
 
 export function healthyGuests({ guests }: GuestsResult): readonly Well[] {

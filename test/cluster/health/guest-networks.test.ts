@@ -74,11 +74,16 @@ describe.each([1, 2])('the LAN cable of node %i fails', (node) => {
   });
 
   test('the ledger records it promptly, even without automatic migration', async () => {
-    const world = await pair(WARN_ONLY);
+    const world = await pair({ ...WARN_ONLY, heartbeat: { warntime: 4_000, deadtime: 10_000 } });
+    // This moves the session between the nodes to the LAN.
+    world.apply({ kind: 'isolate', node, link: 1 });
+    await world.run(6_000);
+    world.apply({ kind: 'heal' });
+    await world.run(3_000);
     const ledger = () => toLedger(readLedger(world.host(peer).disk)?.records ?? []);
     const other = node === 1 ? 'service:b' : 'service:a';
     cable(world, node, false);
-    await world.until('it is recorded', () => cutOffFromClients(ledger(), node) !== undefined, 2_500);
+    await world.until('it is recorded', () => cutOffFromClients(ledger(), node) !== undefined, 3_000);
     expect(cutOffFromClients(ledger(), node, other)).toBe('br0 has no uplink (eth0 has no carrier)');
     expect(cutOffFromClients(ledger(), peer)).toBeUndefined();
   });
@@ -94,6 +99,9 @@ describe('a dead uplink', () => {
       expect(warning(world, node, 'guest.cut-off')).toMatch(
         /service:a.*picket standby node1.*on_network_loss="migrate"/,
       );
+    expect(JSON.stringify(await asked(world, world.host(2).daemon?.why('service:a')))).toContain(
+      'it is cut off from its clients, because br0 has no uplink',
+    );
     world.apply({ kind: 'standby', node: 1, on: true, target: 1 });
     await world.until('all guests are reachable', () => allReachable(world));
     expectNoRestart(world);

@@ -12,7 +12,7 @@ import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
-import { guestFindings, healthyGuests } from '#src/views/doctor/guests.ts';
+import { guestFindings, healthyGuests, uplinkNotes } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
@@ -77,7 +77,12 @@ export async function examine(
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
-  const notes = [...powerLossNotes(status), ...failoverTimeNotes(status), ...drillNotes(status)];
+  const notes = [
+    ...powerLossNotes(status),
+    ...failoverTimeNotes(status),
+    ...drillNotes(status),
+    ...(guests instanceof ControlError ? [] : uplinkNotes(guests)),
+  ];
   return { report: { findings: sorted(findings), notes, well }, guests, collected };
 }
 
