@@ -8,9 +8,15 @@ import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCallState, nextDrbdState } from './call-machine.ts';
-import type { DrbdDecision, PeerCopy } from './decision.ts';
+import type { DrbdDecision } from './decision.ts';
 import { type LastFence, lastFence } from './facts.ts';
 import type { DrbdNote } from './notes.ts';
+
+export interface PeerReply {
+  /** `silent`: the request failed. See PeerCopy and OutdateResult for the others. */
+  readonly state: 'outdated' | 'connected' | 'refused' | 'silent' | 'healthier';
+  readonly why: string;
+}
 
 export interface DrbdCall {
   readonly note: DrbdNote;
@@ -39,9 +45,8 @@ export interface DrbdCall {
   liveSince: Millis | undefined;
   /** Changes whenever a reply from the peer that is still in flight no longer applies. */
   loss: number;
-  /** The peer's last reply about its copy, and when it arrived, in monotonic ms. */
-  copy: PeerCopy | undefined;
-  copyAt: Millis;
+  /** The peer's last reply about its copy, and since when it has been the same, in monotonic ms. */
+  reply: (PeerReply & { readonly since: Millis }) | undefined;
   power: { readonly at: Millis; readonly off: string | undefined; readonly isOn: boolean } | undefined;
   readingPower: boolean;
   resumeTries: number;
@@ -86,8 +91,7 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
     proof: undefined,
     liveSince: undefined,
     loss: 0,
-    copy: undefined,
-    copyAt: 0,
+    reply: undefined,
     power: undefined,
     readingPower: false,
     resumeTries: 0,
@@ -104,7 +108,7 @@ export function newDrbdCall(note: DrbdNote, clock: Clock, state: DrbdCallState):
 /** The peer's copy is Outdated only until DRBD reconnects, so each answer to DRBD needs a new reply from the peer. */
 export function forgetPeerCopy(call: DrbdCall): void {
   call.loss += 1;
-  call.copy = undefined;
+  call.reply = undefined;
 }
 
 /** Calls for the same resource and peer share a key. */

@@ -71,6 +71,13 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   /** Why the last fence of each node failed or could not begin, and when, in monotonic ms. */
   const failures = new Map<NodeId, { readonly at: Millis; readonly message: string }>();
 
+  let yieldedAt = -Infinity;
+
+  /** A node that has asked its peer to fence it must not fence that peer, or both could lose power. */
+  function hasYielded(): boolean {
+    return deps.clock.now() - yieldedAt < SPARE_MS && recentFailure(deps.self) === undefined;
+  }
+
   function recentFailure(target: NodeId): string | undefined {
     const failure = failures.get(target);
     return failure !== undefined && deps.clock.now() - failure.at < SPARE_MS ? failure.message : undefined;
@@ -150,12 +157,14 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const { agreement } = deps.membership();
     const view = agreement.activeView;
     if (view === undefined) return 'this node has not joined a view';
+    if (hasYielded()) return 'this node has requested its own fence';
     if (agreement.isCoordinator) return heard(claim).message;
     const failure = recentFailure(target.id);
     if (failure !== undefined) return failure;
     const { code, message } = await deps.forward('drbd-claim', claim);
     const isSameView = sameEpoch(deps.membership().agreement.activeView?.epoch, view.epoch);
-    if (code === 'SUCCESS' && isSameView && view.epoch.proposer === target.id) fence(target);
+    const isWanted = sent.get(target.id)?.ready === true && !hasYielded();
+    if (code === 'SUCCESS' && isSameView && isWanted && view.epoch.proposer === target.id) fence(target);
     return message;
   }
 
@@ -165,6 +174,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const others = view?.members.filter(({ id }) => id !== deps.self) ?? [];
     const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
     if (member === undefined) return 'this node has not joined a view';
+    yieldedAt = deps.clock.now();
     const answer = await deps.ask(member, YIELD_QUESTION, { node: deps.self }, YIELD_TIMEOUT_MS);
     if (answer instanceof Error) return answer.message;
     const { code, message } = answer as CommandResult;
@@ -198,7 +208,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     yielded(request) {
       const target = deps.config().nodes.find(({ id }) => id === (request as { node?: NodeId } | null)?.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
-      const failure = recentFailure(target.id);
+      const failure = hasYielded() ? 'the peer has also requested its own fence' : recentFailure(target.id);
       if (failure !== undefined) return result('FAIL', failure);
       fence(target, YIELDED);
       return result('SUCCESS', 'the fence was requested');

@@ -339,7 +339,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
 
   function negotiate(call: DrbdCall, { kind }: DrbdDecision, drbd: DrbdResource): void {
     const peer = peerOf(call.note);
-    if (NEGOTIATING.has(kind) && mayOutdate(drbd) && !('problem' in peer))
+    if (NEGOTIATING.has(kind) && !('problem' in peer))
       livePeer.negotiate(call, peer, drbd.role === 'Primary');
   }
 

@@ -9,8 +9,8 @@ import type { NodeRecord } from '#src/membership/types.ts';
 
 /** The result of asking a live peer to outdate its copy (live-peer.ts). */
 export interface PeerCopy {
-  /** `healthier`: the peer was not asked, because it should take over. See OutdateResult for the others. */
-  readonly state: 'asked' | 'outdated' | 'connected' | 'refused' | 'healthier';
+  /** `healthier`: the peer was not asked, because it should take over. */
+  readonly state: 'pending' | 'outdated' | 'refused' | 'healthier';
   /** A phrase that follows the peer's name. For `healthier`, the fault of this node. */
   readonly why: string;
 }
@@ -130,7 +130,7 @@ function aboutMember(
   if (copy?.state === 'outdated') return decision('outdated', `${peer.name} ${copy.why}`, '');
   const reply = copy === undefined ? '' : `; it ${copy.why}`;
   const outdated = `${peer.name} has outdated its copy, or ${reconnected}`;
-  const isOpen = copy?.state === 'asked' || copy?.state === 'connected';
+  const isOpen = copy?.state === 'pending';
   if (drbd.role !== 'Primary') {
     if (isOpen) return decision('outdate', `${peer.name} ${copy.why}`, outdated);
     // Before a promotion, the kernel calls the handler four times before it gives up, and the start waits for that.
@@ -143,7 +143,7 @@ function aboutMember(
       ? decision('yield', why, repaired)
       : decision('will-yield', `${why} unless the link recovers`, repaired);
   }
-  if (!graceOver)
+  if (!graceOver || isOpen)
     return decision('announce', `${alive}, and the link may recover${reply}`, isOpen ? outdated : ends);
   return decision('claim', `${alive}, but the link has not recovered${reply}`, ends);
 }

@@ -59,9 +59,6 @@ export interface DrbdProof {
 /** How long a power reading remains valid. */
 export const POWER_FRESH_MS: Millis = 10_000;
 
-/** With DRBD's default settings, an idle Secondary can detect a loss much later than its Primary. */
-const DETECTION_MS: Millis = 30_000;
-
 /** Whether the peer sends heartbeats and is a member of a view in which this node may act. */
 export function isLiveMember(deps: Pick<DrbdFactsDeps, 'membership' | 'quorum'>, peer: NodeId): boolean {
   const membership = deps.membership();
@@ -96,7 +93,6 @@ export function drbdFacts(
   const mayTimeOut = fencesItself(deps.config().nodes, peer.id);
   // The link cannot recover while the peer is away, so a member's time counts from its return.
   const graceFrom = standing === 'member' ? Math.max(askedAt, liveSince ?? now) : askedAt;
-  const grace = peerGrace(deps.config().heartbeat.deadtime);
   return {
     resource: note.resource,
     chosen: deps.isChosen(note.resource),
@@ -112,7 +108,7 @@ export function drbdFacts(
       copy,
       power: reading && { off: reading.off },
     },
-    graceOver: now - graceFrom >= grace + (copy?.state === 'connected' ? DETECTION_MS : 0),
+    graceOver: now - graceFrom >= peerGrace(deps.config().heartbeat.deadtime),
   };
 }
 

@@ -9,7 +9,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
-import type { DrbdCall } from './call.ts';
+import type { DrbdCall, PeerReply } from './call.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import type { PeerCopy } from './decision.ts';
 import { canTakeOver, whyUnhealthy } from './host-rank.ts';
@@ -38,17 +38,30 @@ export interface LivePeer {
 }
 
 /**
- * The delay before the first request. A lost carrier has been detected by then, and a host whose links fail one after the
- * other has not yet destroyed its peer's ability to take over. The other resources join the same request.
+ * The delay before the first request. With `ping-int 2`, all resources have detected the loss by then, and a lost carrier
+ * has been noticed. A host whose links fail in quick succession also leaves its peer able to take over.
  */
-const SETTLE_MS: Millis = 1_500;
+const SETTLE_MS: Millis = 2_500;
 const REPEAT_MS: Millis = 500;
 const REPLY_TIMEOUT_MS: Millis = 10_000;
+/** How long a result that may still improve delays a fence. By default, an idle Secondary needs 20 s to detect a loss. */
+const PATIENCE_MS: Readonly<Partial<Record<PeerReply['state'], Millis>>> = {
+  connected: 30_000,
+  outdated: 30_000,
+  silent: 5_000,
+};
+
+interface Negotiation {
+  /** The open calls, and whether this node is Primary for them. Each request covers all of them. */
+  readonly calls: Map<DrbdCall, boolean>;
+  isBusy: boolean;
+  /** When the last request ended, in monotonic ms. */
+  endedAt: Millis;
+}
 
 export function createLivePeer(deps: LivePeerDeps): LivePeer {
   const { clock, config, self } = deps;
-  /** The calls for the next request to each peer, and whether they are Primary. Present while requests are being sent. */
-  const queues = new Map<NodeId, Map<DrbdCall, boolean>>();
+  const negotiations = new Map<NodeId, Negotiation>();
 
   /**
    * Only the handler's answer is checked by the kernel, which ignores it if DRBD has reconnected in the meantime. Every
@@ -59,21 +72,22 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     return isPrimary || deps.copies.whyStale(note.resource) === undefined;
   }
 
-  /** Returns why this node should yield to the peer, if it should. */
-  async function whyYield(peer: Member): Promise<string | undefined> {
+  /** Returns undefined unless this node is cut off and the peer could take over. */
+  async function offerToYield(peer: Member): Promise<PeerReply | undefined> {
     const sign = await deps.cutOff();
     const { agreement } = deps.membership();
     const facts = { config: config(), ledger: committedLedger(agreement), view: agreement.activeView };
     const why = whyUnhealthy(facts, self) ?? sign;
     if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self)) return undefined;
-    // An earlier release replies without a sign, so only the ledger counts for it.
     const reply = await deps.ask(peer, CUT_OFF_QUESTION, {}, REPLY_TIMEOUT_MS);
-    return reply instanceof Error || (reply as { sign?: string }).sign !== undefined ? undefined : why;
+    if (reply instanceof Error) return silent(reply);
+    // An earlier release replies without a sign, so only the ledger counts for it.
+    return (reply as { sign?: string }).sign === undefined ? { state: 'healthier', why } : undefined;
   }
 
-  async function request(peer: Member, resources: readonly string[]): Promise<(name: string) => PeerCopy> {
+  async function request(peer: Member, resources: readonly string[]): Promise<(name: string) => PeerReply> {
     const reply = await deps.ask(peer, OUTDATE_QUESTION, { resources }, REPLY_TIMEOUT_MS);
-    if (reply instanceof Error) return () => ({ state: 'asked', why: `did not reply (${reply.message})` });
+    if (reply instanceof Error) return () => silent(reply);
     const { copies = {} } = reply as Partial<OutdateReply>;
     return (name) => {
       const found = Object.hasOwn(copies, name) ? copies[name] : undefined;
@@ -84,61 +98,66 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     };
   }
 
-  async function round(peer: Member, batch: ReadonlyMap<DrbdCall, boolean>): Promise<void> {
-    const why = [...batch.values()].includes(true) ? await whyYield(peer) : undefined;
+  async function round(peer: Member, open: Negotiation['calls']): Promise<void> {
+    const offer = [...open.values()].includes(true) ? await offerToYield(peer) : undefined;
     // A reply applies only to a loss that DRBD reported before the request was sent.
-    const calls = [...batch.keys()].flatMap((call) => (isOpen(call) ? { call, loss: call.loss } : []));
-    const resultFor =
-      why === undefined
-        ? await request(
-            peer,
-            calls.map(({ call }) => call.note.resource),
-          )
-        : (): PeerCopy => ({ state: 'healthier', why });
-    const isRefused = ({ call }: (typeof calls)[number]): boolean => call.copy?.state === 'refused';
-    const wasRefused = calls.some(isRefused);
+    const calls = [...open.keys()].flatMap((call) => (needsReply(call) ? { call, loss: call.loss } : []));
+    const resources = calls.map(({ call }) => call.note.resource);
+    const replyFor = offer === undefined ? await request(peer, resources) : (): PeerReply => offer;
+    let isNewlyRefused = false;
     for (const { call, loss } of calls) {
-      if (call.loss !== loss || !isOpen(call) || deps.cancel.aborted) continue;
-      call.copy = resultFor(call.note.resource);
-      call.copyAt = clock.now();
-      if (call.copy.state === 'outdated') deps.copies.announceAlone(call.note.resource);
-      call.poke();
+      if (call.loss !== loss || !needsReply(call) || deps.cancel.aborted) continue;
+      const reply = replyFor(call.note.resource);
+      const before = call.reply?.state === reply.state ? call.reply : undefined;
+      call.reply = { ...reply, since: before?.since ?? clock.now() };
+      isNewlyRefused ||= reply.state === 'refused' && before === undefined;
+      if (reply.state === 'outdated') deps.copies.announceAlone(call.note.resource);
     }
-    if (!wasRefused && calls.some(isRefused)) deps.checkDevices();
+    if (isNewlyRefused) deps.checkDevices();
   }
 
-  async function run(peer: NodeId, queue: Map<DrbdCall, boolean>, isFirst: boolean): Promise<void> {
-    if (isFirst) await pause(clock, SETTLE_MS, deps.cancel);
-    while (queue.size > 0 && !deps.cancel.aborted) {
-      const batch = new Map([...queue].filter(([call]) => isDue(call)));
-      queue.clear();
-      const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === peer);
-      if (member !== undefined && batch.size > 0) await round(member, batch);
-    }
-    queues.delete(peer);
-  }
-
-  function isDue({ copy, copyAt }: DrbdCall): boolean {
-    return copy === undefined || (copy.state !== 'outdated' && clock.now() - copyAt >= REPEAT_MS);
+  async function run(peer: NodeId, negotiation: Negotiation, delay: Millis): Promise<void> {
+    const { calls } = negotiation;
+    negotiation.isBusy = true;
+    await pause(clock, delay, deps.cancel);
+    for (const call of calls.keys()) if (!needsReply(call)) calls.delete(call);
+    const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === peer);
+    const isPossible = member !== undefined && calls.size > 0 && !deps.cancel.aborted;
+    if (isPossible) await round(member, calls);
+    negotiation.isBusy = false;
+    if (!isPossible) return;
+    negotiation.endedAt = clock.now();
+    for (const call of calls.keys()) call.poke();
   }
 
   return {
     copyOf(call, isPrimary) {
       if (!applies(call, isPrimary)) return undefined;
-      if (call.copy === undefined) return { state: 'asked', why: 'is being asked to outdate its copy' };
-      if (call.copy.state !== 'outdated' || deps.copies.isAnnounced(call.note.resource)) return call.copy;
-      return { state: 'asked', why: `${call.copy.why}, which is not in the ledger yet` };
+      if (call.reply === undefined) return { state: 'pending', why: 'is being asked to outdate its copy' };
+      const { state, why, since } = call.reply;
+      if (state === 'healthier') return { state, why };
+      if (state === 'outdated' && deps.copies.isAnnounced(call.note.resource)) return { state, why };
+      return {
+        state: clock.now() - since < (PATIENCE_MS[state] ?? 0) ? 'pending' : 'refused',
+        why: state === 'outdated' ? `${why}, which is not in the ledger yet` : why,
+      };
     },
-    negotiate(call, peer, isPrimary) {
-      if (!applies(call, isPrimary) || !isDue(call)) return;
-      const running = queues.get(peer.id);
-      const queue = (running ?? new Map<DrbdCall, boolean>()).set(call, isPrimary);
-      queues.set(peer.id, queue);
-      if (running === undefined) void run(peer.id, queue, isPrimary && call.copy === undefined);
+    negotiate(call, { id }, isPrimary) {
+      if (!applies(call, isPrimary) || !needsReply(call)) return;
+      const negotiation = negotiations.get(id) ?? { calls: new Map(), isBusy: false, endedAt: -Infinity };
+      negotiations.set(id, negotiation);
+      negotiation.calls.set(call, isPrimary);
+      if (negotiation.isBusy) return;
+      const isNewLoss = isPrimary && clock.now() - negotiation.endedAt > 2 * SETTLE_MS;
+      void run(id, negotiation, isNewLoss ? SETTLE_MS : REPEAT_MS);
     },
   };
 }
 
-function isOpen({ state }: DrbdCall): boolean {
-  return state === 'held' || state === 'frozen';
+function needsReply({ state, reply }: DrbdCall): boolean {
+  return (state === 'held' || state === 'frozen') && reply?.state !== 'outdated';
+}
+
+function silent({ message }: Error): PeerReply {
+  return { state: 'silent', why: `did not reply (${message})` };
 }

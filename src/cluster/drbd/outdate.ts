@@ -4,6 +4,7 @@
  */
 import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
+import { isFrozen } from './decision.ts';
 
 export interface OutdateResult {
   /**
@@ -41,7 +42,11 @@ export function createOutdater({
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
     const found = (await drbd?.query()) ?? { problem: 'DRBD is not available' };
     if ('problem' in found) return names.map(() => refusal(`cannot query DRBD (${found.problem})`));
-    return names.map((name) => stateOf(found.find((resource) => resource.name === name)));
+    const blocker = found.find((one) => requiresFence(one, names.includes(one.name)));
+    // The survivor of that fence needs all of its copies to take over the services of the other node.
+    const kept =
+      blocker && refusal(`keeps its copy, because ${blocker.name} cannot continue without a fence`);
+    return names.map((name) => stateOf(found.find((resource) => resource.name === name)) ?? kept);
   }
 
   async function outdate(name: string): Promise<OutdateResult | undefined> {
@@ -66,6 +71,12 @@ export function createOutdater({
 }
 
 const CONNECTED: OutdateResult = { state: 'connected', why: 'has not detected the loss yet' };
+
+/** `isLost`: the peer has reported that it lost the resource. */
+function requiresFence(resource: DrbdResource, isLost: boolean): boolean {
+  if (resource.connections.length > 1) return isLost || isFrozen(resource);
+  return isLost && resource.role === 'Primary';
+}
 
 /** Returns undefined if the copy still has to be outdated. */
 function stateOf(resource: DrbdResource | undefined): OutdateResult | undefined {

@@ -139,6 +139,18 @@ test.each([1, 2])('of two Primaries, node %i survives if only it can fence its p
   expect(drbd.answers).toEqual([`r0@${able} fenced`]);
 });
 
+test('no copy is outdated if two Primaries make a fence necessary, so the survivor can use all of them', async () => {
+  const drbd = await clusterWithDrbd(TWO, ['r0', 'r1', 'r2']);
+  drbd.primary('r0', 1, 2);
+  drbd.primary('r1', 1);
+  drbd.primary('r2', 2);
+  drbd.cut('r1');
+  drbd.cut('r2');
+  await drbd.world.run(2_000);
+  drbd.cut('r0');
+  await answered(drbd, 'r0@1 fenced', 'r1@1 fenced');
+});
+
 test('a fence that fails is withdrawn, so that the peer can fence instead', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;

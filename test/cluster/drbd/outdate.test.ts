@@ -145,6 +145,30 @@ test.each([1, 2])(
   },
 );
 
+test.each([1, 2, 3, 4])(
+  'a node that yields does not fence its peer, although it could (seed %i)',
+  async (seed) => {
+    const world = await pair(2, seed, 0);
+    const node = 1 + (seed % 2);
+    for (const { id } of world.hosts) world.apply({ kind: 'device', node: id, mode: 'late', ms: 2_000 });
+    world.apply({ kind: 'interface', node, link: 0, mode: 'no-carrier' });
+    await allWrite(world, 60_000);
+    expect(world.power.powerCommands).not.toContain(`off node${3 - node}`);
+  },
+);
+
+test('all guests continue if the link fails during a migration', async () => {
+  const world = await pair(4);
+  const service = serviceOn(world, 1);
+  world.apply({ kind: 'operator', node: 1, verb: 'migrate', service, target: 2 });
+  const isDual = () => world.drbd.devices.some(({ sides }) => sides.every(({ role }) => role === 'Primary'));
+  while (!isDual()) await world.run(5);
+  world.apply(CUT);
+  await allWrite(world, 60_000);
+  expect(owners(world)).toHaveLength(4);
+  await world.repair();
+});
+
 test('no node yields if both have lost their clients', async () => {
   const world = await pair(2);
   world.apply({ kind: 'ping-target', up: false });
