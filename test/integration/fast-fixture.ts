@@ -25,7 +25,10 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
     if (cluster.released === undefined) return;
     const { node, home } = cluster.released;
     const text = await readFile(clusterFile(lab), 'utf8');
-    await writeFile(clusterFile(lab), text.replaceAll(/ (fast_failover|overcommit)="[^"]*"/g, ''));
+    await writeFile(
+      clusterFile(lab),
+      text.replaceAll(/ (fast_failover|overcommit|on_network_loss)="[^"]*"/g, ''),
+    );
     await lab.install(node, bootScript(lab, node, home));
   });
   try {
