@@ -42,7 +42,12 @@ export function bridgePorts(files: Pick<Files, 'list'>, name: string): Promise<r
 
 /** Whether the interface exists and is not a port of any bridge. Never rejects. */
 export async function isDetached(files: Pick<Files, 'stat'>, name: string): Promise<boolean> {
-  return !(await has(files, name, 'master')) && (await has(files, name, 'ifindex'));
+  return !(await has(files, name, 'master')) && (await interfaceExists(files, name));
+}
+
+/** Never rejects. */
+export function interfaceExists(files: Pick<Files, 'stat'>, name: string): Promise<boolean> {
+  return has(files, name, 'ifindex');
 }
 
 /** Returns the reason why the interface has no carrier, or an empty string. Never rejects. */

@@ -101,6 +101,7 @@ export function createBridges({ config, timeline, network, bridgeOf, isActive }:
         const uplink = `eth${linkOf(bridge)}`;
         put(`${uplink}/carrier`, hasCarrier(node, bridge) ? '1' : '0');
         put(`${bridge}/carrier`, '1');
+        put(`${bridge}/ifindex`);
         put(`${bridge}/brif/${uplink}`);
       }
       for (const { service, bridge, port } of guests.filter((guest) => isActive(guest.service, node))) {

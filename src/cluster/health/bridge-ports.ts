@@ -3,13 +3,14 @@
  * the guests' ports, and libvirt does not restore them.
  */
 
-import { bridgePorts, isDetached } from '#src/agents/carrier.ts';
+import { bridgePorts, interfaceExists, isDetached } from '#src/agents/carrier.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { oneLine } from '#src/config/harmless.ts';
+import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { GuestPort } from '#src/libvirt/guest-interfaces.ts';
@@ -26,6 +27,11 @@ export interface BridgePorts {
   stop(): void;
 }
 
+interface Detached {
+  readonly bridge: string;
+  readonly port: GuestPort;
+}
+
 const INTERVAL_MS: Millis = 3_000;
 const TIMEOUT_MS: Millis = 5_000;
 
@@ -35,12 +41,16 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
   let timer: Cancel = () => {};
   let stopped = false;
 
-  /** Returns why the port was not attached, or undefined if it was. */
-  async function attach(service: string, bridge: string, port: GuestPort): Promise<string | undefined> {
+  async function obstacle(service: string, { bridge, port }: Detached): Promise<string | undefined> {
     if (inMaintenance(deps.ledger())) return 'the cluster is in maintenance';
     if (serviceEntry(deps.ledger(), service)?.frozen) return `${service} is frozen`;
     // Without these settings, the guest would be connected to a network that it must not reach.
     if (port.isRestricted) return 'only libvirt can restore its VLAN or isolation settings';
+    return (await interfaceExists(files, bridge)) ? undefined : `${bridge} does not exist`;
+  }
+
+  /** Returns why the port was not attached, or undefined if it was. */
+  async function attach({ bridge, port }: Detached): Promise<string | undefined> {
     const args = ['link', 'set', 'dev', port.name, 'master', bridge, 'up'];
     const outcome = await deps.commands.run({
       file: 'ip',
@@ -53,46 +63,45 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
     return outcome.kind === 'exited' ? `ip failed (${oneLine(outcome.stderr.trim())})` : 'ip did not finish';
   }
 
-  async function repair(guest: NetworkedGuest): Promise<readonly Condition[]> {
-    const { service } = guest;
-    const node = deps.nodeName(deps.self);
+  /** Returns why the port stays detached, if it does. */
+  async function repair({ name, service }: NetworkedGuest, detached: Detached): Promise<string | undefined> {
+    const { bridge, port } = detached;
+    const why = await obstacle(service, detached);
+    if (why !== undefined) return why;
     // The known name of the port may be outdated, and belong to another guest by now.
-    const current = await deps.guests.current(guest.name);
-    const left: Condition[] = [];
-    for (const { network: bridge, port } of current ?? guest.interfaces) {
-      if (port === undefined || !(await isDetached(files, port.name)) || stopped) continue;
-      const cause = current === undefined ? 'libvirt does not respond' : await attach(service, bridge, port);
-      if (cause !== undefined) left.push(condition('guest.detached', { service, node, bridge, cause }));
-      else {
-        const message = `Attached ${port.name} of ${service} to ${bridge} again on ${node}`;
-        deps.emit({ name: 'guest.reattached', service, node, message });
-      }
-    }
-    return left;
+    const current = await deps.guests.current(name);
+    if (current === undefined) return 'libvirt does not respond';
+    if (stopped || !current.some((one) => sameJson(one, { network: bridge, port }))) return undefined;
+    const error = await attach(detached);
+    if (error !== undefined) return error;
+    const node = deps.nodeName(deps.self);
+    const message = `Attached ${port.name} of ${service} to ${bridge} again on ${node}`;
+    deps.emit({ name: 'guest.reattached', service, node, message });
+    return undefined;
   }
 
-  /** Lists each bridge once, because a host may have a hundred guests. */
-  async function detachedGuests(): Promise<readonly NetworkedGuest[]> {
-    const attached = new Map<string, readonly string[]>();
-    const found = new Set<NetworkedGuest>();
-    for (const guest of deps.guests.known()) {
-      const entry = serviceEntry(deps.ledger(), guest.service);
-      // libvirt attaches and removes ports during a start, a stop or a migration.
-      if (entry?.state !== 'started' || entry.owner !== deps.self) continue;
-      for (const { network, port } of guest.interfaces) {
-        if (port === undefined) continue;
-        const ports = attached.get(network) ?? (await bridgePorts(files, network));
-        attached.set(network, ports);
-        if (!ports.includes(port.name) && (await isDetached(files, port.name))) found.add(guest);
-      }
-    }
-    return [...found];
+  function runsHere({ service }: NetworkedGuest): boolean {
+    const entry = serviceEntry(deps.ledger(), service);
+    // libvirt attaches and removes ports during a start, a stop or a migration.
+    return entry?.state === 'started' && entry.owner === deps.self;
   }
 
   async function round(): Promise<void> {
+    const guests = deps.config().onNetworkLoss === 'ignore' ? [] : deps.guests.known().filter(runsHere);
+    // Each bridge is listed only once, because a host may have a hundred guests.
+    const attached = new Map<string, readonly string[]>();
     const found: Condition[] = [];
-    if (deps.config().onNetworkLoss !== 'ignore')
-      for (const guest of await detachedGuests()) found.push(...(await repair(guest)));
+    for (const guest of guests) {
+      for (const { network: bridge, port } of guest.interfaces) {
+        if (port === undefined) continue;
+        const ports = attached.get(bridge) ?? (await bridgePorts(files, bridge));
+        attached.set(bridge, ports);
+        if (ports.includes(port.name) || !(await isDetached(files, port.name))) continue;
+        const cause = await repair(guest, { bridge, port });
+        const facts = { service: guest.service, node: deps.nodeName(deps.self), bridge };
+        if (cause !== undefined) found.push(condition('guest.detached', { ...facts, cause }));
+      }
+    }
     warnings = found;
     if (!stopped) timer = clock.after(INTERVAL_MS, () => void round());
   }

@@ -262,6 +262,14 @@ describe("a restart of the host's networking", () => {
     expectNoRestart(world);
   });
 
+  test('is reported while the bridge is missing', async () => {
+    const world = await pair(WARN_ONLY);
+    world.apply({ kind: 'restart-network', node: 1, ms: 20_000 });
+    await world.run(15_000);
+    expect(warning(world, 2, 'guest.detached')).toContain('br0 does not exist');
+    await world.until('all guests are reachable', () => allReachable(world), 10_000);
+  });
+
   test('is only reported for a frozen guest', async () => {
     const world = await pair();
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
