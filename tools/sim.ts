@@ -3,6 +3,7 @@
  *
  *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--fast-failover] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- [--update] test/scenarios/*.scenario
+ *   npm run sim -- --calm --seeds 500 --from 1 [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- --readiness --seeds 500 --from 1 [--trace]
  *   npm run sim -- --sabotage NAME|all [--jobs J]
  *
@@ -17,8 +18,15 @@ import { runSeeds, WrongArguments } from './sim/seeds.ts';
 
 const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--fast-failover] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- [--update] [FILE.scenario ..]
+npm run sim -- --calm [--seeds N] [--from SEED] [--minutes M] [--jobs J] [--trace]
 npm run sim -- --readiness [--seeds N] [--from SEED] [--trace]
 npm run sim -- --sabotage NAME|all [--jobs J]`;
+
+/** The options that each mode accepts. */
+const MODES: Readonly<Record<string, readonly string[]>> = {
+  readiness: ['seeds', 'from', 'trace'],
+  calm: ['seeds', 'from', 'trace', 'minutes', 'jobs'],
+};
 
 function read(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -33,6 +41,7 @@ function read(): Promise<number> {
       shrink: { type: 'string' },
       trace: { type: 'boolean' },
       update: { type: 'boolean' },
+      calm: { type: 'boolean' },
       readiness: { type: 'boolean' },
       sabotage: { type: 'string' },
       help: { type: 'boolean' },
@@ -49,15 +58,16 @@ function read(): Promise<number> {
     return runFiles(positionals, { update: values.update === true });
   }
   const minutes = number('minutes', values.minutes, [0.01, 1e6]);
-  if (values.readiness === true) {
-    const other = Object.keys(values).find((name) => !['readiness', 'seeds', 'from', 'trace'].includes(name));
-    if (other !== undefined) throw new WrongArguments(`--${other} cannot be combined with --readiness`);
+  for (const [mode, allowed] of Object.entries(MODES)) {
+    const other = Object.keys(values).find((name) => name !== mode && !allowed.includes(name));
+    if (mode in values && other !== undefined) throw new WrongArguments(`--${other} cannot be combined with --${mode}`);
   }
+  const kind = { nodes: whole('nodes', values.nodes, [2, 16]), fastFailover: values['fast-failover'] === true };
   return (values.readiness === true ? runReadiness : runSeeds)({
     // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
-    kind: { nodes: whole('nodes', values.nodes, [2, 16]), fastFailover: values['fast-failover'] === true },
+    kind: values.calm === true ? 'calm' : kind,
     only: values.with ?? [],
     minutes,
     jobs,

@@ -181,6 +181,9 @@ export type Action =
   | { readonly kind: 'cancel-shutdown'; readonly node: At }
   | { readonly kind: 'reboot'; readonly node: At; readonly target: At }
   | { readonly kind: 'reboot-all'; readonly node: At }
+  /** See rolling-changes.ts. */
+  | { readonly kind: 'config-edit'; readonly node: At }
+  | { readonly kind: 'key-rotate'; readonly node: At }
   /** The operator accepts restarts of the services that cannot migrate. */
   | { readonly kind: 'drill'; readonly node: At; readonly target: At }
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }

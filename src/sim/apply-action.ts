@@ -8,6 +8,7 @@ import { RESTART_MS, type SimHost } from './host.ts';
 import type { Intruders } from './intruders.ts';
 import { FAIR } from './network.ts';
 import { asks, type } from './operators.ts';
+import { editConfig, rotateKey } from './rolling-changes.ts';
 import type { OpenConnection } from './sessions.ts';
 import type { World } from './world-type.ts';
 
@@ -141,6 +142,10 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'restrict':
     case 'fence':
       return type(parts, what);
+    case 'config-edit':
+      return editConfig(parts, what.node);
+    case 'key-rotate':
+      return rotateKey(parts, what.node);
     case 'confirm-down':
       return confirmDown(parts, what);
     case 'confirm-blindly':

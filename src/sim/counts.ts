@@ -1,6 +1,31 @@
 /** Statistics for a run, which show that faults actually occurred and services actually moved. */
 import type { LogFields } from '#src/host/ports.ts';
 
+/** The cases in which a rule is not checked, or in which the run helps Picket. */
+export const EXEMPTIONS = {
+  'false-off': 'S1, S2, S5, S6: a false report of off could not be detected',
+  'frozen-service': 'L1: a service is frozen',
+  'failed-service': 'L1: an operator cleaned up a failed service',
+  'no-eligible-node': 'L1: a service has no eligible node',
+  'blocked-stop': 'L1: a stop waits for a frozen or failed dependent',
+  'late-start': 'L1: an operator started a host that was down after the repair',
+  'fence-loop': 'L1: an operator admitted a node after a fence loop',
+  'split-brain': 'L1: an operator resolved a DRBD split brain',
+  'canceled-operation': 'L1: an operator canceled a rolling reboot or a shutdown',
+  'withdrawn-node': 'L1: an operator fenced a node whose file system had withdrawn',
+  'requested-fence': 'L2: an operator requested the fence',
+  'impaired-node': 'L2: heartbeats passed, but a disk, a key, a probe or the sessions were faulty',
+  'misreported-node': 'L2: the fenced node had been falsely reported off',
+  'storage-fence': 'L2: the fenced node was in contact, but its storage required a fence',
+  'mutual-fence': 'L2: two nodes fenced each other with a device that was slower than the fence delay allows',
+  'stop-after-false-off': 'L3: a service was stopped after a false report of off',
+  'reset-while-joining': 'L3: a watchdog reset a node whose new daemon was waiting for a silent peer',
+} as const;
+
+export type Exemption = keyof typeof EXEMPTIONS;
+/** Records that an exemption has applied. */
+export type Exempt = (exemption: Exemption) => void;
+
 export interface Counts {
   /** Start operations that agents began. */
   readonly starts: number;
@@ -20,10 +45,13 @@ export interface Counts {
   readonly freed: number;
   /** Completed live migrations. */
   readonly migrations: number;
+  /** The exemptions that have applied at least once. */
+  readonly exemptions: readonly Exemption[];
 }
 
 export interface Counter {
   readonly counts: Counts;
+  readonly exempt: Exempt;
   started(): void;
   fenced(isJudged: boolean): void;
   fencedEarly(): void;
@@ -48,11 +76,15 @@ export function createCounter(): Counter {
     bites: 0,
     freed: 0,
     migrations: 0,
+    exemptions: [] as Exemption[],
   };
   const owners = new Map<string, number>();
   const orphans = new Map<string, number>();
   return {
     counts,
+    exempt(exemption) {
+      if (!counts.exemptions.includes(exemption)) counts.exemptions.push(exemption);
+    },
     started: () => void counts.starts++,
     fenced(isJudged) {
       counts.fences++;

@@ -20,6 +20,9 @@ import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { Exemption } from './counts.ts';
+import { hasNoEligibleNode } from './obstacles.ts';
+import { isServing } from './serving.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
 import { MAX_BOOT_MS } from './host.ts';
 import type { Invariants } from './invariants.ts';
@@ -104,6 +107,10 @@ export async function settle(world: World, invariants: Invariants, command: Give
     );
     if (later !== undefined) invariants.report('L1', later);
   } else if (wrong !== undefined) invariants.report('L1', wrong);
+  for (const service of world.hosts[0]?.daemon?.status().services ?? []) {
+    const exemption = exemptionOf(world, service, 'L1');
+    if (exemption !== undefined) world.exempt(exemption);
+  }
   const stuck = world.config.services.filter(({ id }) =>
     NEEDS_OPERATOR.has(statusOf(world, id)?.state ?? ''),
   );
@@ -149,7 +156,7 @@ async function waitFor(
   findProblem: () => string | undefined,
   intervene: () => void = () => {
     liftDirectives(world);
-    resolveSplitBrains(world, 1);
+    if (resolveSplitBrains(world, 1)) world.exempt('split-brain');
   },
 ): Promise<string | undefined> {
   const end = world.now + longest;
@@ -161,8 +168,10 @@ async function waitFor(
     for (const host of world.hosts) {
       const missing = !host.powered || !host.hasDaemon;
       const since = Math.max(host.lastLife, end - longest);
-      if (missing && world.now - since > MANUAL_START_MS && !isWoken(world, host.id))
+      if (missing && world.now - since > MANUAL_START_MS && !isWoken(world, host.id)) {
+        world.exempt('late-start');
         startHost(world, host.id);
+      }
     }
   }
 }
@@ -217,35 +226,40 @@ function clusterProblem(world: World, phase: 'L1' | 'freed'): string | undefined
   return rebooting && `${rebooting.name} still has a pending reboot`;
 }
 
-function serviceProblem(
-  world: World,
-  { id, state, owner, frozen }: ServiceStatus,
-  phase: 'L1' | 'freed',
-): string | undefined {
+function serviceProblem(world: World, service: ServiceStatus, phase: 'L1' | 'freed'): string | undefined {
+  const { id, state, owner } = service;
   const runs = world.where(id).map((node) => world.host(node).name);
-  const shown = `${id} is ${state} on ${owner} and is actually running on ${runs.join(', ') || 'no node'}`;
-  if (frozen || (NEEDS_OPERATOR.has(state) && phase === 'L1')) return undefined;
-  if (state === 'disabled') return runs.length === 0 ? undefined : shown;
-  if (state === 'started' && runs.length === 1 && runs[0] === owner) return undefined;
-  if (state === 'stopped' && runs.length === 0 && (hasNoNode(world, id) || entryOf(world, id)?.held === true))
-    return undefined;
-  if (runs.length === 0 && isKeptOff(world, id)) return undefined;
-  if ((state === 'stopping' || state === 'recovering') && waitsForOperator(world, id, phase))
-    return undefined;
-  return shown;
+  if (exemptionOf(world, service, phase) !== undefined) return undefined;
+  if (state === 'started' && runs.length === 1 && runs[0] === owner)
+    return isServing(world, id) ? undefined : `${id} is started on ${owner}, but its I/O is suspended`;
+  const isWantedDown = state === 'disabled' || (state === 'stopped' && entryOf(world, id)?.held === true);
+  if (isWantedDown && runs.length === 0) return undefined;
+  return `${id} is ${state} on ${owner} and is actually running on ${runs.join(', ') || 'no node'}`;
+}
+
+function exemptionOf(
+  world: World,
+  { id, state, frozen }: ServiceStatus,
+  phase: 'L1' | 'freed',
+): Exemption | undefined {
+  if (frozen) return 'frozen-service';
+  if (NEEDS_OPERATOR.has(state) && phase === 'L1') return 'failed-service';
+  if (state === 'disabled') return undefined;
+  if (world.where(id).length === 0 && isKeptOff(world, id)) return 'no-eligible-node';
+  const isStopping = state === 'stopping' || state === 'recovering';
+  return isStopping && waitsForOperator(world, id, phase) ? 'blocked-stop' : undefined;
 }
 
 /** Whether the service's relations or a lack of memory prevent it from running, and status reports that. */
 function isKeptOff(world: World, id: string): boolean {
-  const { config } = world;
-  const service = config.services.find((one) => one.id === id);
-  if (service === undefined) return false;
-  const { depend, keepApart, keepTogether, needs } = service;
-  const wants =
-    depend.length > 0 || keepApart !== undefined || keepTogether !== undefined || needs.length > 0;
-  if (!wants && config.overcommit === undefined && config.services.every(({ exclusive }) => exclusive !== 1))
-    return false;
-  return isReported(world, id, 'service.no-node', 'service.dependency-off');
+  const awaitsOperator = (service: string): readonly number[] | undefined => {
+    const entry = entryOf(world, service);
+    return entry !== undefined && (entry.frozen || NEEDS_OPERATOR.has(entry.state)) ? mayRunOn(entry) : undefined;
+  };
+  return (
+    hasNoNode(world, id) ||
+    (hasNoEligibleNode(world, id, awaitsOperator) && isReported(world, id, 'service.no-node', 'service.dependency-off'))
+  );
 }
 
 function isReported({ hosts }: World, service: string, ...codes: readonly Code[]): boolean {
@@ -340,8 +354,11 @@ function liftDirectives(world: World): void {
   if (commands.length > 0) world.lifting();
   for (const command of commands) void daemon?.restrict(command);
   // A rolling reboot may wait for a frozen service for longer than the run lasts.
-  if (status?.rollingReboot?.state === 'running') void daemon?.reboots.cancel();
-  if (status?.conditions?.some((one) => hasCode(one, 'shutdown.blocked'))) void daemon?.shutdown.cancel({});
+  const isRebooting = status?.rollingReboot?.state === 'running';
+  const isShuttingDown = status?.conditions?.some((one) => hasCode(one, 'shutdown.blocked'));
+  if (isRebooting) void daemon?.reboots.cancel();
+  if (isShuttingDown) void daemon?.shutdown.cancel({});
+  if (isRebooting || isShuttingDown) world.exempt('canceled-operation');
   if (status !== undefined) fenceWithdrawn(world, status);
   admitExcluded(world);
 }
@@ -356,6 +373,7 @@ function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument
       const target = nodes.find((one) => one.name === name && one.reboot === undefined);
       const other = nodes.find((one) => one.name !== name && one.standing === 'member');
       if (target === undefined || other === undefined) continue;
+      world.exempt('withdrawn-node');
       if (world.config.nodes.some((one) => one.id === target.id && deviceMethods(one).length === 0))
         world.apply({ kind: 'reset', node: target.id });
       else world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
@@ -375,7 +393,7 @@ function standing({ locked, maintenance, nodes }: StatusDocument): readonly Rest
 }
 
 /** Admits nodes that were excluded after a real fence loop. Returns true if there were any. */
-function admitExcluded({ hosts, power, config }: World): boolean {
+function admitExcluded({ hosts, power, config, exempt }: World): boolean {
   let admitted = false;
   for (const { still, daemon } of hosts) {
     if (still || daemon === undefined) continue;
@@ -388,6 +406,7 @@ function admitExcluded({ hosts, power, config }: World): boolean {
       );
       if (powerOffs.length <= loopLimit(config)) continue;
       admitted = true;
+      exempt('fence-loop');
       void daemon.restrict({ verb: 'online', node });
     }
   }

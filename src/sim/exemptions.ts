@@ -2,6 +2,7 @@
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Contact } from './contact.ts';
+import type { Exempt } from './counts.ts';
 import type { SimHost } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import type { ServiceWorld } from './services.ts';
@@ -21,6 +22,7 @@ export interface ExemptionsDeps {
   readonly services: Pick<ServiceWorld, 'manners'>;
   readonly hasQuorum: (node: number) => boolean;
   readonly now: () => Millis;
+  readonly exempt: Exempt;
 }
 
 /** The time for the heartbeats to arrive, and for a chain of dependent services to stop. */
@@ -51,6 +53,7 @@ export function createExemptions(deps: ExemptionsDeps): Exemptions {
   }
 
   function follow({ id, losses }: SimHost): void {
+    deps.exempt('false-off');
     misreported.set(id, losses);
     let deadline = deadlines.get(id) ?? now() + CONTAIN_MS;
     if (hasFaultyStop(id)) deadline = now() + STOP_MS + CONTAIN_MS;

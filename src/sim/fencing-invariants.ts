@@ -14,6 +14,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { ContactHistory } from './contact.ts';
+import type { Exempt, Exemption } from './counts.ts';
 import type { FailedStops } from './failed-stops.ts';
 import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
@@ -49,6 +50,7 @@ export interface FencingInvariantsDeps {
   readonly lastEvidence: (by: number, target: number) => Millis;
   readonly now: () => Millis;
   readonly report: ReportViolation;
+  readonly exempt: Exempt;
   /** See ViewInvariants. */
   readonly weakness: (node: number, target: number) => string | undefined;
 }
@@ -149,6 +151,13 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     return Math.max(lastDown, contact.lastLate(by, target)) >= now() - deadtime;
   }
 
+  function exemptionOf(others: readonly number[], target: number, since: Millis): Exemption | undefined {
+    if (deps.isMisreported(target)) return 'misreported-node';
+    // DRBD's request is no reason in itself, and a link that has recovered needs no fence.
+    if (deps.lastStorageFault(target) >= now() - config.heartbeat.deadtime) return 'storage-fence';
+    return others.some((id) => contact.lastImpaired(id, target) >= since) ? 'impaired-node' : undefined;
+  }
+
   /** Reports a needless fence. Returns false if a fault of the host or its sessions prevents a verdict. */
   function judgeNeed(by: number, target: number): boolean {
     const members = host(by).daemon?.activeView?.members.map(({ id }) => id) ?? [by];
@@ -167,9 +176,12 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       )
     )
       return true;
-    if (deps.isMisreported(target)) return true;
-    if (deps.lastStorageFault(target) >= since || hasRelapsed(by, target)) return true;
-    if (others.some((id) => contact.lastImpaired(id, target) >= since)) return false;
+    if (hasRelapsed(by, target)) return true;
+    const exemption = exemptionOf(others, target, since);
+    if (exemption !== undefined) {
+      deps.exempt(exemption);
+      return exemption !== 'impaired-node';
+    }
     if (deps.failedStops.lastReason(target) >= since) deps.failedStops.judge(target, since);
     else report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
     return true;
@@ -218,6 +230,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       const weakness = config.nodes.length > 2 && hasDaemon ? deps.weakness(by, target) : undefined;
       if (weakness !== undefined && !isRequested)
         report('L2', `node ${by} is fencing node ${target} although ${weakness}`);
+      if (isRequested) deps.exempt('requested-fence');
       const isJudged = !isRequested && (!host(target).powered || judgeNeed(by, target));
       return () => {
         const took = now() - firedAt;
@@ -229,7 +242,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
         const crossed = hit?.by === target && hit.losses > losses && hit.losses === host(by).losses;
         if (crossed && !host(by).powered && !isRequested && !hit.isRequested) {
           const wasFirstSlow = hit.firedAt < firedAt ? hit.isSlow : isSlow;
-          if (!wasFirstSlow) report('L2', `nodes ${by} and ${target} fenced each other, and both are off`);
+          if (wasFirstSlow) deps.exempt('mutual-fence');
+          else report('L2', `nodes ${by} and ${target} fenced each other, and both are off`);
         }
         return isJudged && !isSlow;
       };

@@ -8,7 +8,7 @@ import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
-import type { KeyFile } from './key-files.ts';
+import { type KeyFile, storedKeys } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
@@ -144,7 +144,7 @@ export function createHost(deps: HostDeps): SimHost {
     keyRead = host.keyFile;
     const parts = {
       ...deps,
-      keys: deps.keys(self.id, keyRead),
+      keys: (keyRead === 'shared' && storedKeys(disk, deps.config())) || deps.keys(self.id, keyRead),
       dice,
       disk,
       processes,

@@ -1,4 +1,7 @@
 /** The key files of simulated hosts, which either match the cluster's key or deliberately do not. */
+import { parseKeys } from '#src/config/key-file.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { Disk } from './disk.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
 
 export type KeyFile =
@@ -23,4 +26,16 @@ export function createKeyFiles(cluster: string): (node: number, file: KeyFile) =
     known.set(key, keys);
     return keys;
   };
+}
+
+/** Stores the shared key on a host's disk, where a rotation expects it. */
+export function installKey(disk: Disk, { heartbeat }: ClusterConfig): void {
+  disk.put(heartbeat.auth, Buffer.from(`${Buffer.alloc(32, SECRET).toString('hex')}\n`));
+}
+
+/** Returns the keys on a host's disk, if it has a valid key file. */
+export function storedKeys(disk: Disk, { name, heartbeat }: ClusterConfig): ClusterKeys | undefined {
+  const file = disk.files.get(heartbeat.auth);
+  const parsed = file && parseKeys(Buffer.from(file.now).toString(), heartbeat.auth);
+  return parsed?.ok ? deriveKeys(name, parsed.keys) : undefined;
 }

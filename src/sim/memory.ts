@@ -12,6 +12,8 @@ export interface MemoryWorld {
   set(node: number, figures: Partial<NodeMemory>): void;
   /** What the daemon on the node measures. */
   measure(node: number, config: ClusterConfig): NodeMemory;
+  /** Whether the node's last measurement leaves room for all these services. */
+  fits(services: readonly string[], node: number): boolean;
   /** Called when a service begins to start on the node, or has migrated to it. */
   arrives(service: string, node: number): void;
 }
@@ -31,6 +33,10 @@ export function createMemoryWorld({ where, report }: Pick<Invariants, 'where' | 
       const measured = { ...figures, needs: Object.fromEntries(needs) };
       limits.set(node, { ...measured, overcommit });
       return measured;
+    },
+    fits(services, node) {
+      const { capacityMiB = Infinity, overcommit = Infinity, needs = {} } = limits.get(node) ?? {};
+      return !(services.reduce((sum, id) => sum + (needs[id] ?? 0), 0) > capacityMiB * overcommit);
     },
     arrives(service, node) {
       const isRestart = homes.get(service) === node;

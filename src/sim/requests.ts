@@ -20,8 +20,6 @@ export interface Requests {
   fenced(node: number): void;
   /** Whether a fence of the node was requested, and was neither executed, refused nor dropped. */
   isFenceRequested(node: number): boolean;
-  /** When DRBD's fence-peer handler last waited for a daemon. */
-  lastHandlerCall(): Millis;
 }
 
 export interface RequestsDeps {
@@ -32,7 +30,7 @@ export interface RequestsDeps {
 }
 
 interface Request {
-  /** A service as the command names it, `node ID`, `fence ID` or `drbd handler`. */
+  /** A service as the command names it, `node ID` or `fence ID`. */
   readonly subject: string;
   /** Whether the request can no longer take effect, because it has been fulfilled or dropped. */
   readonly isVoid: () => boolean;
@@ -183,8 +181,6 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       return result;
     };
     Object.assign(daemon.shutdown, { begin: shutDown });
-    const { fencePeer } = daemon.drbd;
-    daemon.drbd.fencePeer = (call) => record('drbd handler', fencePeer(call), () => false);
   }
 
   return {
@@ -205,7 +201,6 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       return Math.max(...names.map(lastOf));
     },
     lastEvacuation: (node) => lastOf(`node ${node}`),
-    lastHandlerCall: () => lastOf('drbd handler'),
     fenced: (node) => void fences.set(node, now()),
     isFenceRequested: (node) => isOpen(`fence ${node}`),
   };

@@ -7,6 +7,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ContactHistory } from './contact.ts';
+import type { Exempt } from './counts.ts';
 import type { SimHost } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import type { Requests } from './requests.ts';
@@ -43,6 +44,7 @@ export interface StopInvariantsDeps {
   readonly now: () => Millis;
   readonly invariants: Pick<Invariants, 'where' | 'report' | 'excused'>;
   readonly contact: ContactHistory;
+  readonly exempt: Exempt;
   readonly requests: Pick<Requests, 'lastStop' | 'lastEvacuation' | 'isFenceRequested'>;
   /** Whether the node's active view has quorum. */
   readonly hasQuorum: (node: number) => boolean;
@@ -211,11 +213,11 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
         record(`stopping ${service} ${node}`);
     },
     stopBegins(service, node) {
-      // After a false "off", the cluster acts on a state that is not the real one.
-      if (deps.invariants.excused.size > 0) return;
       // A stop that is interrupted may be repeated after its reason has ended.
       if (hasReason(service, node, last(`began ${service} ${node}`), new Set()))
         record(`failed ${service} ${node}`);
+      // After a false "off", the cluster acts on a state that is not the real one.
+      else if (deps.invariants.excused.size > 0) deps.exempt('stop-after-false-off');
       else
         report(
           'L3',
@@ -236,8 +238,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
         ({ id, still }) => id !== node && (still || contact.lastLate(node, id) >= now()),
       );
       const isJoining = !config.quorum.twoNode && host.daemon.activeView === undefined;
-      if (isJoining && lacksPeer) return;
-      report(
+      if (isJoining && lacksPeer) deps.exempt('reset-while-joining');
+      else report(
         'L3',
         `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
       );
@@ -253,7 +255,7 @@ function follows(service: ServiceConfig, other: ServiceConfig, node: number): bo
 }
 
 /** Whether the two services may not share a node. */
-function conflicts(one: ServiceConfig, other: ServiceConfig): boolean {
+export function conflicts(one: ServiceConfig, other: ServiceConfig): boolean {
   if (commonApartGroup(one, other) !== undefined) return true;
   if (one.keepTogether !== undefined && one.keepTogether === other.keepTogether) return false;
   const isInstance = one.instanceOf !== undefined || other.instanceOf !== undefined;

@@ -3,7 +3,7 @@
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Action } from './action.ts';
 import type { Bridges } from './bridges.ts';
-import type { Counts } from './counts.ts';
+import type { Counts, Exempt } from './counts.ts';
 import type { DrbdWorld } from './drbd.ts';
 import type { SimHost } from './host.ts';
 import type { LockWorld } from './lock-manager.ts';
@@ -36,7 +36,7 @@ export interface World {
   readonly power: PowerWorld;
   readonly services: ServiceWorld;
   readonly drbd: DrbdWorld;
-  readonly memory: Pick<MemoryWorld, 'set'>;
+  readonly memory: Pick<MemoryWorld, 'set' | 'fits'>;
   /** See DirectiveInvariants. */
   lifting(): void;
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
@@ -49,6 +49,7 @@ export interface World {
   /** Number of actions and consequences that really had an effect, by kind. */
   readonly faults: ReadonlyMap<Fault, number>;
   readonly counts: Counts;
+  readonly exempt: Exempt;
   /** The host with that id; throws when there is none. */
   host(id: number): SimHost;
   powerOnAll(): void;

@@ -394,6 +394,7 @@ export function createWorldFrom(
     }),
   );
   const { report } = invariants;
+  const { exempt } = counter;
   const views = createViewInvariants({ config: () => config, hosts, now, report, granted: witness.granted });
   const requests = createRequests({
     hosts: () => hosts,
@@ -410,8 +411,9 @@ export function createWorldFrom(
     drbd,
     isPowered: (id) => host(id).powered,
   });
-  const exemptions = createExemptions({ config, hosts, contact, invariants, services, hasQuorum, now });
+  const exemptions = createExemptions({ config, hosts, contact, invariants, services, hasQuorum, now, exempt });
   const fencing = createFencingInvariants({
+    exempt,
     isMisreported: exemptions.isMisreported,
     failedStops,
     config,
@@ -420,10 +422,7 @@ export function createWorldFrom(
     hasQuorum,
     isRequested: requests.isFenceRequested,
     lastEvidence: early.lastEvidence,
-    lastStorageFault: (node) =>
-      services.needsReset(node)
-        ? now()
-        : Math.max(storageFaults.get(node) ?? -Infinity, requests.lastHandlerCall()),
+    lastStorageFault: (node) => (services.needsReset(node) ? now() : (storageFaults.get(node) ?? -Infinity)),
     now,
     report,
     weakness: (node, target) => views.weakness(node, target),
@@ -437,6 +436,7 @@ export function createWorldFrom(
     requests,
     hasQuorum: (node) =>
       views.hasQuorum(node, reachesWitness(node) && !witness.hasRevoked(host(node).daemon?.activeView)),
+    exempt,
     needsReset: services.needsReset,
     lastFailedStop: failedStops.lastReason,
     reachesWitness,
@@ -513,6 +513,7 @@ export function createWorldFrom(
     events,
     faults,
     counts: counter.counts,
+    exempt,
     host,
     powerOnAll() {
       for (const one of hosts) one.powerOn();

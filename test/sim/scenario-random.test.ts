@@ -37,7 +37,7 @@ describe('random scenarios', () => {
     // Picket cannot detect a false confirm-down if it has no evidence of its own.
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
-    // Kernels differ only in clusters with a shared file system, which have higher seeds.
+    // Keys are rotated only in the calm scenarios, because the key faults replace the key file.
     // Only written scenarios have a missing unit, a dead DRBD disk or a guest on a bridge.
     // Flapping links and watchdog faults occur only in the seeds for fast failover.
     type Never =
@@ -52,8 +52,7 @@ describe('random scenarios', () => {
       | 'confirm-blindly'
       | 'mount'
       | 'unmount'
-      | 'memory'
-      | 'kernel'
+      | 'key-rotate'
       | 'unit'
       | 'drbd-outdate'
       | 'drbd-timeout'
@@ -98,6 +97,9 @@ describe('random scenarios', () => {
       reboot: true,
       'reboot-all': true,
       drill: true,
+      'config-edit': true,
+      memory: true,
+      kernel: true,
       shutdown: true,
       'cancel-shutdown': true,
       'follow-advice': true,
@@ -108,6 +110,20 @@ describe('random scenarios', () => {
       reinstall: true,
     };
     expect(Object.keys(all).filter((kind) => (kinds.get(kind as Action['kind']) ?? 0) < 5)).toEqual([]);
+  });
+
+  test.each(['standby', 'restrict', 'reboot', 'reboot-all', 'drill', 'shutdown', 'config-edit', 'memory'])(
+    'combine %s with guests, independently of a shutdown',
+    (kind) => {
+      const has = ({ plan }: Simulation, wanted: string): boolean => plan.some(({ what }) => what.kind === wanted);
+      const found = MANY.filter((one) => one.xml.includes('<simguest') && has(one, kind));
+      expect(found.length).toBeGreaterThanOrEqual(5);
+      expect(found.some((one) => !has(one, 'shutdown'))).toBe(kind !== 'shutdown');
+    },
+  );
+
+  test.each(['<method name="self"', '<simfs', '-part"'])('combine %s with guests', (text) => {
+    expect(MANY.filter(({ xml }) => xml.includes('<simguest') && xml.includes(text)).length).toBeGreaterThanOrEqual(5);
   });
 
   test('span a few minutes in chronological order, with frequent faults', () => {

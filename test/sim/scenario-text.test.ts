@@ -103,6 +103,8 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   standby: one('standby', { node: NODE, on: fc.boolean(), target: NODE }),
   reboot: one('reboot', { node: NODE, target: NODE }),
   'reboot-all': one('reboot-all', { node: NODE }),
+  'config-edit': one('config-edit', { node: NODE }),
+  'key-rotate': one('key-rotate', { node: NODE }),
   drill: one('drill', { node: NODE, target: NODE }),
   shutdown: one('shutdown', { node: NODE, poweroff: fc.boolean() }, { within: fc.nat(600_000) }),
   'cancel-shutdown': one('cancel-shutdown', { node: NODE }),

@@ -1,6 +1,8 @@
 /** Runs random scenarios in worker processes, collects statistics, and reports each scenario that violates a rule. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { EXEMPTIONS, type Exemption } from '#src/sim/counts.ts';
+import { calmScenario } from '#src/sim/pair/calm.ts';
 import { randomSimulation, type SeedKind } from '#src/sim/scenario/random.ts';
 import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
 import { shrink } from '#src/sim/scenario/shrink.ts';
@@ -8,10 +10,13 @@ import { printSimulation } from '#src/sim/scenario/text.ts';
 
 export class WrongArguments extends Error {}
 
+/** `calm` selects one fault or one operation on the reference pair. */
+type Profile = SeedKind | 'calm';
+
 export interface SeedOptions {
   readonly seeds: number;
   readonly from: number;
-  readonly kind: SeedKind;
+  readonly kind: Profile;
   /** Selects scenarios whose cluster.xml contains all these texts. */
   readonly only: readonly string[];
   /** The wall-clock time limit. */
@@ -25,7 +30,7 @@ export interface SeedOptions {
 /** The message to a worker. */
 export interface Asked {
   readonly seed: number;
-  readonly kind: SeedKind;
+  readonly kind: Profile;
   readonly trace: boolean;
 }
 
@@ -63,6 +68,8 @@ interface Totals {
   fencesJudged: number;
   earlyFences: number;
   readonly faults: Map<string, number>;
+  /** The number of scenarios in which each exemption applied. */
+  readonly exemptions: Map<Exemption, number>;
   readonly broken: SeedResult[];
 }
 
@@ -79,13 +86,14 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
     fencesJudged: 0,
     earlyFences: 0,
     faults: new Map(),
+    exemptions: new Map(),
     broken: [],
   };
   const progress = setInterval(() => console.error(progressLine(totals, began)), PROGRESS_MS);
   const end = options.minutes === undefined ? Infinity : began + options.minutes * 60_000;
-  const { only } = options;
+  const { only, kind } = options;
   const isWanted = (seed: number): boolean =>
-    only.every((text) => randomSimulation(seed, options.kind).xml.includes(text));
+    kind === 'calm' || only.every((text) => randomSimulation(seed, kind).xml.includes(text));
   let next = options.from;
   let taken = 0;
   const take = (): number | undefined => {
@@ -105,9 +113,10 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   const wallSeconds = (performance.now() - began) / 1000;
   totals.broken.sort((a, b) => a.seed - b.seed);
   for (const result of totals.broken.slice(0, SHOWN)) await show(result, options);
+  console.log(exemptionTable(totals));
   const percent = Math.round(100 * judgedShare(totals));
   console.log(`L2 judged ${totals.fencesJudged} of ${totals.fences} fences (${percent}%).`);
-  if (options.kind.fastFailover === true) console.log(`${totals.earlyFences} fences began before the deadtime.`);
+  if (kind !== 'calm' && kind.fastFailover === true) console.log(`${totals.earlyFences} fences began before the deadtime.`);
   console.log(summary(totals, wallSeconds));
   return totals.broken.length === 0 ? 0 : 1;
 }
@@ -177,7 +186,7 @@ function hung(seed: number, what: string): SeedResult {
     violation: { rule: 'hang', at: 0, detail: what },
     log: [],
     faults: {},
-    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, fencesJudged: 0, earlyFences: 0, bites: 0, freed: 0, migrations: 0 },
+    counts: { failovers: 0, startsRefused: 0, starts: 0, fences: 0, fencesJudged: 0, earlyFences: 0, bites: 0, freed: 0, migrations: 0, exemptions: [] },
     simulatedMs: 0,
   };
 }
@@ -194,6 +203,7 @@ function count(totals: Totals, { faults, counts, simulatedMs, ...result }: SeedR
   for (const [kind, number] of Object.entries(faults)) {
     totals.faults.set(kind, (totals.faults.get(kind) ?? 0) + number);
   }
+  for (const name of counts.exemptions) totals.exemptions.set(name, (totals.exemptions.get(name) ?? 0) + 1);
   if (result.violation !== undefined) totals.broken.push({ faults, counts, simulatedMs, ...result });
 }
 
@@ -201,6 +211,13 @@ function progressLine({ seeds, simulatedMs, failovers, broken }: Totals, began: 
   const seconds = Math.round((performance.now() - began) / 1000);
   const hours = (simulatedMs / HOUR_MS).toFixed(1);
   return `${seconds} s: ${seeds} seeds, ${hours} simulated hours, ${failovers} failovers, ${broken.length} violations`;
+}
+
+function exemptionTable({ seeds, exemptions }: Totals): string {
+  const rows = Object.entries(EXEMPTIONS).map(
+    ([name, text]) => `${String(exemptions.get(name as Exemption) ?? 0).padStart(7)}  ${text}`,
+  );
+  return [`Scenarios with an exemption, of ${seeds}:`, ...rows].join('\n');
 }
 
 /** The share of the fences to which no exemption from L2 applied. */
@@ -223,16 +240,26 @@ function summary(totals: Totals, wallSeconds: number): string {
     fencesJudged: totals.fencesJudged,
     earlyFences: totals.earlyFences,
     judgedShare: round(judgedShare(totals)),
+    exemptions: Object.fromEntries(totals.exemptions),
   });
 }
 
-function simulation({ seed, log }: SeedResult, kind: SeedKind): string {
-  return `${printSimulation(randomSimulation(seed, kind), `Seed ${seed}.`)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
+function simulation({ seed, log }: SeedResult, kind: Profile): string {
+  const plan = kind === 'calm' ? calmTitle(seed) : printSimulation(randomSimulation(seed, kind), `Seed ${seed}.`);
+  return `${plan}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
+}
+
+function calmTitle(seed: number): string {
+  const { trial, node, wiring } = calmScenario(seed);
+  return `# Seed ${seed}: ${trial.name} (node${node}), ${JSON.stringify(wiring)}\n`;
 }
 
 /** Prints the smallest scenario found that violates the same rule, and the end of its log. */
-async function show({ seed, violation }: SeedResult, { kind, shrinkSeconds }: SeedOptions): Promise<void> {
+async function show(result: SeedResult, { kind, shrinkSeconds }: SeedOptions): Promise<void> {
+  const { seed, violation } = result;
   if (violation === undefined || violation.rule === 'hang') return;
+  // A calm scenario has only one fault, so there is nothing to shrink.
+  if (kind === 'calm') return console.log(`\n${simulation(result, kind)}`);
   const end = performance.now() + 1_000 * shrinkSeconds;
   const small = await shrink(randomSimulation(seed, kind), {
     brokeAt: violation.at,

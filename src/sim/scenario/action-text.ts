@@ -215,6 +215,8 @@ const FORMS: FormTable<Action['kind']> = {
   standby: [keyword('operator'), AT, field('on', either('standby', 'online')), field('target', node)],
   reboot: [keyword('operator'), AT, keyword('reboot'), field('target', node)],
   'reboot-all': [keyword('operator'), AT, keyword('reboot-all')],
+  'config-edit': [keyword('operator'), AT, keyword('config-edit')],
+  'key-rotate': [keyword('operator'), AT, keyword('key-rotate')],
   drill: [keyword('operator'), AT, keyword('drill'), field('target', node)],
   shutdown: [
     keyword('operator'),

@@ -1,17 +1,17 @@
 /**
- * Adds operators who follow the advice in status to two of every three random scenarios. A separate random generator
+ * Adds operators who follow the advice in status to some random scenarios. A separate random generator
  * leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xad71;
-const ONE_OF = 3;
 
 export function advised(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF === 0) return [];
+  if (!hasFeature(seed, 'advice')) return [];
   const dice = createDice(seed ^ SALT);
   const plan: Planned[] = [];
   const follows = (node: number): Planned['what'] => ({ kind: 'follow-advice', node });

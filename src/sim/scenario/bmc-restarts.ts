@@ -1,5 +1,5 @@
 /**
- * Adds BMC restarts to every third random scenario, using a separate random generator. They mostly coincide with a lost
+ * Adds BMC restarts to some random scenario, using a separate random generator. They mostly coincide with a lost
  * node, because a restart stalls a daemon that feeds the BMC's watchdog and takes down a shared network port.
  */
 import type { Millis } from '#src/host/ports.ts';
@@ -7,12 +7,12 @@ import type { Action, Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 import { pair, soon } from './faults.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xb3c;
-const ONE_OF = 3;
 
 export function bmcRestarts(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF !== 0) return [];
+  if (!hasFeature(seed, 'bmcRestarts')) return [];
   const dice = createDice(seed ^ SALT);
   const plan: Planned[] = [];
   for (let at = 30_000 + dice.below(40_000); at < length; at += 70_000 + dice.below(60_000)) {

@@ -1,14 +1,14 @@
-/** Makes BMCs ignore or reject the power-on after a fence in every seventh random scenario, using a separate generator. */
+/** Makes BMCs ignore or reject the power-on after a fence in some random scenario, using a separate generator. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xdeaf;
-const ONE_OF = 7;
 
 export function deafBmcs(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF !== 3) return [];
+  if (!hasFeature(seed, 'deafBmcs')) return [];
   const dice = createDice(seed ^ SALT);
   return nodes.map((node) => ({
     at: dice.below(length / 4),

@@ -6,16 +6,15 @@
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned, Simulation } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xd15c;
-const ONE_OF = 3;
-const WHICH = 2;
 const PRELUDE_MS: Millis = 260_000;
 
 export function withDiscardedCopy(simulation: Simulation): Simulation {
   const { seed, xml, plan, length } = simulation;
   const resources = [...xml.matchAll(/<drbd name="(\w+)"/g)].map(([, name = '']) => name);
-  if (resources.length === 0 || seed % ONE_OF !== WHICH) return simulation;
+  if (resources.length === 0 || !hasFeature(seed, 'discardedCopy')) return simulation;
   const dice = createDice(seed ^ SALT);
   const [chosen, discarded] = dice.chance(0.5) ? [1, 2] : [2, 1];
   const prelude: Planned[] = [];

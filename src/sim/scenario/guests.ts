@@ -1,5 +1,5 @@
 /**
- * Adds live migrations, and host, daemon and cable faults during them, to one in four random scenarios. A separate
+ * Adds live migrations, and host, daemon and cable faults during them, to some random scenarios. A separate
  * random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
@@ -7,11 +7,10 @@ import type { Action, Manner, Planned } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 import { pair } from './faults.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x6e57;
 const DISK_SALT = 0x6d15;
-const ONE_OF = 4;
-const WHICH = 2;
 /** The maximum delay from the start of a migration to a fault. Most migrations are shorter than this. */
 const MIDDLE_MS: Millis = 4_000;
 const HEALED_MS: Millis = 25_000;
@@ -27,13 +26,9 @@ const MANNERS: readonly Manner[] = [
   'torn',
 ];
 
-function appliesTo(seed: number): boolean {
-  return seed % ONE_OF === WHICH;
-}
-
 /** Turns most services into guests. In a two-node cluster, some of them get DRBD disks. */
 export function withGuests(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!appliesTo(seed)) return cluster;
+  if (!hasFeature(seed, 'guests')) return cluster;
   const dice = createDice(seed ^ SALT);
   const xml = cluster.xml.replaceAll(/<sim name="(\w+)"\/>/g, (own) =>
     dice.chance(0.8) ? own.replace('<sim', '<simguest') : own,
@@ -50,7 +45,7 @@ export function withGuests(seed: number, cluster: RandomCluster): RandomCluster 
 }
 
 export function migrations(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (!appliesTo(seed)) return [];
+  if (!hasFeature(seed, 'guests')) return [];
   const dice = createDice(seed ^ (SALT + 1));
   const plan: Planned[] = [];
   for (let at = 20_000 + dice.below(20_000); at < length; at += 3_000 + dice.below(14_000)) {

@@ -1,5 +1,5 @@
 /**
- * Adds host network faults to one in five random scenarios: failed interfaces, addresses, routes and socket calls, a
+ * Adds host network faults to some random scenarios: failed interfaces, addresses, routes and socket calls, a
  * reduced path MTU, and nodes that return with a different key. A separate random generator leaves the seed's other
  * actions unchanged.
  */
@@ -10,10 +10,9 @@ import { WHOLE_MTU } from '#src/sim/network.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Later, later, now, soon } from './faults.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x4057;
-const ONE_OF = 5;
-const WHICH = 2;
 /** These range from smaller than a heartbeat to larger than any message between two nodes. */
 const MTUS: readonly number[] = [150, 300, 400, 450, 500, 600, 800, 1_200];
 const CALLS: readonly SocketCall[] = ['bind', 'connect', 'send'];
@@ -21,7 +20,7 @@ const CALLS: readonly SocketCall[] = ['bind', 'connect', 'send'];
 type Invent = (dice: Dice, cluster: RandomCluster) => readonly Later[];
 
 export function hostFaults(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF !== WHICH) return [];
+  if (!hasFeature(seed, 'hostFaults')) return [];
   const dice = createDice(seed ^ SALT);
   const plan: Planned[] = [];
   for (let at = 10_000 + dice.below(30_000); at < length; at += 5_000 + dice.below(50_000))

@@ -1,5 +1,5 @@
 /**
- * Adds faults specific to two-node clusters to half of their random scenarios: BMCs that cut the power seconds after
+ * Adds faults specific to two-node clusters to some of their random scenarios: BMCs that cut the power seconds after
  * acknowledging, a node that dies while its peer's daemon restarts, and a power outage after which only one host boots.
  * A separate random generator leaves the seed's other actions unchanged.
  */
@@ -8,15 +8,15 @@ import type { Planned } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Later, later, now, pair, soon } from './faults.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x2a1;
-const ONE_OF = 2;
 const LATE_MS: readonly Millis[] = [500, 1_000, 2_000, 3_000, 4_000, 5_000, 8_000];
 
 type Invent = (dice: Dice, cluster: RandomCluster) => readonly Later[];
 
 export function pairFaults(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (cluster.nodes.length !== 2 || seed % ONE_OF === 0) return [];
+  if (cluster.nodes.length !== 2 || !hasFeature(seed, 'pairFaults')) return [];
   const dice = createDice(seed ^ SALT);
   const ms = dice.pick(LATE_MS);
   const isLate = dice.chance(0.7);

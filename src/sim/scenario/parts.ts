@@ -1,5 +1,5 @@
 /**
- * Adds partial service failures to one in four random scenarios. Each service gets a second resource that is either
+ * Adds partial service failures to some random scenarios. Each service gets a second resource that is either
  * restarted independently or not critical. That resource crashes, and operators recover it. A separate random generator
  * leaves the seed's other actions unchanged.
  */
@@ -7,17 +7,13 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xba57;
-const ONE_OF = 4;
-
-function appliesTo(seed: number): boolean {
-  return seed % ONE_OF === 1;
-}
 
 /** The cluster with a second resource, `NAME-part`, in each of its services. */
 export function withParts(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!appliesTo(seed)) return cluster;
+  if (!hasFeature(seed, 'parts')) return cluster;
   const dice = createDice(seed ^ SALT);
   const xml = cluster.xml.replaceAll(
     /<sim name="(\w+)"\/>/g,
@@ -34,7 +30,7 @@ function independent(dice: Dice): string {
 }
 
 export function partFailures(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (!appliesTo(seed)) return [];
+  if (!hasFeature(seed, 'parts')) return [];
   const dice = createDice(seed ^ (SALT + 1));
   const plan: Planned[] = [];
   for (let at = 15_000 + dice.below(20_000); at < length; at += 3_000 + dice.below(25_000)) {

@@ -9,6 +9,8 @@ import { advised } from './advice.ts';
 import { bmcRestarts } from './bmc-restarts.ts';
 import { type RandomCluster, randomCluster } from './cluster.ts';
 import { combinedFaults } from './combined-faults.ts';
+import { configEdits } from './config-edits.ts';
+import { withMemory } from './memory.ts';
 import { deafBmcs } from './deaf-bmcs.ts';
 import { withDiscardedCopy } from './discarded-copies.ts';
 import { evidenceFault, fastCluster, hardware } from './fast-failover.ts';
@@ -56,10 +58,10 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   plan.push(...hostFaults(seed, cluster, length), ...pairFaults(seed, cluster, length));
   plan.push(...withdrawals(seed, cluster, length));
   plan.push(...bmcRestarts(seed, cluster, length), ...deafBmcs(seed, cluster, length));
-  plan.push(...advised(seed, cluster, length));
+  plan.push(...advised(seed, cluster, length), ...configEdits(seed, cluster, length));
   // The sort is stable, so simultaneous actions keep their order.
   const simulation = { xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length };
-  return withDiscardedCopy(withFailedStop(simulation, cluster.nodes));
+  return withMemory(withDiscardedCopy(withFailedStop(simulation, cluster.nodes)), cluster.nodes);
 }
 
 /** Boots all hosts at about the same time. Occasionally one boots much later. */

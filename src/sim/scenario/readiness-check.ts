@@ -7,6 +7,7 @@ import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
+import { isServing } from '#src/sim/serving.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { readSimulationConfig } from './config.ts';
@@ -114,17 +115,6 @@ async function crashAndCompare(
 /** The part of a verdict that must be the same on all members. */
 function essence({ nodes }: Readiness): string {
   return nodes.map(({ node, state, down }) => [node, state, ...down].join(' ')).join(', ');
-}
-
-/** Whether the service is active on a node and its I/O completes. */
-function isServing({ where, drbd }: World, service: string): boolean {
-  const devices = drbd.devices.filter(({ services }) => services.includes(service));
-  return where(service).some((node) =>
-    devices.every((device) => {
-      const { frozen, dead } = drbd.side(device, node);
-      return !frozen && (!dead || device.connected);
-    }),
-  );
 }
 
 /** Whether cluster.xml confines the service or one of its dependencies to the node, so that it cannot fail over. */

@@ -1,17 +1,17 @@
 /**
- * Adds standby, lock and maintenance directives, most of which are lifted later, to one in four random scenarios. A
+ * Adds standby, lock and maintenance directives, most of which are lifted later, to some random scenarios. A
  * separate random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x5eed;
-const ONE_OF = 4;
 
 export function restricts(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF !== 0) return [];
+  if (!hasFeature(seed, 'restrictions')) return [];
   const dice = createDice(seed ^ SALT);
   const plan: Planned[] = [];
   for (let at = 20_000 + dice.below(40_000); at < length; at += 5_000 + dice.below(60_000))

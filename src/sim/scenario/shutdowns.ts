@@ -1,15 +1,14 @@
-/** Adds a cluster shutdown to one in eight random scenarios, without changing the seed's other actions. */
+/** Adds a cluster shutdown to some random scenarios, without changing the seed's other actions. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x5d0ff;
-const ONE_OF = 8;
-const WHICH = 6;
 
 export function shutdowns(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
-  if (seed % ONE_OF !== WHICH) return [];
+  if (!hasFeature(seed, 'shutdowns')) return [];
   const dice = createDice(seed ^ SALT);
   const at = 20_000 + dice.below(length - 120_000);
   const terms = {

@@ -1,15 +1,14 @@
-/** Adds `on_stop_failure="fence"` and a failing stop to some random scenarios. Lower seeds keep their scenarios. */
+/** Adds `on_stop_failure="fence"` and a failing stop to some random scenarios. */
 import type { Planned, Simulation } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x57f0;
-const FIRST = 2_000;
-const ONE_OF = 7;
 
 export function withFailedStop(simulation: Simulation, nodes: readonly number[]): Simulation {
   const { seed, xml, plan, length } = simulation;
   const movable = [...xml.matchAll(/<service (?![^>]*instances=)[^>]*?name="([^"]+)"/g)];
-  if (seed < FIRST || seed % ONE_OF !== 0 || movable.length === 0) return simulation;
+  if (!hasFeature(seed, 'failedStop') || movable.length === 0) return simulation;
   const dice = createDice(seed ^ SALT);
   const [tag, name] = dice.pick(movable);
   const service = `service:${name}`;

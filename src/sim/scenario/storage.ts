@@ -1,24 +1,19 @@
 /**
  * Adds a cluster file system and dependent services to some random clusters. With two nodes, it may be on a
- * dual-primary DRBD device. Seeds below FIRST are excluded, because tests and tools have recorded their results.
+ * dual-primary DRBD device.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0x9f52;
-const FIRST = 1_000;
-const ONE_OF = 5;
-
-function appliesTo(seed: number): boolean {
-  return seed >= FIRST && seed % ONE_OF === 0;
-}
 
 /** File system withdrawals, which require a host reset. */
 export function withdrawals(seed: number, { nodes }: RandomCluster, length: Millis): readonly Planned[] {
   const dice = createDice(seed ^ (SALT + 1));
-  if (!appliesTo(seed) || dice.chance(0.4)) return [];
+  if (!hasFeature(seed, 'storage') || dice.chance(0.4)) return [];
   const planned = Array.from({ length: 1 + dice.below(2) }, () => {
     const node = dice.pick(nodes);
     const service = `service:storage@node${node}`;
@@ -32,7 +27,7 @@ export function withdrawals(seed: number, { nodes }: RandomCluster, length: Mill
 }
 
 export function withStorage(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!appliesTo(seed)) return cluster;
+  if (!hasFeature(seed, 'storage')) return cluster;
   const dice = createDice(seed ^ SALT);
   const lines = cluster.xml.split('\n').map((line) => {
     const mayDepend = /^\s*<service /.test(line) && !line.includes(' depend=') && dice.chance(0.6);

@@ -1,20 +1,19 @@
 /**
- * Adds watchdogs, mostly as the only fence method, to one in eight random scenarios. A separate random generator leaves
+ * Adds watchdogs, mostly as the only fence method, to some random scenarios. A separate random generator leaves
  * the other scenarios unchanged.
  */
 import { createDice, type Dice } from '#src/sim/random.ts';
 import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import type { RandomCluster } from './cluster.ts';
+import { hasFeature } from './features.ts';
 
 const SALT = 0xd06;
-const ONE_OF = 8;
-const WHICH = 4;
 const FENCE = /<fence>(.*?)<\/fence>/g;
 const SELF = '<method name="self"/>';
 
 /** Gives each node a watchdog. If a majority survives the loss of a node, it is usually the only fence method. */
 export function withWatchdogs(seed: number, cluster: RandomCluster): RandomCluster {
-  if (seed % ONE_OF !== WHICH) return cluster;
+  if (!hasFeature(seed, 'watchdogs')) return cluster;
   const dice = createDice(seed ^ SALT);
   const timeout = dice.pick(['4s', '6s', '10s']);
   const isMajority = cluster.nodes.length > 2 || cluster.witness;

@@ -1,0 +1,66 @@
+/** An operator whose command changes one node at a time. Like the CLI, it repeats its request until the change is done. */
+import type { StepResult } from '#src/api/types/rolling.ts';
+import type { Node } from '#src/cluster/node.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { configText } from './daemon-run.ts';
+import { installKey } from './key-files.ts';
+import { asks } from './operators.ts';
+import type { World } from './world-type.ts';
+
+export interface RollingParts {
+  readonly world: World;
+  readonly after: (delay: Millis, fn: () => void) => unknown;
+}
+
+const POLL_MS: Millis = 500;
+/** The operator interrupts a command that takes longer. */
+const PATIENCE_MS: Millis = 90_000;
+
+/** `picket config edit` with a new `initdead`, which requires a restart of every daemon but affects no rule. */
+export function editConfig(parts: RollingParts, node: number): boolean {
+  const { config, now } = parts.world;
+  const initdead = config.heartbeat.initdead + 1 + Math.floor(now / 1_000);
+  const text = configText({ ...config, heartbeat: { ...config.heartbeat, initdead } });
+  return repeat(parts, node, 'config edit', (daemon) =>
+    daemon.rolling.applyConfig({ text, who: 'root', why: '' }),
+  );
+}
+
+export function rotateKey(parts: RollingParts, node: number): boolean {
+  const { hosts, config } = parts.world;
+  for (const { disk } of hosts) if (!disk.files.has(config.heartbeat.auth)) installKey(disk, config);
+  return repeat(parts, node, 'key rotate', (daemon, started) => daemon.rolling.rotateKey({ started }));
+}
+
+function repeat(
+  { world, after }: RollingParts,
+  node: number,
+  command: string,
+  request: (daemon: Node, started: boolean) => Promise<StepResult>,
+): boolean {
+  const host = world.host(node);
+  const { losses } = host;
+  const end = world.now + PATIENCE_MS;
+  let started = false;
+  let isOver = false;
+  /** The daemon that owes a reply. */
+  let asked: Node | undefined;
+
+  function poll(): void {
+    if (isOver || host.losses > losses || world.now > end) return;
+    after(POLL_MS, poll);
+    const daemon = asks(host);
+    if (daemon === undefined || daemon === asked) return;
+    asked = daemon;
+    void request(daemon, started).then(({ state, message }) => {
+      asked = undefined;
+      started ||= state === 'progress';
+      isOver = state === 'done' || state === 'refused';
+      if (isOver) world.report(`${command} ${state}: ${message}`);
+    });
+  }
+
+  if (asks(host) === undefined) return false;
+  poll();
+  return true;
+}
