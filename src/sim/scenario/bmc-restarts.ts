@@ -1,5 +1,5 @@
 /**
- * Adds BMC restarts to some random scenario, using a separate random generator. They mostly coincide with a lost
+ * Adds BMC restarts to some random scenarios, using a separate random generator. They mostly coincide with a lost
  * node, because a restart stalls a daemon that feeds the BMC's watchdog and takes down a shared network port.
  */
 import type { Millis } from '#src/host/ports.ts';

@@ -1,4 +1,4 @@
-/** Makes BMCs ignore or reject the power-on after a fence in some random scenario, using a separate generator. */
+/** Makes BMCs ignore or reject the power-on after a fence in some random scenarios, using a separate generator. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';

@@ -1,5 +1,5 @@
 /**
- * Adds faults specific to two-node clusters to some of their random scenarios: BMCs that cut the power seconds after
+ * Adds faults specific to two-node clusters to some random scenarios: BMCs that cut the power seconds after
  * acknowledging, a node that dies while its peer's daemon restarts, and a power outage after which only one host boots.
  * A separate random generator leaves the seed's other actions unchanged.
  */
