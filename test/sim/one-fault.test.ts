@@ -65,6 +65,7 @@ test.each([
   const text = clusterText({
     name: config.name,
     links: config.heartbeat.links,
+    replicationLink: wiring.cable ? 'cable' : undefined,
     nodes: config.nodes.map(({ id, name, addresses }) => ({
       name,
       ips: addresses.map(({ ip }) => ip),

@@ -39,7 +39,7 @@ export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
     `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}"/></service>`;
   return `<cluster name="pair" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/key">
-    <link name="lan"/>${cable ? '<link name="cable"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}
+    <link name="lan"/>${cable ? '<link name="cable" role="replication"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}
   </heartbeat>
   ${witness ? '<witness address="10.20.0.250"/>' : ''}${WATCHDOGS[watchdog]}
   <clusternodes>
