@@ -62,8 +62,8 @@ export interface WorldParts {
   readonly locks: LockWorld;
   readonly memory: MemoryWorld;
   readonly bridges: Pick<Bridges, 'guestsOn' | 'sysfs'>;
-  /** The resource agents. Defaults to those in agents.ts. */
-  readonly agents?: AgentRegistry | undefined;
+  /** The resource agents. Defaults to those in agents.ts. A function is called for each daemon. */
+  readonly agents?: AgentRegistry | (() => AgentRegistry) | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
   readonly isUnitMissing: (service: string) => boolean;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
@@ -118,6 +118,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     start: incarnation.count,
   });
   events.onEvent(parts.onEvent);
+  const { agents = simulatedAgents } = parts;
   const node = new Node({
     version: 'sim',
     self,
@@ -128,7 +129,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     readHeartbeat: parts.sealers.readHeartbeat,
     store,
     initial: state,
-    agents: parts.agents ?? simulatedAgents(),
+    agents: typeof agents === 'function' ? agents() : agents,
     catalog: createAgentCatalog({ commands, clock, log }),
     readBmcTimer: ({ id }, cancel) =>
       new Promise((resolve) => {

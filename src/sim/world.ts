@@ -3,7 +3,6 @@
  * by one seed. The safety rules are checked against the real state after every step.
  */
 
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
@@ -17,6 +16,7 @@ import { createTimeline } from './clock.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
 import { createContact } from './contact.ts';
 import { createCounter } from './counts.ts';
+import type { WorldParts } from './daemon-run.ts';
 import type { Wires } from './datagrams.ts';
 import { createDirectiveInvariants } from './directive-invariants.ts';
 import { createDrbdWorld } from './drbd.ts';
@@ -72,10 +72,10 @@ export type MorePrograms = (node: number) => ReadonlyMap<string, Program>;
 /** Options for simulating a user's cluster rather than testing the daemon. */
 export interface WorldOptions {
   /** The resource agents, by default those in agents.ts. Overriding them disables the DRBD simulation. */
-  readonly agents?: AgentRegistry;
+  readonly agents?: WorldParts['agents'];
   /** Set to false if the hosts get DRBD's programs from `more`. */
   readonly simulatesDrbd?: boolean;
-  /** The index of the link that carries DRBD. By default, that is the first link. */
+  /** The index of the link that carries DRBD. By default, that is the link with this role, or the first link. */
   readonly replicationLink?: number;
   /** The host check of each node. By default, hosts are not checked. */
   readonly hostCheckOf?: (node: number) => HostCheck;
@@ -107,7 +107,7 @@ export function createWorldFrom(
   {
     agents,
     simulatesDrbd = agents === undefined,
-    replicationLink = 0,
+    replicationLink = Math.max(0, config.heartbeat.links.indexOf(config.replicationLink ?? '')),
     hostCheckOf,
     timerReader,
     bridgeOf = configuredBridge,
@@ -313,6 +313,7 @@ export function createWorldFrom(
     const place = network.find({ host: address, port: 0 });
     return place && answersPing(network, by, host(place.node), place.link);
   });
+  const drbdHosts = config.nodes.flatMap(({ id, name }) => (hasDrbd(id) ? name : []));
   const failures: unknown[] = [];
   const hosts: readonly SimHost[] = config.nodes.map((self) =>
     createHost({
@@ -338,7 +339,7 @@ export function createWorldFrom(
         [PING_PROGRAM, pings.program(self.id)],
         ...(drbd.devices.length === 0 || !hasDrbd(self.id)
           ? []
-          : drbdPrograms(drbd, self.id, createDice(seed ^ self.id))),
+          : drbdPrograms(drbd, self.id, createDice(seed ^ self.id), drbdHosts)),
         ...(more?.(self.id) ?? []),
       ]),
       follow: (file, line) =>
@@ -578,7 +579,7 @@ function resourcesOf({ services }: ClusterConfig): ReadonlyMap<string, readonly 
 }
 
 /** Only the first two hosts have DRBD devices. Any other host only votes. */
-function hasDrbd(node: number): boolean {
+export function hasDrbd(node: number): boolean {
   return node <= 2;
 }
 

@@ -5,7 +5,7 @@ import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { type Client, connectClient } from './client.ts';
-import { CABLE, GUEST_MIB, LAN, NODES, pairXml, type Wiring } from './config.ts';
+import { GUEST_MIB, NODES, pairXml, type Wiring } from './config.ts';
 import { createSwitch, type Switch } from './switch.ts';
 
 export interface Pair {
@@ -35,7 +35,6 @@ export function createPair(wiring: Wiring, seed: number): Pair {
   const { config } = readSimulationConfig(pairXml(wiring), 'cluster.xml');
   let client: Client | undefined;
   const world: World = createWorldFrom(config, seed, undefined, {
-    replicationLink: wiring.cable ? CABLE : LAN,
     bootTime: () => (client === undefined ? FIRST_BOOT_MS : world.dice.between(MIN_BOOT_MS, MAX_BOOT_MS)),
   });
   const lan = createSwitch(world);

@@ -13,6 +13,7 @@ import { SERVICE_PROGRAM } from '#src/sim/services.ts';
 import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
+import { hasResource, type LinkRoles, linkRoles } from './link-roles.ts';
 import { createPower, fenceAgents, type Power, simulatedMethods } from './power.ts';
 import { createStubAgents, type StubAgents } from './stub-agents.ts';
 import { createSurroundings, type Surroundings } from './surroundings.ts';
@@ -28,6 +29,7 @@ export interface Heard {
 
 export interface SimulatedCluster {
   readonly config: ClusterConfig;
+  readonly roles: LinkRoles;
   readonly world: World;
   readonly power: Power;
   readonly surroundings: Surroundings;
@@ -56,6 +58,8 @@ export interface SimulatedTimes extends UsualTimes {
 /** The seed is fixed so that results are reproducible. */
 const SEED = 1;
 const QUICK_BOOT: Millis = 1_000;
+/** The time that DRBD needs to detect a lost peer with the `ping-int` that Picket configures. */
+const DRBD_LOSS: Millis = 2_500;
 
 export function createSimulatedCluster(
   given: ClusterConfig,
@@ -69,8 +73,15 @@ export function createSimulatedCluster(
   let begun = false;
   let busy = 0;
   const theWorld = (): World => world;
-  const stubAgents = createStubAgents();
-  const uptime = createUptime(config, theWorld);
+  const roles = linkRoles(config);
+  const simulatesDrbd = roles.replication !== undefined;
+  const stubAgents = createStubAgents(simulatesDrbd);
+  const bridgeOf = (service: ServiceConfig): string | undefined =>
+    roles.guests !== undefined && hasResource(service, 'vm') ? `br${roles.guests}` : undefined;
+  const watched = config.services.flatMap((service) =>
+    bridgeOf(service) !== undefined || (simulatesDrbd && hasResource(service, 'drbd')) ? service.id : [],
+  );
+  const uptime = createUptime(config, watched, theWorld);
   const surroundings = createSurroundings(config, theWorld);
   const power = createPower({
     nodes: config.nodes,
@@ -128,6 +139,9 @@ export function createSimulatedCluster(
 
   const world = createWorldFrom(config, SEED, programs, {
     agents: stubAgents.registry,
+    simulatesDrbd,
+    replicationLink: roles.replication ?? 0,
+    bridgeOf,
     timerReader: power.timerReader,
     bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
     activeChanged: (service) => uptime.observe(service),
@@ -135,10 +149,17 @@ export function createSimulatedCluster(
     judged: false,
   });
   for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
+  world.drbd.setLossTime(DRBD_LOSS);
+  for (const device of world.drbd.devices) {
+    device.connected = true;
+    for (const side of device.sides)
+      Object.assign(side, { up: true, stayedUp: true, disk: 'UpToDate', twoPrimaries: device.shared });
+  }
 
   return {
     busy: () => busy,
     config,
+    roles,
     world,
     power,
     surroundings,
@@ -153,8 +174,13 @@ export function createSimulatedCluster(
     },
     place(service, node) {
       const found = config.services.find(({ id }) => id === service);
+      for (const { services, sides } of world.drbd.devices) {
+        const side = services.includes(service) ? sides[node - 1] : undefined;
+        if (side !== undefined) side.role = 'Primary';
+      }
       for (const { type, name } of found === undefined ? [] : startOrder(found))
-        world.services.program(node)(immediateRun(['start', service, `${type}:${name}`, '{}']));
+        if (type !== 'drbd' || !simulatesDrbd)
+          world.services.program(node)(immediateRun(['start', service, `${type}:${name}`, '{}']));
     },
   };
 }

@@ -12,6 +12,11 @@ export type Happening =
   | { readonly kind: 'daemon-dies' | 'daemon-ends' | 'daemon-starts' | 'leave'; readonly node: number }
   /** Affects the node's cable, or the link's switch if `node` is absent. Affects all links if `link` is absent. */
   | { readonly kind: 'cut' | 'mend'; readonly link?: number; readonly node?: number }
+  /** `data-disk`: the disk under all DRBD devices of the host. `system-disk`: the disk with Picket's state. */
+  | { readonly kind: 'data-disk-fails' | 'data-disk-works'; readonly node: number }
+  | { readonly kind: 'system-disk-full' | 'system-disk-read-only' | 'system-disk-works'; readonly node: number }
+  /** The guests' bridge is deleted and recreated. */
+  | { readonly kind: 'network-restarts'; readonly node: number }
   | { readonly kind: 'device-fails' | 'device-works'; readonly device: string }
   | { readonly kind: 'fence-fails' | 'fence-works'; readonly node: number }
   /** Affects all ping targets if `address` is absent. */

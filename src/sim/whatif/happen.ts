@@ -7,6 +7,8 @@ import { speaker } from './today.ts';
 
 /** Longer than any simulation. */
 const FOREVER = 1e9;
+const NETWORK_RESTART_MS = 3_000;
+const DISK_MODES = { 'system-disk-full': 'full', 'system-disk-read-only': 'read-only', 'system-disk-works': 'ok' } as const;
 
 /** `answered` receives the result of an operator command. */
 export function happen(
@@ -52,6 +54,18 @@ export function happen(
       for (const link of what.link === undefined ? config.heartbeat.links.keys() : [what.link])
         surroundings.setLink(link, what.node, what.kind === 'mend');
       failCutOff(cluster);
+      break;
+    case 'network-restarts':
+      world.bridges.restart(what.node, NETWORK_RESTART_MS);
+      break;
+    case 'data-disk-fails':
+    case 'data-disk-works':
+      for (const { name } of world.drbd.devices) world.drbd.setDiskDead(name, what.node, what.kind === 'data-disk-fails');
+      break;
+    case 'system-disk-full':
+    case 'system-disk-read-only':
+    case 'system-disk-works':
+      host().disk.become(DISK_MODES[what.kind]);
       break;
     case 'device-fails':
     case 'device-works':

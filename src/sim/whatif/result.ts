@@ -6,7 +6,7 @@ export interface Simulated {
   readonly cluster: string;
   /** Whether the simulation began from the cluster's current state, rather than by starting all nodes. */
   readonly asToday: boolean;
-  /** One line for each part of the current state that could not be reproduced. */
+  /** One line for each part of the current state that could not be reproduced, and for each assumption. */
   readonly notes: readonly string[];
   readonly events: readonly { readonly at: Millis; readonly text: string }[];
   readonly story: readonly TimelineEntry[];
@@ -35,9 +35,11 @@ export interface ServiceOutcome {
   readonly after: string | null;
   /** rgmanager's names, as in the status. */
   readonly state: string;
-  /** The total downtime. */
+  /** The total downtime, including the time with suspended I/O or without a network. */
   readonly down: Millis;
-  /** The service ran initially and ended up down or failed. After a failed stop, it may still run on `after`. */
+  /** The service was started, as opposed to only pausing or migrating live. */
+  readonly restarted: boolean;
+  /** The service ran initially and ended up down or failed. It may still run on `after`, after a failed stop or without being usable. */
   readonly lost: boolean;
   /** The service ran on two nodes simultaneously because a fence device reported a false result. */
   readonly twice: boolean;

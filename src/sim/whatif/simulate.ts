@@ -49,16 +49,20 @@ export async function simulate({
   const { world, uptime } = cluster;
   try {
     const notes = await bringUp(cluster, today, capacityMiB);
+    // A guest migrates only to a host whose network has been stable for a while.
+    await uptime.run(config.onNetworkLoss === 'migrate' ? SETTLE_MS : 0);
+    uptime.updateAll();
     cluster.begin();
     const began = world.now;
     const beginning: Beginning = {
       at: began,
       placed: new Map(config.services.map(({ id }) => [id, uptime.where(id)])),
       losses: new Map(world.hosts.map(({ id, losses }) => [id, losses])),
+      starts: world.services.starts.length,
     };
     const asked: TimelineEntry[] = [];
     for (const { at, text, what } of events) {
-      await world.run(Math.max(0, began + at - world.now));
+      await uptime.run(Math.max(0, began + at - world.now));
       asked.push({ at, name: 'event', text });
       happen(cluster, what, ({ message, code }) => {
         const reply = message === '' ? code : message;
@@ -73,7 +77,7 @@ export async function simulate({
     return {
       cluster: config.name,
       asToday: today !== undefined,
-      notes,
+      notes: [...notes, ...(events.some(({ what }) => what.kind === 'cut') ? cluster.roles.assumptions : [])],
       events: inputs,
       story: timeline,
       ...end,
@@ -110,7 +114,7 @@ async function untilSettled(cluster: SimulatedCluster, since: Millis): Promise<v
   let processed = heard.length;
   let moved = since;
   while (world.now - moved < calm && world.now - since < MAX_DURATION_MS) {
-    await world.run(POLL_MS);
+    await cluster.uptime.run(POLL_MS);
     for (; processed < heard.length; processed += 1) {
       const one = heard[processed];
       if (one !== undefined && isNews(one)) moved = one.at;
@@ -125,11 +129,13 @@ interface Beginning {
   readonly placed: ReadonlyMap<string, number | undefined>;
   /** How often each host had lost its power. */
   readonly losses: ReadonlyMap<number, number>;
+  /** The number of earlier starts. */
+  readonly starts: number;
 }
 
 async function outcome(
   cluster: SimulatedCluster,
-  { at: began, placed, losses }: Beginning,
+  { at: began, placed, losses, starts }: Beginning,
 ): Promise<Pick<Simulated, 'services' | 'nodes' | 'todo'>> {
   const { world, uptime, config } = cluster;
   const { now } = world;
@@ -154,7 +160,8 @@ async function outcome(
     const shown = status?.services.find((service) => service.id === id);
     // A service that Picket has given up on is lost, even in a view without quorum.
     const state = (status?.view ? shown?.lastKnown?.state : undefined) ?? shown?.state ?? 'unknown';
-    const isGone = last === undefined || GIVEN_UP.has(state);
+    const obstacle = GIVEN_UP.has(state) ? undefined : uptime.obstacle(id);
+    const isGone = last === undefined || GIVEN_UP.has(state) || obstacle !== undefined;
     const lost = first !== undefined && isGone && !withNode;
     const down = Math.round(
       uptime.downtimes(id, began).reduce((sum, { from, to = now }) => sum + to - from, 0),
@@ -168,7 +175,8 @@ async function outcome(
       state,
       down: first === undefined || withNode ? 0 : down,
       twice: uptime.twice.has(id),
-      why: lost ? await ask(id) : [],
+      restarted: world.services.starts.slice(starts).some((start) => start.startsWith(`${id}@`)),
+      why: !lost ? [] : obstacle === undefined ? await ask(id) : [obstacle],
     });
   }
   return { services, nodes, todo: [...todo.values()] };

@@ -1,14 +1,17 @@
 /**
- * Stubs for the real resource agents. They use the real timeouts and intervals but act on simulated resources.
+ * Stubs for the real resource agents. They use the real timeouts and intervals but act on simulated resources. Only DRBD
+ * has a model of its own, on which its real agent runs.
  */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
+import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
 import { change, simAgent } from '#src/sim/services.ts';
 
 export interface StubAgents {
-  readonly registry: AgentRegistry;
+  /** Creates the agents of one daemon. */
+  registry(): AgentRegistry;
   /** Reports that a service has died on a node, which agents with a watch detect immediately. */
   died(service: string, node: string): void;
 }
@@ -21,7 +24,7 @@ interface Watcher {
 /** The time until a watching agent detects a failure. */
 const NOTICE_MS: Millis = 100;
 
-export function createStubAgents(): StubAgents {
+export function createStubAgents(simulatesDrbd: boolean): StubAgents {
   const watchers = new Set<Watcher>();
   const made = new Map<string, Agent>();
 
@@ -40,7 +43,10 @@ export function createStubAgents(): StubAgents {
   }
 
   return {
-    registry: { types: agents.types, find },
+    registry() {
+      const drbd = simulatesDrbd ? createDrbdAgent() : undefined;
+      return { types: agents.types, find: (type) => (type === drbd?.type ? drbd : find(type)) };
+    },
     died(service, node) {
       for (const { operation, changed } of watchers)
         if (operation.service === service && operation.nodeName === node)

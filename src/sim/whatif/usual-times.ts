@@ -46,12 +46,15 @@ export interface UsualTimes {
 }
 
 export function usualTimes(services: readonly ServiceConfig[], given: StartTimes): UsualTimes {
-  const parts = new Map(services.map((service) => [service.id, startOrder(service).length]));
+  // DRBD takes its own time, so a given time is divided among the other resources.
+  const parts = new Map(
+    services.map((service) => [service.id, startOrder(service).filter(({ type }) => type !== 'drbd').length]),
+  );
   const usual = (type: string): Millis => STARTS[type] ?? OTHER_START;
   return {
     start(service, type) {
       const whole = given.get(service);
-      return whole === undefined ? usual(type) : whole / (parts.get(service) ?? 1);
+      return whole === undefined || type === 'drbd' ? usual(type) : whole / (parts.get(service) ?? 1);
     },
     stop: (type) => usual(type) / 2,
   };

@@ -113,9 +113,9 @@ function togetherText(
 function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): readonly (readonly Cell[])[] {
   const alike = new Map<string, ServiceOutcome[]>();
   for (const service of services) {
-    const { before, after, lost, twice, down, why } = service;
+    const { before, after, lost, twice, down, restarted, why } = service;
     if (before === after && down === 0 && !lost && !twice) continue;
-    const key = JSON.stringify([before, after === null, after === before, lost, twice, why]);
+    const key = JSON.stringify([before, after === null, after === before, lost, twice, restarted, why]);
     alike.set(key, [...(alike.get(key) ?? []), service]);
   }
   const touched = [...alike.values()].flat();
@@ -159,16 +159,19 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): 
 }
 
 function outcomeText(group: readonly ServiceOutcome[]): string {
-  const [{ before, after, lost, twice, why, state } = group[0] as ServiceOutcome] = group;
+  const [{ before, after, lost, twice, restarted, why, state } = group[0] as ServiceOutcome] = group;
   const places = firstOf([...new Set(group.flatMap((one) => one.after ?? []))], MOST_NAMES);
   const downs = group.map(({ down }) => down);
   const [least, most] = [Math.min(...downs), Math.max(...downs)];
+  const span = `${took(least) === took(most) ? '' : `${took(least)} to `}${took(most)}`;
   const time =
     most === 0
       ? 'never down'
-      : `down for ${took(least) === took(most) ? '' : `${took(least)} to `}${took(most)}`;
+      : `${restarted ? 'down' : 'unavailable'} for ${span}${restarted ? '' : ' without a restart'}`;
   if (twice) return 'ran on two nodes simultaneously because a fence device reported a running node as off';
   const given = state === 'started' ? '' : `, ${state}`;
+  if (lost && after !== null && state === 'started')
+    return `running on ${places}, but unavailable: ${why.join('; ')}`;
   if (lost)
     return `${after === null ? 'down' : `may still be running on ${places}`}${given}: ${why.join('; ')}`;
   if (before === null) return `running on ${places}, previously not running`;

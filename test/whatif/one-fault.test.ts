@@ -1,0 +1,118 @@
+/** `picket simulate` predicts what the client of the reference pair sees after each single fault. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { simulatedText } from '#src/apps/cli/simulate/text.ts';
+import { AS_IN_THE_GUIDE, pairXml, type Wiring } from '#src/sim/pair/config.ts';
+import { FAULTS } from '#src/sim/pair/faults.ts';
+import { UNAFFECTED } from '#src/sim/pair/trial.ts';
+import { readEvents } from '#src/sim/whatif/event-text.ts';
+import type { Simulated } from '#src/sim/whatif/result.ts';
+import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
+import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
+import { PLAIN } from '#src/views/columns.ts';
+import { read, serviceOf } from './support.ts';
+
+const SWITCH = ['cut link lan', 'mend link lan of node1 at 100s', 'mend link lan of node2 at 130s'];
+
+/** The events for each fault on node1. `picket simulate` has none for a fault that is listed with an empty array. */
+const EVENTS: Readonly<Record<string, readonly string[]>> = {
+  'a host is powered off': ['power off node1'],
+  'a kernel crashes': ['node1 crashes'],
+  'the replication cable fails': ['cut link cable'],
+  "a host's LAN cable fails": ['cut link lan of node1'],
+  'the switch restarts': SWITCH,
+  'the switch restarts, and there is no direct cable': SWITCH,
+  'a BMC restarts': ['fence of node1 fails', 'fence of node1 works at 40s'],
+  'a BMC loses its cable': ['fence of node1 fails'],
+  'a data disk fails': ['data disk of node1 fails'],
+  'a system disk is full': ['system disk of node1 is full'],
+  'a system disk is read-only': ['system disk of node1 is read-only'],
+  "a host's networking is restarted": ['restart network of node1'],
+  'picketd is killed': ['picketd of node1 dies'],
+  'picketd stalls': [],
+  'libvirtd stalls': [],
+  'Picket is stopped on a host, which is then unplugged': ['stop picketd of node1', 'unplug node1 at 40s'],
+  'the witness fails': ['witness does not answer'],
+  'the router fails': ['gateway does not answer'],
+};
+
+/** `picket simulate` assumes a slower BMC and a slower start than the pair has. */
+const SLOWER_MS = 3_000;
+
+/** The pair's cluster.xml with the real resource types and fence devices. */
+function realXml(wiring: Partial<Wiring>): string {
+  return pairXml({ ...AS_IN_THE_GUIDE, ...wiring })
+    .replaceAll(/<simguest (name="\w+")[^>]*>/g, '<vm $1/>')
+    .replaceAll(/agent="fence_sim" passwd="secret(\d)"/g, 'agent="fence_ipmi" ip="10.20.1.$1" username="a" password="b"');
+}
+
+function predict(xml: string, events: readonly string[]): Promise<Simulated> {
+  const config = read(xml);
+  return simulate({ config, today: undefined, events: readEvents(events, config), bootTime: 30_000 });
+}
+
+test.each(FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0))('$name', async (fault) => {
+  const { services, story } = await predict(realXml(fault.needs ?? {}), EVENTS[fault.name] ?? ['missing events']);
+  expect(services.map(({ before }) => before)).toEqual(['node1', 'node2']);
+  for (const { before, after, lost, restarted, down } of services) {
+    const { gap, boots = false, moves = false } = before === 'node1' ? fault.own : fault.others;
+    expect({ lost, restarted }).toEqual({ lost: false, restarted: boots });
+    if (moves) expect(after).toBe('node2');
+    expect(down > 0).toBe(gap > UNAFFECTED.gap);
+    expect(down).toBeLessThanOrEqual(gap + (moves && !boots ? USUAL_MIGRATION : SLOWER_MS));
+  }
+  if (fault.off === undefined) expect(story.map(({ name }) => name)).not.toContain('node.fenced');
+});
+
+describe("the guide's cluster.xml", () => {
+  const GUIDE = readFileSync('examples/guest-per-drbd/cluster.xml', 'utf8');
+  const textOf = (result: Simulated): string => simulatedText(result, { palette: PLAIN, width: 200 });
+
+  test('pauses its guest if the replication cable fails', async () => {
+    expect(textOf(await predict(GUIDE, ['cut link cable']))).toMatch(
+      /service:web0 +running on node1 as before, unavailable for \d\.\d s without a restart/,
+    );
+  });
+
+  test('loses its guest to the clients while the switch is down', async () => {
+    const text = textOf(await predict(GUIDE, ['cut link lan']));
+    expect(text).toContain('clients are assumed to reach the guests through link lan');
+    expect(text).toContain('running on node1, but unavailable: its network is disconnected on node1');
+  });
+
+  test('freezes the guest of the survivor if the other host loses power together with its BMC', async () => {
+    expect(serviceOf(await predict(GUIDE, ['unplug node2']), 'service:web0')).toMatchObject({
+      lost: true,
+      after: 'node1',
+      why: ['DRBD web0 completes no writes on node1'],
+    });
+  });
+});
+
+test('with replication on the LAN, a failed direct cable affects nothing', async () => {
+  const xml = realXml({}).replace(' role="replication"', '').replace('<link name="lan"', '$& role="replication"');
+  const [cable, lan] = [await predict(xml, ['cut link cable']), await predict(xml, ['cut link lan of node1'])];
+  expect(cable.services.map(({ down }) => down)).toEqual([0, 0]);
+  expect(serviceOf(lan, 'service:guest2')).toMatchObject({ after: 'node2', lost: false, restarted: false });
+  expect(serviceOf(lan, 'service:guest2').down).toBeGreaterThan(0);
+});
+
+test('without a role, the assumed replication link is reported', async () => {
+  const { notes } = await predict(realXml({}).replace(' role="replication"', ''), ['cut link cable']);
+  expect(notes).toContain('DRBD is assumed to use link cable, because no link has role="replication"');
+});
+
+test('a running cluster is reproduced with its guests where they are, whatever its nodes are called', async () => {
+  const config = read(realXml({}).replaceAll('"node1"', '"alpha"').replaceAll('"node2"', '"beta"'));
+  const started = await startedCluster({ config, today: undefined });
+  const today = { ...started, services: started.services.map((service) => ({ ...service, owner: 'beta' })) };
+  const { notes, services } = await simulate({ config, today, events: readEvents(['power off beta'], config) });
+  expect(notes).toEqual([]);
+  expect(services).toMatchObject(Array(2).fill({ before: 'beta', after: 'alpha', lost: false, restarted: true }));
+});
+
+test('DRBD on other nodes than the first two is reported as not simulated', async () => {
+  const { notes, services } = await predict(realXml({}).replace('nodeid="2"', 'nodeid="7"'), ['cut link cable']);
+  expect(notes[0]).toContain('DRBD replication is not simulated');
+  expect(services.map(({ after }) => after)).toEqual(['node1', 'node2']);
+});
