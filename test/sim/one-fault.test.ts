@@ -6,6 +6,7 @@ import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { AS_IN_THE_GUIDE, NODES, pairXml } from '#src/sim/pair/config.ts';
 import { FAULTS } from '#src/sim/pair/faults.ts';
+import { OPERATIONS } from '#src/sim/pair/operations.ts';
 import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 
@@ -16,6 +17,11 @@ describe.each(FAULTS)('$name', (fault) => {
     const { violation, log } = await runTrial(fault, { ...AS_IN_THE_GUIDE, witness }, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
   });
+});
+
+test.each(OPERATIONS)('$name completes without disturbing the client', async (operation) => {
+  const { violation, log } = await runTrial(operation, AS_IN_THE_GUIDE, 1, 1);
+  expect(violation, log.join('\n')).toBeUndefined();
 });
 
 describe('the rule', () => {

@@ -66,6 +66,12 @@ describe('random scenarios', () => {
     expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
   });
 
+  test('violate no rule with one fault or operation on the reference pair', { timeout: DEADLINE_MS }, async () => {
+    const ended = await sim('--calm', '--seeds', thorough ? '100' : '4', '--jobs', '2');
+    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+    expect(ended.stdout).toMatch(/^ +0 {2}L2: the fenced node was in contact/m);
+  });
+
   test('produce the same trace on every run', async () => {
     const once = await sim('--seeds', '2', '--from', '11', '--nodes', '3', '--trace');
     expect(once.code, once.stdout).toBe(0);
@@ -94,6 +100,7 @@ describe('npm run sim', () => {
     [['--nodes', '1'], '--nodes must be a number from 2 to 16, not "1"'],
     [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
     [['--readiness', '--jobs', '2'], '--jobs cannot be combined with --readiness'],
+    [['--calm', '--nodes', '3'], '--nodes cannot be combined with --calm'],
     [['--sed', '1'], "Unknown option '--sed'"],
   ])('with %j reports the valid arguments', async (args, message) => {
     const { code, stderr } = await sim(...args);
