@@ -151,10 +151,11 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     return Math.max(lastDown, contact.lastLate(by, target)) >= now() - deadtime;
   }
 
-  function exemptionOf(others: readonly number[], target: number, since: Millis): Exemption | undefined {
+  function exemptionOf(by: number, others: readonly number[], target: number, since: Millis): Exemption | undefined {
     if (deps.isMisreported(target)) return 'misreported-node';
     // DRBD's request is no reason in itself, and a link that has recovered needs no fence.
-    if (deps.lastStorageFault(target) >= now() - config.heartbeat.deadtime) return 'storage-fence';
+    const rejoinedAt = (admittedAt.get(by)?.get(target) ?? -Infinity) + keepalive;
+    if (deps.lastStorageFault(target) >= Math.max(now() - deadtime, rejoinedAt)) return 'storage-fence';
     return others.some((id) => contact.lastImpaired(id, target) >= since) ? 'impaired-node' : undefined;
   }
 
@@ -177,7 +178,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     )
       return true;
     if (hasRelapsed(by, target)) return true;
-    const exemption = exemptionOf(others, target, since);
+    const exemption = exemptionOf(by, others, target, since);
     if (exemption !== undefined) {
       deps.exempt(exemption);
       return exemption !== 'impaired-node';

@@ -6,6 +6,9 @@ import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { createFencingInvariants } from '#src/sim/fencing-invariants.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import { createInvariants, Violation } from '#src/sim/invariants.ts';
+import { hasNoEligibleNode } from '#src/sim/obstacles.ts';
+import { AS_IN_THE_GUIDE } from '#src/sim/pair/config.ts';
+import { createPair } from '#src/sim/pair/pair.ts';
 import { createPeerInvariants } from '#src/sim/peer-invariants.ts';
 import { createViewInvariants } from '#src/sim/view-invariants.ts';
 import { createWorld } from '#src/sim/world.ts';
@@ -249,7 +252,31 @@ describe('S9', () => {
   });
 });
 
+async function referencePair(): Promise<World> {
+  const pair = createPair(AS_IN_THE_GUIDE, 1);
+  await pair.start();
+  return pair.world;
+}
+
 describe('L1', () => {
+  test('is violated by a guest whose I/O stays suspended', async () => {
+    const world = await referencePair();
+    for (const device of world.drbd.devices)
+      Object.defineProperty(world.drbd.side(device, 2), 'frozen', { get: () => true, set: () => {} });
+    expect((await violationOf(world.repair())).detail).toContain('its I/O is suspended');
+  });
+
+  test.each([
+    [2, true],
+    [3, false],
+  ])('derives from the world whether one of three services that are kept apart fits on %i nodes', async (nodes, isKeptOff) => {
+    const services = ['a', 'b', 'c'].map((name) => ({ name, keepApart: 'x', autostart: name !== 'c' }));
+    const world = createWorld(1, { nodes, services });
+    world.powerOnAll();
+    await world.run(40_000);
+    expect(hasNoEligibleNode(world, 'service:c', () => undefined)).toBe(isKeptOff);
+  });
+
   test('is violated if a node never returns', async () => {
     const world = await runningCluster(THREE);
     const { disk } = world.host(3);
@@ -288,6 +315,13 @@ describe('L2', () => {
     expect((await violationOf(world.run(10))).detail).toMatch(/node 2 .* healthy and in contact/);
   });
 
+  test("is violated if only a call of DRBD's handler explains a fence", async () => {
+    const world = await referencePair();
+    void world.host(1).daemon?.drbd.fencePeer({ resource: 'guest1', names: ['node2'], address: '', patience: 60_000 });
+    powerOff(world, 1, 2);
+    expect((await violationOf(world.run(10))).detail).toMatch(/node 2 .* healthy and in contact/);
+  });
+
   test('is violated by a fence after a silence that is shorter than the deadtime', async () => {
     const world = await settledCluster(TWO);
     world.apply({ kind: 'isolate', node: 2 });
@@ -309,7 +343,7 @@ describe('L2', () => {
     const world = await settledCluster(TWO);
     await asked(world, world.host(1).daemon?.fence({ node: 'node2', action: 'reboot' }));
     await world.run(60_000);
-    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 0 });
+    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 0, exemptions: ['requested-fence'] });
     powerOff(world, 1, 2);
     expect((await violationOf(world.run(10))).rule).toBe('L2');
   });
@@ -348,6 +382,7 @@ describe('L2', () => {
     const made = [1, 2].map((id) => ({ id, powered: true, losses: 0 }));
     const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
     const fencing = createFencingInvariants({
+      exempt: () => {},
       isMisreported: () => false,
       failedStops: { lastReason: () => -Infinity, judge: () => {} },
       lastEvidence: () => -Infinity,
