@@ -9,7 +9,6 @@ import { readEvents } from '#src/sim/whatif/event-text.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
 import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
-import { PLAIN } from '#src/views/columns.ts';
 import { read, serviceOf } from './support.ts';
 
 const SWITCH = ['cut link lan', 'mend link lan of node1 at 100s', 'mend link lan of node2 at 130s'];
@@ -66,7 +65,8 @@ test.each(FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0))('$name', asyn
 
 describe("the guide's cluster.xml", () => {
   const GUIDE = readFileSync('examples/guest-per-drbd/cluster.xml', 'utf8');
-  const textOf = (result: Simulated): string => simulatedText(result, { palette: PLAIN, width: 200 });
+  const palette = { good: String, bad: String, careful: String, heading: String, dim: String };
+  const textOf = (result: Simulated): string => simulatedText(result, { palette, width: 200 });
 
   test('pauses its guest if the replication cable fails', async () => {
     expect(textOf(await predict(GUIDE, ['cut link cable']))).toMatch(

@@ -36,7 +36,7 @@ export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
   const device = (id: number): string =>
     `<fencedevice name="bmc${id}" agent="fence_sim" passwd="secret${id}"/>`;
   const guest = (name: string): string =>
-    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}"/></service>`;
+    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}" bridge="br${LAN}"/></service>`;
   return `<cluster name="pair" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/key">
     <link name="lan"/>${cable ? '<link name="cable" role="replication"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}

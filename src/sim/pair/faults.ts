@@ -7,6 +7,8 @@ import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
 
 /** The time that the simulated BMC and the start of a simulated guest add to a failover. */
 const HARDWARE_MS: Millis = 2_500;
+/** The time for copying a simulated guest's memory. */
+const COPY_MS: Millis = 4_000;
 const OUTAGE_MS: Millis = 100_000;
 const SPANNING_TREE_MS: Millis = 30_000;
 const RECONNECT_MS: Millis = 10_000;
@@ -39,15 +41,14 @@ const pullCords = applies(
 );
 const powerOn = applies((node) => ({ kind: 'power-on', node }));
 
+
 /** The port of `node` returns first, and that of its peer last. */
 async function restartSwitch({ world, lan, run }: Pair, node: number): Promise<void> {
   for (const port of PORTS) lan.set(port, 'down');
   await run(OUTAGE_MS);
   const began = world.now;
   const delayOf = (port: Port): Millis =>
-    port.startsWith('host')
-      ? Number(port !== `host${node}`) * SPANNING_TREE_MS
-      : world.dice.below(SPANNING_TREE_MS);
+    port.startsWith('host') ? Number(port !== `host${node}`) * SPANNING_TREE_MS : world.dice.below(SPANNING_TREE_MS);
   for (const port of PORTS) lan.set(port, 'blocking');
   const returns = PORTS.map((port) => ({ port, at: began + delayOf(port) }));
   for (const { port, at } of returns.toSorted((a, b) => a.at - b.at)) {
@@ -92,6 +93,13 @@ export const FAULTS: readonly Trial[] = [
     off: 'own',
   },
   {
+    name: "a host's LAN cable fails",
+    needs: { cable: true },
+    ...unplugs((node) => `host${node}`),
+    own: { gap: 20_000 + COPY_MS, moves: true },
+    others: UNAFFECTED,
+  },
+  {
     name: 'the switch restarts',
     needs: { cable: true },
     inject: restartSwitch,
@@ -112,6 +120,13 @@ export const FAULTS: readonly Trial[] = [
     inject: applies((node) => ({ kind: 'disk', node, mode: 'full' })),
     undo: applies((node) => ({ kind: 'disk', node, mode: 'ok' })),
     ...HARMLESS,
+  },
+  {
+    name: "a host's networking is restarted",
+    needs: { cable: true },
+    inject: applies((node) => ({ kind: 'restart-network', node, ms: 3_000 })),
+    own: { gap: 30_000 },
+    others: UNAFFECTED,
   },
   {
     name: 'picketd is killed',
@@ -135,3 +150,4 @@ export const FAULTS: readonly Trial[] = [
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
 ];
+

@@ -8,7 +8,7 @@ import { speaker } from './today.ts';
 /** Longer than any simulation. */
 const FOREVER = 1e9;
 const NETWORK_RESTART_MS = 3_000;
-const DISK_MODES = { 'system-disk-full': 'full', 'system-disk-read-only': 'read-only', 'system-disk-works': 'ok' } as const;
+const DISK_MODES = { 'system-disk-full': 'full', 'system-disk-read-only': 'fails', 'system-disk-works': 'ok' } as const;
 
 /** `answered` receives the result of an operator command. */
 export function happen(
