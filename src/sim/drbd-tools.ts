@@ -10,7 +10,12 @@ const DMESG_MS = 10;
 const CONFIGURED = '    disk {\n        fencing resource-and-stonith;\n    }\n';
 
 /** The host's programs, by name. `hosts` names the hosts in DRBD's configuration. */
-export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice, hosts: readonly string[]): ReadonlyMap<string, Program> {
+export function drbdPrograms(
+  world: DrbdWorld,
+  node: number,
+  dice: Dice,
+  hosts: readonly string[],
+): ReadonlyMap<string, Program> {
   const find = (name: string | undefined): Device | undefined =>
     world.devices.find((device) => device.name === name);
   return new Map([
@@ -25,7 +30,9 @@ export function drbdPrograms(world: DrbdWorld, node: number, dice: Dice, hosts: 
           return;
         }
         if (run.command.args[0] === 'dump-xml') {
-          run.after(dice.between(10, 60), () => run.exit(0, hosts.map((name) => `<host name="${name}">`).join('\n')));
+          run.after(dice.between(10, 60), () =>
+            run.exit(0, hosts.map((name) => `<host name="${name}">`).join('\n')),
+          );
           return;
         }
         run.after(dice.between(10, 60), () => {

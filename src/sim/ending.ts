@@ -21,13 +21,13 @@ import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Exemption } from './counts.ts';
-import { hasNoEligibleNode } from './obstacles.ts';
-import { isServing } from './serving.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
 import { MAX_BOOT_MS } from './host.ts';
 import type { Invariants } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 import { FAIR, MAX_PACKET_DELAY_MS, WHOLE_MTU } from './network.ts';
+import { hasNoEligibleNode } from './obstacles.ts';
+import { isServing } from './serving.ts';
 import type { World } from './world-type.ts';
 
 const POLL_MS = 1_000;
@@ -254,11 +254,14 @@ function exemptionOf(
 function isKeptOff(world: World, id: string): boolean {
   const awaitsOperator = (service: string): readonly number[] | undefined => {
     const entry = entryOf(world, service);
-    return entry !== undefined && (entry.frozen || NEEDS_OPERATOR.has(entry.state)) ? mayRunOn(entry) : undefined;
+    return entry !== undefined && (entry.frozen || NEEDS_OPERATOR.has(entry.state))
+      ? mayRunOn(entry)
+      : undefined;
   };
   return (
     hasNoNode(world, id) ||
-    (hasNoEligibleNode(world, id, awaitsOperator) && isReported(world, id, 'service.no-node', 'service.dependency-off'))
+    (hasNoEligibleNode(world, id, awaitsOperator) &&
+      isReported(world, id, 'service.no-node', 'service.dependency-off'))
   );
 }
 

@@ -151,7 +151,12 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     return Math.max(lastDown, contact.lastLate(by, target)) >= now() - deadtime;
   }
 
-  function exemptionOf(by: number, others: readonly number[], target: number, since: Millis): Exemption | undefined {
+  function exemptionOf(
+    by: number,
+    others: readonly number[],
+    target: number,
+    since: Millis,
+  ): Exemption | undefined {
     if (deps.isMisreported(target)) return 'misreported-node';
     // DRBD's request is no reason in itself, and a link that has recovered needs no fence.
     const rejoinedAt = (admittedAt.get(by)?.get(target) ?? -Infinity) + keepalive;

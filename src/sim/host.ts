@@ -8,7 +8,7 @@ import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
-import { type KeyFile, storedKeys } from './key-files.ts';
+import { type KeyFile, keysIn } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
@@ -142,9 +142,10 @@ export function createHost(deps: HostDeps): SimHost {
     deps.began();
     daemonGate = gate;
     keyRead = host.keyFile;
+    const rotated = keysIn(disk.files.get(deps.config().heartbeat.auth)?.now, deps.config());
     const parts = {
       ...deps,
-      keys: (keyRead === 'shared' && storedKeys(disk, deps.config())) || deps.keys(self.id, keyRead),
+      keys: (keyRead === 'shared' && rotated) || deps.keys(self.id, keyRead),
       dice,
       disk,
       processes,

@@ -1,7 +1,6 @@
 /** The key files of simulated hosts, which either match the cluster's key or deliberately do not. */
 import { parseKeys } from '#src/config/key-file.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Disk } from './disk.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
 
 export type KeyFile =
@@ -28,14 +27,13 @@ export function createKeyFiles(cluster: string): (node: number, file: KeyFile) =
   };
 }
 
-/** Stores the shared key on a host's disk, where a rotation expects it. */
-export function installKey(disk: Disk, { heartbeat }: ClusterConfig): void {
-  disk.put(heartbeat.auth, Buffer.from(`${Buffer.alloc(32, SECRET).toString('hex')}\n`));
+/** The content of the shared key file, which a host needs on its disk only for a rotation. */
+export function sharedKeyFile(): Uint8Array {
+  return Buffer.from(`${Buffer.alloc(32, SECRET).toString('hex')}\n`);
 }
 
-/** Returns the keys on a host's disk, if it has a valid key file. */
-export function storedKeys(disk: Disk, { name, heartbeat }: ClusterConfig): ClusterKeys | undefined {
-  const file = disk.files.get(heartbeat.auth);
-  const parsed = file && parseKeys(Buffer.from(file.now).toString(), heartbeat.auth);
+/** Returns the keys in a key file, unless the file is missing or invalid. */
+export function keysIn(file: Uint8Array | undefined, { name, heartbeat }: ClusterConfig): ClusterKeys | undefined {
+  const parsed = file && parseKeys(Buffer.from(file).toString(), heartbeat.auth);
   return parsed?.ok ? deriveKeys(name, parsed.keys) : undefined;
 }

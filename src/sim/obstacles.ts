@@ -14,7 +14,10 @@ export function hasNoEligibleNode(
   const group = config.services.filter(
     (one) => one === own || (one.keepTogether !== undefined && one.keepTogether === own?.keepTogether),
   );
-  const occupied = (service: string): readonly number[] => [...where(service), ...(awaitsOperator(service) ?? [])];
+  const occupied = (service: string): readonly number[] => [
+    ...where(service),
+    ...(awaitsOperator(service) ?? []),
+  ];
 
   function lacksDependency({ depend, dependMode }: ServiceConfig, node: number): boolean {
     const provides = (one: ServiceConfig): boolean =>

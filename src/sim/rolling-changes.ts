@@ -3,7 +3,7 @@ import type { StepResult } from '#src/api/types/rolling.ts';
 import type { Node } from '#src/cluster/node.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { configText } from './daemon-run.ts';
-import { installKey } from './key-files.ts';
+import { sharedKeyFile } from './key-files.ts';
 import { asks } from './operators.ts';
 import type { World } from './world-type.ts';
 
@@ -28,7 +28,8 @@ export function editConfig(parts: RollingParts, node: number): boolean {
 
 export function rotateKey(parts: RollingParts, node: number): boolean {
   const { hosts, config } = parts.world;
-  for (const { disk } of hosts) if (!disk.files.has(config.heartbeat.auth)) installKey(disk, config);
+  const { auth } = config.heartbeat;
+  for (const { disk } of hosts) if (!disk.files.has(auth)) disk.put(auth, sharedKeyFile());
   return repeat(parts, node, 'key rotate', (daemon, started) => daemon.rolling.rotateKey({ started }));
 }
 

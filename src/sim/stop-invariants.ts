@@ -239,10 +239,11 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       );
       const isJoining = !config.quorum.twoNode && host.daemon.activeView === undefined;
       if (isJoining && lacksPeer) deps.exempt('reset-while-joining');
-      else report(
-        'L3',
-        `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
-      );
+      else
+        report(
+          'L3',
+          `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
+        );
     },
   };
 }

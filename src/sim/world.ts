@@ -412,7 +412,16 @@ export function createWorldFrom(
     drbd,
     isPowered: (id) => host(id).powered,
   });
-  const exemptions = createExemptions({ config, hosts, contact, invariants, services, hasQuorum, now, exempt });
+  const exemptions = createExemptions({
+    config,
+    hosts,
+    contact,
+    invariants,
+    services,
+    hasQuorum,
+    now,
+    exempt,
+  });
   const fencing = createFencingInvariants({
     exempt,
     isMisreported: exemptions.isMisreported,

@@ -99,6 +99,7 @@ test('services with the same outcome share one line', () => {
     id,
     before: 'n1',
     after: 'n2',
+    restarted: true,
     state: 'started',
     down: 12_000,
     lost: false,

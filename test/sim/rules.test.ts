@@ -269,13 +269,16 @@ describe('L1', () => {
   test.each([
     [2, true],
     [3, false],
-  ])('derives from the world whether one of three services that are kept apart fits on %i nodes', async (nodes, isKeptOff) => {
-    const services = ['a', 'b', 'c'].map((name) => ({ name, keepApart: 'x', autostart: name !== 'c' }));
-    const world = createWorld(1, { nodes, services });
-    world.powerOnAll();
-    await world.run(40_000);
-    expect(hasNoEligibleNode(world, 'service:c', () => undefined)).toBe(isKeptOff);
-  });
+  ])(
+    'derives from the world whether one of three services that are kept apart fits on %i nodes',
+    async (nodes, isKeptOff) => {
+      const services = ['a', 'b', 'c'].map((name) => ({ name, keepApart: 'x', autostart: name !== 'c' }));
+      const world = createWorld(1, { nodes, services });
+      world.powerOnAll();
+      await world.run(40_000);
+      expect(hasNoEligibleNode(world, 'service:c', () => undefined)).toBe(isKeptOff);
+    },
+  );
 
   test('is violated if a node never returns', async () => {
     const world = await runningCluster(THREE);
@@ -317,7 +320,9 @@ describe('L2', () => {
 
   test("is violated if only a call of DRBD's handler explains a fence", async () => {
     const world = await referencePair();
-    void world.host(1).daemon?.drbd.fencePeer({ resource: 'guest1', names: ['node2'], address: '', patience: 60_000 });
+    void world
+      .host(1)
+      .daemon?.drbd.fencePeer({ resource: 'guest1', names: ['node2'], address: '', patience: 60_000 });
     powerOff(world, 1, 2);
     expect((await violationOf(world.run(10))).detail).toMatch(/node 2 .* healthy and in contact/);
   });

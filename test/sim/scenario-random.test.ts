@@ -115,7 +115,8 @@ describe('random scenarios', () => {
   test.each(['standby', 'restrict', 'reboot', 'reboot-all', 'drill', 'shutdown', 'config-edit', 'memory'])(
     'combine %s with guests, independently of a shutdown',
     (kind) => {
-      const has = ({ plan }: Simulation, wanted: string): boolean => plan.some(({ what }) => what.kind === wanted);
+      const has = ({ plan }: Simulation, wanted: string): boolean =>
+        plan.some(({ what }) => what.kind === wanted);
       const found = MANY.filter((one) => one.xml.includes('<simguest') && has(one, kind));
       expect(found.length).toBeGreaterThanOrEqual(5);
       expect(found.some((one) => !has(one, 'shutdown'))).toBe(kind !== 'shutdown');
@@ -123,7 +124,9 @@ describe('random scenarios', () => {
   );
 
   test.each(['<method name="self"', '<simfs', '-part"'])('combine %s with guests', (text) => {
-    expect(MANY.filter(({ xml }) => xml.includes('<simguest') && xml.includes(text)).length).toBeGreaterThanOrEqual(5);
+    expect(
+      MANY.filter(({ xml }) => xml.includes('<simguest') && xml.includes(text)).length,
+    ).toBeGreaterThanOrEqual(5);
   });
 
   test('span a few minutes in chronological order, with frequent faults', () => {

@@ -66,7 +66,9 @@ describe('random scenarios', () => {
     expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
   });
 
-  test('violate no rule with one fault or operation on the reference pair', { timeout: DEADLINE_MS }, async () => {
+  test('violate no rule with one fault or operation on the reference pair', {
+    timeout: DEADLINE_MS,
+  }, async () => {
     const ended = await sim('--calm', '--seeds', thorough ? '100' : '4', '--jobs', '2');
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     expect(ended.stdout).toMatch(/^ +0 {2}L2: the fenced node was in contact/m);

@@ -74,7 +74,12 @@ export const OPERATIONS: readonly Trial[] = [
   {
     name: 'reboot --all',
     inject: (pair, node) =>
-      completes(pair, { kind: 'reboot-all', node }, 2, () => statusOf(pair, node)?.rollingReboot?.state === 'done'),
+      completes(
+        pair,
+        { kind: 'reboot-all', node },
+        2,
+        () => statusOf(pair, node)?.rollingReboot?.state === 'done',
+      ),
     ...UNNOTICED,
     off: 'both',
   },

@@ -75,7 +75,10 @@ export function createPair(wiring: Wiring, seed: number): Pair {
     await until('"Failover ready"', isReady, SETUP_MS);
     // A fault must be able to occur at any phase of the periodic checks.
     await run(world.dice.below(10_000));
-    client = connectClient(world, (service, node) => lan.forwards(`host${node}`) && world.bridges.reaches(service, node));
+    client = connectClient(
+      world,
+      (service, node) => lan.forwards(`host${node}`) && world.bridges.reaches(service, node),
+    );
     return client;
   }
 

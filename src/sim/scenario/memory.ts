@@ -17,7 +17,10 @@ export function withMemory(simulation: Simulation, nodes: readonly number[]): Si
       .replace('<rm ', '<rm overcommit="1.0" ')
       .replaceAll(/<simguest name="\w+"/g, (guest) => `${guest} memory="${dice.pick(GUEST_MIB)}"`),
     plan: [
-      ...nodes.map((node) => ({ at: 0, what: { kind: 'memory', node, mebibytes: dice.pick(HOST_MIB) } as const })),
+      ...nodes.map((node) => ({
+        at: 0,
+        what: { kind: 'memory', node, mebibytes: dice.pick(HOST_MIB) } as const,
+      })),
       ...plan,
     ],
   };

@@ -8,6 +8,7 @@ import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import { SERVICE_PROGRAM } from '#src/sim/services.ts';
 import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
@@ -150,11 +151,6 @@ export function createSimulatedCluster(
   });
   for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
   world.drbd.setLossTime(DRBD_LOSS);
-  for (const device of world.drbd.devices) {
-    device.connected = true;
-    for (const side of device.sides)
-      Object.assign(side, { up: true, stayedUp: true, disk: 'UpToDate', twoPrimaries: device.shared });
-  }
 
   return {
     busy: () => busy,
@@ -174,10 +170,7 @@ export function createSimulatedCluster(
     },
     place(service, node) {
       const found = config.services.find(({ id }) => id === service);
-      for (const { services, sides } of world.drbd.devices) {
-        const side = services.includes(service) ? sides[node - 1] : undefined;
-        if (side !== undefined) side.role = 'Primary';
-      }
+      for (const device of world.drbd.devices) if (device.services.includes(service)) promote(device, node);
       for (const { type, name } of found === undefined ? [] : startOrder(found))
         if (type !== 'drbd' || !simulatesDrbd)
           world.services.program(node)(immediateRun(['start', service, `${type}:${name}`, '{}']));
@@ -192,6 +185,15 @@ const DURATIONS: Readonly<Record<string, (times: SimulatedTimes, service: string
     stop: (times, _, type) => times.stop(type),
     migrate: () => USUAL_MIGRATION,
   };
+
+/** Puts a device into the state that it has in a running cluster. */
+function promote(device: Device, node: number): void {
+  device.connected = true;
+  for (const [index, side] of device.sides.entries()) {
+    Object.assign(side, { up: true, stayedUp: true, disk: 'UpToDate', twoPrimaries: device.shared });
+    if (index + 1 === node) side.role = 'Primary';
+  }
+}
 
 /** Creates a program run that completes immediately. */
 function immediateRun(args: readonly string[]): Run {

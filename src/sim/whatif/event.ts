@@ -14,7 +14,10 @@ export type Happening =
   | { readonly kind: 'cut' | 'mend'; readonly link?: number; readonly node?: number }
   /** `data-disk`: the disk under all DRBD devices of the host. `system-disk`: the disk with Picket's state. */
   | { readonly kind: 'data-disk-fails' | 'data-disk-works'; readonly node: number }
-  | { readonly kind: 'system-disk-full' | 'system-disk-read-only' | 'system-disk-works'; readonly node: number }
+  | {
+      readonly kind: 'system-disk-full' | 'system-disk-read-only' | 'system-disk-works';
+      readonly node: number;
+    }
   /** The guests' bridge is deleted and recreated. */
   | { readonly kind: 'network-restarts'; readonly node: number }
   | { readonly kind: 'device-fails' | 'device-works'; readonly device: string }

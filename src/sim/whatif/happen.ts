@@ -8,7 +8,11 @@ import { speaker } from './today.ts';
 /** Longer than any simulation. */
 const FOREVER = 1e9;
 const NETWORK_RESTART_MS = 3_000;
-const DISK_MODES = { 'system-disk-full': 'full', 'system-disk-read-only': 'fails', 'system-disk-works': 'ok' } as const;
+const DISK_MODES = {
+  'system-disk-full': 'full',
+  'system-disk-read-only': 'fails',
+  'system-disk-works': 'ok',
+} as const;
 
 /** `answered` receives the result of an operator command. */
 export function happen(
@@ -60,7 +64,8 @@ export function happen(
       break;
     case 'data-disk-fails':
     case 'data-disk-works':
-      for (const { name } of world.drbd.devices) world.drbd.setDiskDead(name, what.node, what.kind === 'data-disk-fails');
+      for (const { name } of world.drbd.devices)
+        world.drbd.setDiskDead(name, what.node, what.kind === 'data-disk-fails');
       break;
     case 'system-disk-full':
     case 'system-disk-read-only':

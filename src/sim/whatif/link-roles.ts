@@ -28,7 +28,8 @@ export function linkRoles(config: ClusterConfig): LinkRoles {
   const guests = hasGuests ? clientLink(config, stated ?? replication) : undefined;
   const aboutDrbd = !isSimulated
     ? 'DRBD replication is not simulated, because its services are not confined to the nodes with IDs 1 and 2'
-    : stated === undefined && `DRBD is assumed to use link ${links.at(-1)}, because no link has role="replication"`;
+    : stated === undefined &&
+      `DRBD is assumed to use link ${links.at(-1)}, because no link has role="replication"`;
   const network = guests === undefined ? 'a separate network that never fails' : `link ${links[guests]}`;
   return {
     replication: isSimulated ? replication : undefined,

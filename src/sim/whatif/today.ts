@@ -125,6 +125,8 @@ function isAtRest(cluster: SimulatedCluster): boolean {
   const present = cluster.world.hosts.filter(({ daemon }) => daemon !== undefined);
   const status = speaker(cluster)?.status();
   if (status?.view?.members.length !== present.length) return false;
+  const { hosts, drbd } = cluster.world;
+  if (present.length === hosts.length && drbd.devices.some(({ connected }) => !connected)) return false;
   return status.services.every(({ state }) => AT_REST.has(state));
 }
 

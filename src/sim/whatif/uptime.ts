@@ -52,7 +52,8 @@ export function createUptime(
   function wholeOn(service: string): readonly number[] {
     const { hosts, services: simulated, drbd, where: active } = world();
     const stubs = types.get(service)?.filter((type) => type !== 'drbd' || drbd.devices.length === 0) ?? [];
-    const nodes = stubs.length > 0 ? active(service) : hosts.flatMap(({ id }) => (drbd.isInUse(service, id) ? id : []));
+    const nodes =
+      stubs.length > 0 ? active(service) : hosts.flatMap(({ id }) => (drbd.isInUse(service, id) ? id : []));
     return nodes.filter(
       (node) => !world().host(node).paused && simulated.active(service, node).size >= stubs.length,
     );
@@ -60,7 +61,9 @@ export function createUptime(
 
   function obstacleOn(service: string, node: number): string | undefined {
     const { bridges, drbd, host, where: active } = world();
-    const stalled = drbd.devices.find((one) => one.services.includes(service) && progress.get(one)?.isStalled);
+    const stalled = drbd.devices.find(
+      (one) => one.services.includes(service) && progress.get(one)?.isStalled,
+    );
     if (stalled !== undefined) return `DRBD ${stalled.name} completes no writes on ${host(node).name}`;
     const isCutOff = active(service).includes(node) && !bridges.reaches(service, node);
     return isCutOff ? `its network is disconnected on ${host(node).name}` : undefined;
