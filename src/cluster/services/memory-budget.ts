@@ -107,7 +107,8 @@ export function createMemoryBudget(
       return [
         { kind: 'memory', message: 'the memory of the guest has not been reported yet', passing: true },
       ];
-    const moving = colocated(index(), service)
+    // The dependents of an instance that run on other nodes have their own instances, and stay there.
+    const moving = (service.only === undefined ? colocated(index(), service) : [service])
       .map(({ id }) => id)
       .filter((id) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0);
     // A running service can stay where it is, so it yields to all services that are already on their way.
