@@ -54,7 +54,6 @@ describe('random scenarios', () => {
       | 'unmount'
       | 'key-rotate'
       | 'unit'
-      | 'drbd-outdate'
       | 'drbd-timeout'
       | 'drbd-backing'
       | 'drbd-disk';
@@ -100,6 +99,7 @@ describe('random scenarios', () => {
       'config-edit': true,
       memory: true,
       kernel: true,
+      'drbd-outdate': true,
       shutdown: true,
       'cancel-shutdown': true,
       'follow-advice': true,

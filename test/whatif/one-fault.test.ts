@@ -76,7 +76,7 @@ describe("the guide's cluster.xml", () => {
 
   test('pauses its guest if the replication cable fails', async () => {
     expect(textOf(await predict(GUIDE, ['cut link cable']))).toMatch(
-      /service:web0 +running on node1 as before, unavailable for [\d.]+ s without a restart/,
+      /service:web0 +running on node1 as before, unavailable for \d\.\d s without a restart/,
     );
   });
 
@@ -104,7 +104,7 @@ test('with replication on the LAN, a failed direct cable affects nothing', async
     await predict(xml, ['cut link lan of node1']),
   ];
   expect(cable.services.map(({ down }) => down)).toEqual([0, 0]);
-  expect(serviceOf(lan, 'service:guest2')).toMatchObject({ after: 'node2', restarted: false });
+  expect(serviceOf(lan, 'service:guest2')).toMatchObject({ after: 'node2', lost: false, restarted: false });
   expect(serviceOf(lan, 'service:guest2').down).toBeGreaterThan(0);
 });
 

@@ -1,6 +1,7 @@
 /** The single faults of the reference pair, and what a client may see after each. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action } from '#src/sim/action.ts';
+import { CABLE, NODES } from './config.ts';
 import type { Pair } from './pair.ts';
 import { PORTS, type Port } from './switch.ts';
 import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
@@ -41,15 +42,17 @@ const pullCords = applies(
 );
 const powerOn = applies((node) => ({ kind: 'power-on', node }));
 
+function setCable({ world }: Pair, mode: 'up' | 'no-carrier'): void {
+  for (const node of NODES) world.apply({ kind: 'interface', node, link: CABLE, mode });
+}
+
 /** The port of `node` returns first, and that of its peer last. */
 async function restartSwitch({ world, lan, run }: Pair, node: number): Promise<void> {
   for (const port of PORTS) lan.set(port, 'down');
   await run(OUTAGE_MS);
   const began = world.now;
   const delayOf = (port: Port): Millis =>
-    port.startsWith('host')
-      ? Number(port !== `host${node}`) * SPANNING_TREE_MS
-      : world.dice.below(SPANNING_TREE_MS);
+    port.startsWith('host') ? Number(port !== `host${node}`) * SPANNING_TREE_MS : world.dice.below(SPANNING_TREE_MS);
   for (const port of PORTS) lan.set(port, 'blocking');
   const returns = PORTS.map((port) => ({ port, at: began + delayOf(port) }));
   for (const { port, at } of returns.toSorted((a, b) => a.at - b.at)) {
@@ -94,6 +97,14 @@ export const FAULTS: readonly Trial[] = [
     off: 'own',
   },
   {
+    name: 'the replication cable fails',
+    needs: { cable: true },
+    inject: (pair) => setCable(pair, 'no-carrier'),
+    undo: (pair) => setCable(pair, 'up'),
+    own: { gap: 10_000 },
+    others: { gap: 10_000 },
+  },
+  {
     name: "a host's LAN cable fails",
     needs: { cable: true },
     ...unplugs((node) => `host${node}`),
@@ -103,6 +114,13 @@ export const FAULTS: readonly Trial[] = [
   {
     name: 'the switch restarts',
     needs: { cable: true },
+    inject: restartSwitch,
+    own: SWITCH_OUTAGE,
+    others: SWITCH_OUTAGE,
+  },
+  {
+    name: 'the switch restarts, and there is no direct cable',
+    needs: { cable: false },
     inject: restartSwitch,
     own: SWITCH_OUTAGE,
     others: SWITCH_OUTAGE,
@@ -151,3 +169,4 @@ export const FAULTS: readonly Trial[] = [
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
 ];
+

@@ -18,6 +18,7 @@ const SHARES = {
   bmcRestarts: 0.33,
   deafBmcs: 0.15,
   failedStop: 0.1,
+  noOutdating: 0.3,
   discardedCopy: 0.33,
 } as const;
 

@@ -58,7 +58,13 @@ export function migrations(seed: number, cluster: RandomCluster, length: Millis)
     plan.push({ at, what: { kind: 'operator', node, verb: 'migrate', service, target } });
     if (dice.chance(0.7)) plan.push(...migrationFault(dice, cluster, service, at, target));
   }
-  return [...plan, ...decisions(seed, cluster, length)];
+  return [...plan, ...decisions(seed, cluster, length), ...failedOutdating(seed, cluster)];
+}
+
+/** A node that cannot mark its copy Outdated must be fenced when replication fails. */
+function failedOutdating(seed: number, { xml, nodes }: RandomCluster): readonly Planned[] {
+  if (!xml.includes('<drbd') || !hasFeature(seed, 'noOutdating')) return [];
+  return nodes.map((node) => ({ at: 0, what: { kind: 'drbd-outdate', node, fails: true } }));
 }
 
 /** Operators who choose a copy of a DRBD device, whether or not that is justified. */
