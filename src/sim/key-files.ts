@@ -33,7 +33,10 @@ export function sharedKeyFile(): Uint8Array {
 }
 
 /** Returns the keys in a key file, unless the file is missing or invalid. */
-export function keysIn(file: Uint8Array | undefined, { name, heartbeat }: ClusterConfig): ClusterKeys | undefined {
+export function keysIn(
+  file: Uint8Array | undefined,
+  { name, heartbeat }: ClusterConfig,
+): ClusterKeys | undefined {
   const parsed = file && parseKeys(Buffer.from(file).toString(), heartbeat.auth);
   return parsed?.ok ? deriveKeys(name, parsed.keys) : undefined;
 }

@@ -52,7 +52,9 @@ async function restartSwitch({ world, lan, run }: Pair, node: number): Promise<v
   await run(OUTAGE_MS);
   const began = world.now;
   const delayOf = (port: Port): Millis =>
-    port.startsWith('host') ? Number(port !== `host${node}`) * SPANNING_TREE_MS : world.dice.below(SPANNING_TREE_MS);
+    port.startsWith('host')
+      ? Number(port !== `host${node}`) * SPANNING_TREE_MS
+      : world.dice.below(SPANNING_TREE_MS);
   for (const port of PORTS) lan.set(port, 'blocking');
   const returns = PORTS.map((port) => ({ port, at: began + delayOf(port) }));
   for (const { port, at } of returns.toSorted((a, b) => a.at - b.at)) {
@@ -169,4 +171,3 @@ export const FAULTS: readonly Trial[] = [
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
 ];
-

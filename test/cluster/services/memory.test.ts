@@ -192,7 +192,10 @@ test('a guest whose dependency is disabled sets no memory aside', async () => {
 test('an instance needs no memory for its dependents on other nodes', async () => {
   const instance = (node: number): Service =>
     guest(`base${node}`, 1, { id: `service:base@node${node}`, instanceOf: 'service:base', only: node });
-  const world = await cluster([instance(1), instance(2), guest('web', 1, { depend: ['service:base'] })], [2, 1]);
+  const world = await cluster(
+    [instance(1), instance(2), guest('web', 1, { depend: ['service:base'] })],
+    [2, 1],
+  );
   expect(places(world)).toEqual([1, 2, 1]);
   world.apply({ kind: 'reset', node: 2 });
   await world.run(60_000);
