@@ -75,6 +75,8 @@ export interface WorldOptions {
   readonly agents?: WorldParts['agents'];
   /** Set to false if the hosts get DRBD's programs from `more`. */
   readonly simulatesDrbd?: boolean;
+  /** Whether a DRBD device that `more` provides is disconnected, which can justify a fence. */
+  readonly isDrbdDisconnected?: () => boolean;
   /** The index of the link that carries DRBD. By default, that is the link with this role, or the first link. */
   readonly replicationLink?: number;
   /** The host check of each node. By default, hosts are not checked. */
@@ -95,8 +97,13 @@ export interface WorldOptions {
   readonly ignored?: readonly string[];
 }
 
-export function createWorld(seed: number, plan: ClusterPlan, more?: MorePrograms): World {
-  return createWorldFrom(clusterConfig(plan), seed, more);
+export function createWorld(
+  seed: number,
+  plan: ClusterPlan,
+  more?: MorePrograms,
+  options?: WorldOptions,
+): World {
+  return createWorldFrom(clusterConfig(plan), seed, more, options);
 }
 
 /** In `config`, fence devices use the agent `fence_sim` and resources use the type `sim`. Addresses are arbitrary. */
@@ -107,6 +114,7 @@ export function createWorldFrom(
   {
     agents,
     simulatesDrbd = agents === undefined,
+    isDrbdDisconnected,
     replicationLink = Math.max(0, config.heartbeat.links.indexOf(config.replicationLink ?? '')),
     hostCheckOf,
     timerReader,
@@ -497,7 +505,8 @@ export function createWorldFrom(
 
   function sample(): void {
     for (const { id } of hosts) {
-      const isDisconnected = drbd.devices.length > 0 && hasDrbd(id) && !replicates();
+      const isDisconnected =
+        isDrbdDisconnected?.() ?? (drbd.devices.length > 0 && hasDrbd(id) && !replicates());
       if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
     }
     for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();

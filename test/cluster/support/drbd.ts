@@ -110,6 +110,7 @@ export async function clusterWithDrbd(
         ['drbdsetup', setup(node)],
         ['drbdadm', admin(node)],
       ]),
+    { isDrbdDisconnected: () => [...all.values()].some(({ connected }) => !connected) },
   );
 
   async function call(name: string, node: number): Promise<DrbdFencePeerResult> {
