@@ -14,6 +14,8 @@ export interface UplinkHistory {
 
 /** A link renegotiation or a restart of the host's networking is shorter than this. */
 const LOST_AFTER_MS: Millis = 10_000;
+/** The cause of an outage may affect the other nodes too, and they need this long to report it. */
+const ALL_REPORTED_MS: Millis = 3_000;
 /** The ports of a switch that has restarted come up as much as 30 s apart, and spanning tree may block them as long. */
 const STABLE_AFTER_MS: Millis = 45_000;
 /** A link is flapping while it has failed twice within this time. */
@@ -31,7 +33,8 @@ export function afterProbe(history: UplinkHistory, works: boolean, now: Millis):
 
 export function stateOf(history: UplinkHistory, now: Millis): NetworkState['state'] {
   const lasted = now - history.changedAt;
-  if (!history.works) return history.downFor + lasted < LOST_AFTER_MS ? 'down' : 'lost';
+  if (!history.works)
+    return lasted < Math.max(ALL_REPORTED_MS, LOST_AFTER_MS - history.downFor) ? 'down' : 'lost';
   if (lasted < STABLE_AFTER_MS) return 'returning';
   return now - (history.losses[1] ?? -Infinity) < FLAPPING_MS ? 'flapping' : 'up';
 }

@@ -172,6 +172,19 @@ describe('guests stay', () => {
     expectNoRestart(world);
   });
 
+  test('if the switch fails shortly after an outage of their own link', async () => {
+    const world = await pair();
+    cable(world, 1, false);
+    await world.run(9_000);
+    cable(world, 1, true);
+    await world.run(10_000);
+    cable(world, 1, false);
+    await world.run(1_500);
+    cable(world, 2, false);
+    await world.run(20_000);
+    expect(migrations(world)).toBe(0);
+  });
+
   test('during a short outage', async () => {
     const world = await pair();
     cable(world, 1, false);
