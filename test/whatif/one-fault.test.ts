@@ -135,3 +135,8 @@ test('DRBD on other nodes than the first two is reported as not simulated', asyn
   expect(notes[0]).toContain('DRBD replication is not simulated');
   expect(services.map(({ after }) => after)).toEqual(['node1', 'node2']);
 });
+
+test('with self-fencing and no direct cable, a restart of the switch costs the guests', async () => {
+  const { services } = await predict(realXml({ cable: false, witness: true, watchdog: 'fallback' }), SWITCH);
+  expect(services.map(({ restarted, lost }) => restarted || lost)).toEqual([true, true]);
+});

@@ -122,7 +122,8 @@ export const FAULTS: readonly Trial[] = [
   },
   {
     name: 'the switch restarts, and there is no direct cable',
-    needs: { cable: false },
+    // With self-fencing, hosts that lose each other and the witness must stop their guests.
+    needs: { cable: false, watchdog: 'bmc' },
     inject: restartSwitch,
     own: SWITCH_OUTAGE,
     others: SWITCH_OUTAGE,
