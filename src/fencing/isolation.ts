@@ -10,6 +10,9 @@ import type { Commands, Millis } from '#src/host/ports.ts';
 /** `unknown` means that this host cannot run ping. */
 export type PingAnswer = 'answers' | 'silent' | 'unknown';
 
+/** A switch port spends 15 s each in the listening and learning states of IEEE 802.1D before it forwards. */
+export const SPANNING_TREE_MS: Millis = 30_000;
+
 /** ping itself waits 1 s for the reply. */
 const PING_LIMIT: Millis = 3_000;
 const PING_SECONDS = 1;

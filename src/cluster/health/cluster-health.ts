@@ -13,7 +13,8 @@ import {
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, HealthCheck, ServiceConfig } from '#src/config/model.ts';
+import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -55,6 +56,8 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   const records = new Map<NodeId, HealthRecord>();
   /** When each check was first reported as failing, by check and node, monotonic ms. */
   const failingSince = new Map<string, Millis>();
+  /** Until when a failing check may pass again without an operator, by check and node, monotonic ms. */
+  const recoversBy = new Map<string, Millis>();
   const timers = new Set<Cancel>();
   const recordOf = (node: NodeId): HealthRecord | undefined =>
     records.get(node) ?? healthRecord(ledger, node);
@@ -67,11 +70,23 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   function waitForOthers(node: NodeId, check: string): void {
     if (failingSince.has(`${check}@${node}`)) return;
     failingSince.set(`${check}@${node}`, clock.now());
-    const timer = clock.after(settleTime(check) + 1, () => {
+    reevaluateAfter(settleTime(check));
+  }
+
+  function reevaluateAfter(ms: Millis): void {
+    const timer = clock.after(ms + 1, () => {
       timers.delete(timer);
       changed();
     });
     timers.add(timer);
+  }
+
+  /** Gives the members on which the check fails time to recover, and then to run the check again. */
+  function awaitRecovery({ name, interval }: HealthCheck, allowance: Millis): void {
+    const failing = view.members.filter(({ id }) => healthFinding(recordOf(id), bootOf(id), name)?.known);
+    const wait = allowance + interval + settleTime(name);
+    for (const { id } of failing) recoversBy.set(`${name}@${id}`, clock.now() + wait);
+    if (failing.length > 0) reevaluateAfter(wait);
   }
 
   function settleTime(name: string): Millis {
@@ -89,16 +104,26 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
     return reported ?? { ok: false, why: '' };
   }
 
+  // The view may have formed because the network has returned, and the stored results predate that.
+  for (const check of deps.config().health) awaitRecovery(check, 0);
+
   return {
     onReport(node, text) {
       const record = readHealth(text);
       if (record === undefined || sameJson(record, recordOf(node))) return;
       const failing = Object.keys(record.checks).filter((check) => record.checks[check]?.ok === false);
       for (const check of Object.keys(record.checks)) {
-        if (!failing.includes(check)) failingSince.delete(`${check}@${node}`);
+        if (failing.includes(check)) continue;
+        failingSince.delete(`${check}@${node}`);
+        recoversBy.delete(`${check}@${node}`);
       }
       for (const check of failing) waitForOthers(node, check);
+      const recovered = deps
+        .config()
+        .health.filter(({ name }) => record.checks[name]?.ok && recordOf(node)?.checks[name]?.ok === false);
       records.set(node, record);
+      // A cause that affected several nodes, such as a restart of their switch, ends at a different time on each.
+      for (const check of recovered) awaitRecovery(check, SPANNING_TREE_MS);
       void submit(new Map([[healthKey(node), record]])).then((isCommitted) => {
         if (isCommitted) changed();
       });
@@ -107,7 +132,8 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
       const finding = healthFinding(recordOf(node), bootOf(node), check);
       const since = failingSince.get(`${check}@${node}`);
       const isFresh = since !== undefined && clock.now() - since < settleTime(check);
-      return finding === undefined || !isFresh ? finding : { ...finding, known: false };
+      const mayRecover = clock.now() < (recoversBy.get(`${check}@${node}`) ?? -Infinity);
+      return finding && { ...finding, ...(isFresh && { known: false }), ...(mayRecover && { mayRecover }) };
     },
     since: (node, service) => healthySince(recordOf(node), service),
     networks: (node, { id }) => networksOf(recordOf(node), bootOf(node), id),

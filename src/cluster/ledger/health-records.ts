@@ -42,6 +42,8 @@ export interface HealthRecord {
 export interface HealthFinding {
   readonly words: string;
   readonly known: boolean;
+  /** See Unhealthy in resources/rules/relations.ts. */
+  readonly mayRecover?: true;
 }
 
 const HEALTH = 'health:';

@@ -173,7 +173,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
       if (!runs(entry) || !canMove(service)) continue;
       const found = service.needs
         .map((check) => unhealthy(entry.owner, check))
-        .find((finding) => finding?.known === true);
+        .find((finding) => finding?.known === true && finding.mayRecover !== true);
       if (found !== undefined) move(service.id, { why: `${deps.nodeName(entry.owner)}: ${found.words}` });
     }
   }

@@ -38,6 +38,8 @@ export interface Unhealthy {
   readonly words: string;
   /** False while the check has no result yet. */
   readonly known: boolean;
+  /** The check may be about to pass again, so running services are not moved yet. */
+  readonly mayRecover?: true;
 }
 
 export interface RelationDeps {

@@ -89,6 +89,19 @@ describe('a node that fails a health check', () => {
   });
 });
 
+describe('a check that fails on all nodes', () => {
+  test('moves nothing if the nodes recover 30 s apart', async () => {
+    const world = await cluster();
+    for (const node of [1, 2, 3]) world.apply({ kind: 'ping-target', up: false, node });
+    await world.run(20_000);
+    world.apply({ kind: 'ping-target', up: true, node: 2 });
+    await world.run(30_000);
+    world.apply({ kind: 'ping-target', up: true, node: 1 });
+    await world.run(20_000);
+    expect(world.services.stops).toEqual([]);
+  });
+});
+
 describe('a health check that times out', () => {
   const SCRIPT = {
     ...UPLINK,
