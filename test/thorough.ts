@@ -53,6 +53,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'power-loss',
   'guests-behind',
   'guests-reboot',
+  'guests-recovery',
   'guests-source-dies',
   'guests-target-dies',
   'at-3am-lost',

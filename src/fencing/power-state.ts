@@ -59,9 +59,30 @@ export async function readsOn(
   node: NodeConfig,
   within: Millis,
 ): Promise<string | undefined> {
+  const { isOff, on } = await readDevices(ports, node, within);
+  return isOff ? undefined : on;
+}
+
+/** Whether all devices of one method read off. This single reading is no proof. Never rejects. */
+export async function readsOff(
+  ports: AgentPorts,
+  node: NodeConfig,
+  within: Millis,
+  cancel: AbortSignal,
+): Promise<boolean> {
+  return (await readDevices(ports, node, within, cancel)).isOff;
+}
+
+async function readDevices(
+  ports: AgentPorts,
+  node: NodeConfig,
+  within: Millis,
+  cancel?: AbortSignal,
+): Promise<{ readonly isOff: boolean; readonly on: string | undefined }> {
   const late = new AbortController();
   const done = new AbortController();
-  void pause(ports.clock, within, done.signal).then(() => late.abort());
+  const over = cancel === undefined ? done.signal : AbortSignal.any([done.signal, cancel]);
+  void pause(ports.clock, within, over).then(() => late.abort());
   const devices = fenceDevices(node);
   const readings = new Map<ListedDevice, 'on' | 'off' | undefined>();
   /** Checks the entries of one device sequentially, because it may allow only one session. */
@@ -79,5 +100,5 @@ export async function readsOn(
   const isOff = deviceMethods(node).some(
     (method) => method.devices.length > 0 && method.devices.every((device) => reading(device) === 'off'),
   );
-  return isOff ? undefined : devices.find((listed) => readings.get(listed) === 'on')?.label;
+  return { isOff, on: devices.find((listed) => readings.get(listed) === 'on')?.label };
 }

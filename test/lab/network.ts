@@ -17,11 +17,12 @@ export function bmcAddress(index: number): string {
   return `10.77.2.${index + 101}`;
 }
 
+export const ROUTER = '10.77.0.254';
+
 /** Gives the switch an address in lan0, where it responds to ping like a router. Resolves with the address. */
 export async function addRouter(prefix: string): Promise<string> {
-  const address = '10.77.0.254';
-  await must(['ip', '-n', `${prefix}sw`, 'addr', 'replace', `${address}/24`, 'dev', 'lan0']);
-  return address;
+  await must(['ip', '-n', `${prefix}sw`, 'addr', 'replace', `${ROUTER}/24`, 'dev', 'lan0']);
+  return ROUTER;
 }
 
 /** Faults of a plugged-in interface, as caused by `ip` or by a network service. */

@@ -34,6 +34,8 @@ export interface LabCluster {
   readonly methods?: (node: string) => readonly GeneratedMethod[];
   /** The element <fence_daemon>. */
   readonly fenceDaemon?: string;
+  /** The address of a ping target. */
+  readonly ping?: string;
   /** Timeout of <watchdog>; the daemons need `--watchdog`. */
   readonly watchdogMs?: number;
   /** The path on the nodes. The default is the key that `writeKey` wrote. */
@@ -72,6 +74,7 @@ export async function writeCluster(lab: Lab, cluster: LabCluster): Promise<void>
 /** The cluster.xml that `writeCluster` writes. */
 export function clusterText(lab: Lab, cluster: LabCluster): string {
   const { name, version = 1, timing, rm, passwords = {}, fence = {}, methods } = cluster;
+  const ping = cluster.ping === undefined ? '' : `<ping address="${cluster.ping}"/>`;
   return clusterXml({
     name,
     version,
@@ -85,7 +88,7 @@ export function clusterText(lab: Lab, cluster: LabCluster): string {
       ips: [lab.address(node, 'lan0'), lab.address(node, 'lan1')],
       fence: methods?.(node) ?? bmcFence(lab, node, { password: passwords[node] ?? PASSWORD, ...fence }),
     })),
-  });
+  }).replace('</heartbeat>', `${ping}$&`);
 }
 
 /** The element of a failover domain that prefers the nodes in this order. */

@@ -78,7 +78,10 @@ export interface CoordinatorDeps
   readonly ledgerBeforeDoubt: Ledger | undefined;
   readonly doubts: readonly Doubt[];
   readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
-  readonly quorum: Pick<QuorumController, 'verdict' | 'witness' | 'permit' | 'cutOff' | 'watchdog'>;
+  readonly quorum: Pick<
+    QuorumController,
+    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'watchdog'
+  >;
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly agents: AgentRegistry;
   readonly submit: Submit;
@@ -203,7 +206,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     evidence: (node) => deps.evidence?.(node),
     ready: async () => race?.recheck(),
     delay: (node) => race?.delay() ?? grace(node),
-    permit: (node) => race?.permit ?? deps.quorum.permit(node),
+    permit: (node) => deps.quorum.afterGrace(node, race?.permit ?? deps.quorum.permit(node)),
     ...(race && { turns: race }),
     helpers: [...members].filter((id) => id !== self),
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),

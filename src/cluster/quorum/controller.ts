@@ -49,7 +49,7 @@ export interface QuorumController
       QuorumWatch,
       'start' | 'now' | 'formerHolders' | 'useKeys' | 'witnessKey' | 'waits' | 'warnings' | 'stop'
     >,
-    Pick<IsolationCheck, 'permit' | 'peerChanged'> {
+    Pick<IsolationCheck, 'permit' | 'afterGrace' | 'peerChanged'> {
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   votePromised(): boolean;
@@ -92,7 +92,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   let recheck: Cancel = () => {};
   const watch = createQuorumWatch({ ...deps, changed });
   const ping = createPingWatch({ config, commands, clock, emit });
-  const isolation = createIsolationCheck(deps, { ...ports, log });
+  const reachesWitness = (): boolean => watch.status()?.reachable === true;
+  const isolation = createIsolationCheck({ ...deps, reachesWitness }, { ...ports, log });
   const noQuorum = createNoQuorum({
     config,
     verdict: watch.now,
@@ -168,6 +169,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
 
   /** Makes the coordinator form a new view if the current one has gained or lost quorum since it was formed. */
   function changed(): void {
+    isolation.witnessChanged();
     const { agreement } = membership();
     if (agreement.isCoordinator && formed.quorate !== (watch.now().quorate || watch.promised())) {
       log.info({ reason: watch.now().reason }, 'quorum has changed; forming a new view');
@@ -196,8 +198,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     mayAct: () => watch.now().quorate && (formed.quorate || !membership().agreement.isCoordinator),
     cutOff: () => findCutOff({ config: config(), self: deps.self.id, ping, ...ports }),
     permit: isolation.permit,
+    afterGrace: isolation.afterGrace,
     peerChanged: isolation.peerChanged,
     viewChanged() {
+      isolation.viewChanged();
       noQuorum.check();
       recheck();
       // The witness's vote may have been granted or withdrawn while the view was being formed.

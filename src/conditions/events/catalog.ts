@@ -140,7 +140,7 @@ const CATALOG = {
     helping: nodeEvent('info', 'the fence was delegated to another member', 'node', 'failover', 'from'),
     isolated: nodeEvent(
       'warning',
-      'the fence is held back because this node appears to be isolated',
+      'the fence is held back because this node appears to be isolated, or was until recently',
       'node',
       'failover',
     ),

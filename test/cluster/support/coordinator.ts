@@ -48,6 +48,7 @@ export function coordinatorOn(
       witness: () => undefined,
       watchdog: undefined,
       permit: () => undefined,
+      afterGrace: () => async () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),
     },
     membership: { peer: () => undefined, couldJoin: () => false, membersSince: 0 },
