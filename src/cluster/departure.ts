@@ -18,6 +18,7 @@ import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
 import type { NodeLockspaces } from './node-lockspaces.ts';
 
 export interface DepartureDeps
@@ -41,8 +42,7 @@ export interface Departure {
   leaveWhenPossible(stays: (why: string) => void): Promise<void>;
   /** Whether this node's departure is postponed until it becomes possible. */
   readonly postponed: boolean;
-  /** See Heartbeat.disksDown. */
-  readonly disksDown: boolean;
+  readonly disksDown: Heartbeat['disksDown'];
   forbidsPrerequisites(): string | undefined;
   waits(): readonly Condition[];
   leavers(): ReadonlySet<NodeId>;
@@ -62,6 +62,8 @@ const UNMOUNT_MS: Millis = 15_000;
  * After this many deadtimes without an active view, this node assumes that no other node can take over its services.
  */
 const VIEWLESS_DEADTIMES = 3;
+/** The names of the resources that stay up must fit into a heartbeat. */
+const MAX_DISKS_UP = 8;
 const ANNOUNCEMENT_REPEATS = 4;
 const ANNOUNCEMENT_INTERVAL_MS: Millis = 50;
 
@@ -70,7 +72,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
   /** Whether this node retries until it can leave. */
   let keepsRetrying = false;
   let isTakingDown = false;
-  let disksDown = false;
+  let disksDown: Heartbeat['disksDown'];
   /** Why the last attempt to leave failed. */
   let kept = '';
   /** Lockspaces that blocked the last attempt although no service here used them. */
@@ -266,7 +268,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     leaving = true;
     await takeDisksDown();
     // If a watchdog protects the devices, peers treat this announcement alone as proof that they are down.
-    if (disksDown || !guardsDisks()) deps.membership().announce('left');
+    if (!guardsDisks() || !deps.local.prerequisites.mayBeUp()) deps.membership().announce('left');
     await deps.quorum.watchdog?.left();
     await repeatAnnouncement();
     return undefined;
@@ -295,18 +297,20 @@ export function createDeparture(deps: DepartureDeps): Departure {
     // A peer that is starting this node's former services promotes their devices fastest while they are connected.
     if (hasDiskPeers()) await pause(deps.clock, settling());
     if (isTakingDown) await prerequisites.takeDown();
-    disksDown = isTakingDown && !prerequisites.mayBeUp();
-    if (!prerequisites.mayBeUp()) return;
+    const up = prerequisites.known('drbd').filter(({ mayBeUp }) => mayBeUp);
+    const except = [...new Set(up.map(({ resource }) => resource.attributes['resource'] ?? resource.name))];
+    if (isTakingDown && except.length <= MAX_DISKS_UP) disksDown = { except };
+    if (except.length === 0) return;
     const reason = isTakingDown ? 'a device is in use' : 'a peer runs an earlier release';
     deps.log.warn(
-      { reason },
+      { reason, resources: except },
       'DRBD is still up, so the peer depends on this host; run drbdadm down all before you cut its power',
     );
   }
 
   /** The peers need one heartbeat with `disksDown` to promote their copies, and a datagram may be lost. */
   async function repeatAnnouncement(): Promise<void> {
-    if (!disksDown || !hasDiskPeers()) return;
+    if (disksDown === undefined || !hasDiskPeers()) return;
     for (let repeat = 0; repeat < ANNOUNCEMENT_REPEATS; repeat += 1) {
       await pause(deps.clock, ANNOUNCEMENT_INTERVAL_MS);
       deps.membership().announce('left');

@@ -44,8 +44,7 @@ export interface MembershipDelegate
   peerAnnouncementChanged(peer: NodeId): void;
   /** Whether this node has been asked to leave but cannot do so yet. */
   toLeave?(): boolean;
-  /** See Heartbeat.disksDown. */
-  disksDown?(): boolean;
+  disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;
   /** This node has stalled (see StallCheck), so queued operations must not start. */

@@ -90,7 +90,7 @@ export class Membership {
           state: this.#state,
           ready: this.#ready && !this.isContained,
           toLeave: delegate.toLeave?.() === true,
-          disksDown: delegate.disksDown?.() === true,
+          disksDown: delegate.disksDown?.(),
           feedsBmc: delegate.feedsBmc?.() === true,
           unfedLimit: config.unfedLimit,
           lacksWitness: delegate.lacksWitness?.() === true,

@@ -18,7 +18,7 @@ export interface OwnHeartbeatDeps {
     readonly state: HeartbeatState;
     readonly ready: boolean;
     readonly toLeave: boolean;
-    readonly disksDown: boolean;
+    readonly disksDown: Heartbeat['disksDown'];
     readonly feedsBmc: boolean;
     readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;

@@ -321,6 +321,9 @@ export namespace picket {
         /** Heartbeat disksDown. */
         disksDown: boolean;
 
+        /** Heartbeat disksUp. */
+        disksUp: string[];
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -428,6 +431,9 @@ export namespace picket {
 
             /** Heartbeat disksDown */
             disksDown?: (boolean|null);
+
+            /** Heartbeat disksUp */
+            disksUp?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -552,6 +552,7 @@ export const picket = $root.picket = (() => {
          * @property {number|null} [unfedLimitMs] Heartbeat unfedLimitMs
          * @property {boolean|null} [contained] Heartbeat contained
          * @property {boolean|null} [disksDown] Heartbeat disksDown
+         * @property {Array.<string>|null} [disksUp] Heartbeat disksUp
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -583,6 +584,7 @@ export const picket = $root.picket = (() => {
             this.mtus = [];
             this.abilities = [];
             this.blocked = [];
+            this.disksUp = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -814,6 +816,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.disksDown = false;
 
         /**
+         * Heartbeat disksUp.
+         * @member {Array.<string>} disksUp
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.disksUp = $util.emptyArray;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -887,6 +897,9 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 27, wireType 0 =*/216).bool(message.contained);
             if (message.disksDown != null && $Object.hasOwnProperty.call(message, "disksDown") && message.disksDown !== false)
                 writer.uint32(/* id 32, wireType 0 =*/256).bool(message.disksDown);
+            if (message.disksUp != null && message.disksUp.length)
+                for (let i = 0; i < message.disksUp.length; ++i)
+                    writer.uint32(/* id 33, wireType 2 =*/266).string(message.disksUp[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1193,6 +1206,14 @@ export const picket = $root.picket = (() => {
                             message.disksDown = value;
                         else
                             delete message.disksDown;
+                        continue;
+                    }
+                case 33: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.disksUp && message.disksUp.length))
+                            message.disksUp = [];
+                        message.disksUp.push(reader.stringVerify());
                         continue;
                     }
                 }

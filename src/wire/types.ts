@@ -130,8 +130,8 @@ export interface Heartbeat {
   readonly lacksWitness?: boolean;
   /** Whether the sender was recorded as off in this boot, and is halting its services. Absent in older versions. */
   readonly contained?: boolean;
-  /** Whether the sender has left and has taken all its DRBD devices down. Absent in older versions. */
-  readonly disksDown?: boolean;
+  /** Set if the sender has left and has taken its DRBD resources down. Absent in older versions. */
+  readonly disksDown?: { readonly except: readonly string[] } | undefined;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
   readonly abilities?: readonly Ability[];

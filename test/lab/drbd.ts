@@ -241,7 +241,7 @@ export async function installDrbd(
       resource: (name) => resources.get(name)?.resource,
       shown: () => shown(node),
     };
-    const answer: Answer = tool === 'drbdsetup' ? drbdsetup(rest, host) : await drbdadm(rest, host);
+    const answer: Answer = await (tool === 'drbdsetup' ? drbdsetup : drbdadm)(rest, host);
     socket.end(`${marked('o', answer.output)}${marked('e', answer.errors)}=${answer.code}\n`);
   }
 

@@ -56,7 +56,7 @@ export const anyHeartbeat: fc.Arbitrary<Heartbeat> = fc.record(
     toLeave: fc.constant(true),
     feedsBmc: fc.constant(true),
     contained: fc.constant(true),
-    disksDown: fc.constant(true),
+    disksDown: fc.constantFrom({ except: [] }, { except: ['r0', 'r1'] }),
     lacksWitness: fc.constant(true),
     version: fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme-ascii' }),
     abilities: fc.constant(['refuses-unknown'] as const),

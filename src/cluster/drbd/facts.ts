@@ -149,7 +149,7 @@ export function drbdProof(
   }
   // The peer takes down only the resources in its own version of cluster.xml.
   const isTakenDown =
-    seen?.heartbeat?.disksDown === true &&
+    seen?.heartbeat?.disksDown?.except.includes(note.resource) === false &&
     seen.heartbeat.configVersion === deps.config().version &&
     deps.isConfigured(note.resource);
   const hasLeft =

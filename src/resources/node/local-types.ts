@@ -125,6 +125,7 @@ export interface KnownPrerequisite {
   readonly replica: Unready['replica'];
   readonly resource: ResourceConfig;
   readonly ready: boolean;
+  readonly mayBeUp: boolean;
   /** When the resource last became ready, in monotonic ms; undefined if this daemon has never found it ready. */
   readonly since: Millis | undefined;
 }

@@ -216,11 +216,12 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
     known: (type) =>
       [...all.values()]
         .filter(({ resource }) => resource.type === type)
-        .map(({ service, resource, unready, readySince }) => ({
+        .map(({ service, resource, unready, readySince, mayBeUp }) => ({
           service,
           replica: unready.replica,
           resource,
           ready: unready.move === undefined,
+          mayBeUp,
           since: readySince,
         })),
     check() {

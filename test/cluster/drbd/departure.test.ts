@@ -86,6 +86,21 @@ describe('a guest that was disabled when the peer left', () => {
     expect(world.power.powerCommands).toEqual([]);
   });
 
+  test.each([
+    ['r0', [1]],
+    ['r1', []],
+  ])('if %s could not be taken down before the link failed, runs on %j', async (held, where) => {
+    const world = await cluster();
+    await apply(world, DISABLE);
+    const { isUsed } = world.drbd;
+    world.drbd.isUsed = (device, node) => (node === 2 ? device.name === held : isUsed(device, node));
+    await apply(world, { kind: 'leave', node: 2 });
+    expect(upOn(world, 2)).toEqual([held]);
+    await apply(world, { kind: 'isolate', node: 2 }, ENABLE);
+    await world.run(30_000);
+    expect(world.where(MAIL)).toEqual(where);
+  });
+
   test('does not start if the device of the peer has been connected since', async () => {
     const world = await cluster();
     await apply(world, DISABLE, { kind: 'leave', node: 2 });

@@ -115,9 +115,10 @@ export async function drbdadm(argv: readonly string[], host: ToolHost): Promise<
 }
 
 /** Handles every command except `events2`, which keeps running. */
-export function drbdsetup(argv: readonly string[], host: ToolHost): Answer {
+export async function drbdsetup(argv: readonly string[], host: ToolHost): Promise<Answer> {
   const { names, options } = sorted(argv);
   const [command = '', wanted = 'all'] = names;
+  if (command === 'down') return changed(await host.resource(wanted)?.down(host.node));
   const print = { status: statusText, show: showText }[command];
   const strange = options.find((option) => !/^--(verbose|statistics|color|show-defaults)/.test(option));
   if (print === undefined || strange !== undefined) {
