@@ -140,3 +140,15 @@ test('with self-fencing and no direct cable, a restart of the switch costs the g
   const { services } = await predict(realXml({ cable: false, witness: true, watchdog: 'fallback' }), SWITCH);
   expect(services.map(({ restarted, lost }) => restarted || lost)).toEqual([true, true]);
 });
+
+test('a guest on shared storage pauses together with its DRBD device', async () => {
+  const { services } = await predict(readFileSync('examples/guests-on-gfs2/cluster.xml', 'utf8'), [
+    'node2 crashes',
+  ]);
+  expect(services.find(({ id }) => id === 'vm:web0')).toMatchObject({
+    before: 'node1',
+    restarted: false,
+    lost: false,
+  });
+  expect(services.find(({ id }) => id === 'vm:web0')?.down).toBeGreaterThan(10_000);
+});

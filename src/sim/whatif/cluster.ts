@@ -80,7 +80,10 @@ export function createSimulatedCluster(
   const bridgeOf = (service: ServiceConfig): string | undefined =>
     roles.guests !== undefined && hasResource(service, 'vm') ? `br${roles.guests}` : undefined;
   const watched = config.services.flatMap((service) =>
-    bridgeOf(service) !== undefined || (simulatesDrbd && hasResource(service, 'drbd')) ? service.id : [],
+    bridgeOf(service) !== undefined ||
+    (simulatesDrbd && (hasResource(service, 'drbd') || service.depend.length > 0))
+      ? service.id
+      : [],
   );
   const uptime = createUptime(config, watched, theWorld);
   const surroundings = createSurroundings(config, theWorld);

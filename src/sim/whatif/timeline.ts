@@ -8,7 +8,7 @@ import type { TimelineEntry } from './result.ts';
 const SHOWN: ReadonlySet<string> = new Set([
   ...['peer.dead', 'node.fenced', 'node.joined', 'node.left', 'node.held', 'node.reboots', 'node.stays-out'],
   ...['node.reboot-failed', 'node.standby', 'node.online', 'fence.failed', 'fence.isolated', 'fence.waiting'],
-  ...['fence.called-off', 'fence.powered-on', 'fence.power-on-failed', 'fence.restoring'],
+  ...['fence.called-off', 'fence.powered-on', 'fence.power-on-failed', 'fence.restoring', 'drbd.claimed'],
   ...['service.started', 'service.stopped', 'service.disabled', 'service.failed', 'service.error'],
   ...['service.unknown', 'service.partial', 'service.whole', 'resource.failed', 'resource.start-failed'],
   ...['resource.stop-failed', 'quorum.lost', 'quorum.regained', 'quorum.frozen', 'quorum.stopping'],

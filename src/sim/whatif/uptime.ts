@@ -35,13 +35,17 @@ const HANDOVER_MS: Millis = 1_000;
 /** A working DRBD device completes a write within this time. */
 const SAMPLE_MS: Millis = 200;
 
-/** `watched` lists the services that have a simulated DRBD device or network. */
+/** `watched` lists the services that may use a simulated DRBD device or network. */
 export function createUptime(
   { services }: ClusterConfig,
   watched: readonly string[],
   world: () => World,
 ): Uptime {
   const types = new Map(services.map((service) => [service.id, startOrder(service).map(({ type }) => type)]));
+  /** A service is assumed to keep its data on the disks of its hard dependencies. */
+  const needs = new Map(
+    services.map(({ id, depend, dependMode }) => [id, dependMode === 'hard' ? depend : []]),
+  );
   /** The state changes of each service, oldest first. */
   const changes = new Map<string, { at: Millis; up: boolean; migrated: boolean }[]>();
   const twice = new Set<string>();
@@ -61,8 +65,9 @@ export function createUptime(
 
   function obstacleOn(service: string, node: number): string | undefined {
     const { bridges, drbd, host, where: active } = world();
+    const users = [service, ...(needs.get(service) ?? []).flatMap((id) => [id, `${id}@${host(node).name}`])];
     const stalled = drbd.devices.find(
-      (one) => one.services.includes(service) && progress.get(one)?.isStalled,
+      (one) => progress.get(one)?.isStalled && users.some((user) => one.services.includes(user)),
     );
     if (stalled !== undefined) return `DRBD ${stalled.name} completes no writes on ${host(node).name}`;
     const isCutOff = active(service).includes(node) && !bridges.reaches(service, node);
