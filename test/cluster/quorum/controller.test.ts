@@ -35,6 +35,7 @@ function fixture(config = WITNESSED) {
     agreement,
     waiting: { decision: { kind: 'nothing' } },
     state: 'member',
+    peers: () => [],
     consider() {},
   };
   const controller = createQuorumController({
