@@ -60,6 +60,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'installation',
   'lintian',
   'npm-package',
+  'one-fault',
   'operations',
   'pressure',
   'readiness-facts',

@@ -18,5 +18,5 @@ for disk in "$lab"/nodes/*/libvirt/luns/*; do
   device=$(readlink "$disk") || continue
   case $(losetup -n -O BACK-FILE "$device" 2>/dev/null) in "$lab/"*) losetup -d "$device" ;; esac
 done
-for name in sw "$@"; do ip netns del "$prefix$name" 2>/dev/null; done
+for name in sw router client "$@"; do ip netns del "$prefix$name" 2>/dev/null; done
 rm -rf "$lab"

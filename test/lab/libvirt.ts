@@ -77,11 +77,9 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
     lab.exec(node, ['env', 'LC_ALL=C', 'virsh', '--quiet', ...args], { timeout: 60_000 });
   return {
     async addGuest(name, options = {}) {
-      const image = `${lab.shared}/${name}.raw`;
       const console = `${lab.shared}/${name}.console`;
       const xmlFile = `${lab.shared}/${name}.xml`;
-      await writeFile(image, guestDisk(bootSector, options));
-      for (const node of lab.nodes) await attach(image, `${home(lab, node)}/luns/${name}`);
+      await addDisk(lab, name, guestDisk(bootSector, options));
       await writeFile(console, '');
       await writeFile(xmlFile, domainXml(name, { disk: `/run/luns/${name}`, console }, options));
       const output = async (): Promise<readonly ConsoleLine[]> =>
@@ -124,10 +122,14 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
 
 const home = (lab: Lab, node: string): string => `${lab.directory}/nodes/${node}/libvirt`;
 
-/** Attaches a loop device to the image, available as `path`. The lab's guard detaches it at the end. */
-async function attach(image: string, path: string): Promise<void> {
-  const device = await must(['losetup', '--find', '--show', '--direct-io=on', image]);
-  await symlink(device.trim(), path);
+/** Gives each host a loop device for one image, available as /run/luns/NAME. The lab's guard detaches them at the end. */
+export async function addDisk(lab: Lab, name: string, contents: Buffer): Promise<void> {
+  const image = `${lab.shared}/${name}.raw`;
+  await writeFile(image, contents);
+  for (const node of lab.nodes) {
+    const device = await must(['losetup', '--find', '--show', '--direct-io=on', image]);
+    await symlink(device.trim(), `${home(lab, node)}/luns/${name}`);
+  }
 }
 
 /** Authentication is disabled because the lab's networks are private. Silent peers time out after 8 s. */

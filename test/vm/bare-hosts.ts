@@ -1,10 +1,15 @@
-/** Two virtual hosts that have Picket's packages, a bridge and an empty disk, but no cluster or storage yet. */
+/** Two virtual hosts that are wired as in examples/guest-per-drbd and have an empty disk, but no cluster or storage yet. */
 import { cp, readFile, writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
+import { nodeAddress } from '#test/lab/network.ts';
+import { HOSTS } from '#test/lab/pair/pair.ts';
+import { hostLines, ipBatch, wireSwitch } from '#test/lab/pair/wiring.ts';
 import { until } from '#test/lab/until.ts';
 import { boot, lastConsoles, PASSWORD, together, WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS } from './guest-kinds.ts';
+import { moduleFiles, obtainKernel } from './image/debian.ts';
 import { createVmLab, type VmLab } from './lab.ts';
 
 export const DEVICE = '/dev/vdc';
@@ -20,14 +25,38 @@ const FILES = {
     'global { usage-count no; }\ncommon { net { timeout 100; ping-timeout 50; connect-int 5; } }\n',
 };
 
-export async function createBareHosts(): Promise<VmLab> {
+/** The test reaches each host through its third network card. Picket ignores that card, because it has only a host address. */
+const TEST_ADDRESS = '10.77.2.254';
+
+function interfaces(index: number): string {
+  const access = [
+    `addr add ${nodeAddress('bmc', index)}/32 dev eth2`,
+    'link set eth2 up',
+    `route add ${TEST_ADDRESS} dev eth2`,
+  ];
+  return `${[...hostLines(index), ...access].join('\n')}\n`;
+}
+
+/** The emulated CPU has AMD's virtualization extensions. With them, a Linux guest boots in about 10 s. */
+async function provideKvm(lab: VmLab): Promise<void> {
+  const files = await moduleFiles(await obtainKernel(), ['kvm-amd']);
+  for (const [index, file] of files.entries()) await cp(file, `${lab.shared}/kvm/${index}-${basename(file)}`);
+}
+
+export async function createBareHosts({ kvm = false } = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
     memory: 2_048,
     disks: [DISK_MIB],
-    files: () => FILES,
+    files: (node) => ({ ...FILES, interfaces: interfaces(HOSTS.indexOf(node)) }),
   });
+  await wireSwitch(lab.prefix, lab.nodes);
+  await ipBatch(`${lab.prefix}sw`, [
+    `addr add ${TEST_ADDRESS}/32 dev bmc`,
+    ...lab.nodes.map((node) => `route add ${lab.address(node, 'bmc')} dev bmc`),
+  ]);
+  if (kvm) await provideKvm(lab);
   await writeFile(`${lab.shared}/tick.raw`, await GUEST_KINDS.qemu.disk(lab.shared));
   await writeFile(`${lab.shared}/bmc-password`, PASSWORD);
   await cp(`${lab.directory}/user`, `${lab.shared}/operator`);
@@ -37,7 +66,7 @@ export async function createBareHosts(): Promise<VmLab> {
   await shell(
     lab,
     'n1',
-    `qemu-img convert -O qcow2 /shared/tick.raw ${IMAGE}; ssh-keyscan -T 60 n2 ${lab.address('n2', 'lan0')} >/root/.ssh/known_hosts`,
+    `qemu-img convert -O qcow2 /shared/tick.raw ${IMAGE}; ssh-keyscan -T 60 n2 >/root/.ssh/known_hosts`,
   );
   return lab;
 }
@@ -55,12 +84,9 @@ export function asOperator(lab: VmLab, command: string): Promise<string> {
 
 export async function initCluster(lab: VmLab): Promise<void> {
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
-  const nodes = lab.nodes
-    .map((node) => `${node}=${lab.address(node, 'lan0')},${lab.address(node, 'lan1')}`)
-    .join(' ');
   await asOperator(
     lab,
-    `picket init --node ${nodes} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password --bmc-agent fence_ipmi --start --yes`,
+    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password --start --yes`,
   );
   await together(lab);
 }

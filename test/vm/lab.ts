@@ -16,11 +16,13 @@ import { until } from '#test/lab/until.ts';
 import { obtainImage } from './image/image.ts';
 import { bmcSocket, type Hardware, makeMachine } from './machine.ts';
 import { buildVmNetwork, cable } from './network.ts';
-import { followQmp, type QmpEvents } from './qmp.ts';
+import { executeQmp, followQmp, type QmpEvents } from './qmp.ts';
 import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
 
 export interface VmLab {
   readonly directory: string;
+  /** The prefix of its network namespaces. */
+  readonly prefix: string;
   readonly nodes: readonly string[];
   /** A directory shared with the hosts, which see it as /shared. It survives a host crash. */
   readonly shared: string;
@@ -56,10 +58,12 @@ export interface VmLab {
   setStuck(node: string, stuck: boolean): Promise<void>;
   /** The host's BMC stops responding, even to its own host. */
   stopBmc(node: string): Promise<void>;
-  /** Pulls one cable at the switch: the host sees its link go down. */
+  /** Disables one port of the switch. The host keeps its carrier. */
   cut(node: string, network: NetworkName): Promise<void>;
-  /** Plugs it in again. */
+  /** Enables it again. */
   heal(node: string, network: NetworkName): Promise<void>;
+  /** Sets the carrier of a running host's network card, until the host loses power. */
+  setCarrier(node: string, network: NetworkName, up: boolean): Promise<void>;
   /** Replaces the faults at the switch. Cables stay plugged in. */
   setFaults(faults: readonly Fault[]): Promise<number>;
   destroy(): Promise<void>;
@@ -105,7 +109,7 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     await gone;
     await rm(directory, { recursive: true, force: true });
   };
-  const places = new Map(NODES.map((node, index) => [node, { lab: directory, prefix, node, index }]));
+  const places = placesOf(directory, prefix);
   const names = NODES.map((node, index) => `${nodeAddress('lan0', index)} ${node}\n`);
   try {
     await buildVmNetwork(prefix, NODES);
@@ -129,6 +133,23 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     throw error;
   }
   return assemble({ directory, prefix, password, places, destroy });
+}
+
+/** Opens a lab that another process has created. `destroy` closes only the connections to its hosts. */
+export async function attachVmLab(directory: string, password: string): Promise<VmLab> {
+  const prefix = await readFile(`${directory}/prefix`, 'utf8').catch(() => undefined);
+  if (prefix === undefined) throw new Error(`${directory} is not the directory of a running lab`);
+  return assemble({
+    directory,
+    prefix,
+    password,
+    places: placesOf(directory, prefix),
+    destroy: async () => {},
+  });
+}
+
+function placesOf(directory: string, prefix: string): ReadonlyMap<string, BmcPlace> {
+  return new Map(NODES.map((node, index) => [node, { lab: directory, prefix, node, index }]));
 }
 
 interface Parts {
@@ -159,6 +180,7 @@ function assemble({ directory, prefix, password, places, destroy }: Parts): VmLa
   };
   const lab: VmLab = {
     directory,
+    prefix,
     nodes: [...places.keys()],
     shared: `${directory}/shared`,
     address: (node, network) => nodeAddress(network, place(node).index),
@@ -213,6 +235,7 @@ function assemble({ directory, prefix, password, places, destroy }: Parts): VmLa
     stopBmc: (node) => stopBmc(place(node)),
     cut: (node, network) => link(node, network, 'down'),
     heal: (node, network) => link(node, network, 'up'),
+    setCarrier: (node, name, up) => executeQmp(own(node, 'qmp-commands'), 'set_link', { name, up }),
     setFaults: (faults) => applyFaults(prefix, faults),
     async destroy() {
       for (const node of places.keys()) await disconnect(way(node));

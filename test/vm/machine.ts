@@ -1,6 +1,6 @@
 /** One virtual host: the command line of its QEMU, and its own disk. */
 import { mkdir, writeFile } from 'node:fs/promises';
-import { NETWORKS, nodeAddress } from '#test/lab/network.ts';
+import { bootLines, NETWORKS } from '#test/lab/network.ts';
 import { must } from '#test/lab/run.ts';
 import type { Image } from './image/image.ts';
 import { cable, macAddress } from './network.ts';
@@ -70,7 +70,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...(hardware.xen ? xenBoot(image, kernel, memory) : plainBoot(image, kernel, memory)),
     ...['-nodefaults', '-no-user-config', '-display', 'none'],
     ...['-chardev', `file,id=console,path=${own(place, 'console')},append=on`, '-serial', 'chardev:console'],
-    ...['-qmp', `unix:${own(place, 'qmp')},server=on,wait=off`],
+    // A monitor serves one client at a time, so events and commands each have their own.
+    ...['qmp', 'qmp-commands'].flatMap((name) => ['-qmp', `unix:${own(place, name)},server=on,wait=off`]),
     ...drive('root', image.root, ',readonly=on,file.locking=off'),
     // The test machine's page cache survives the crash of a virtual host, so flushing it would only cause stalls.
     ...drive('own', own(place, 'disk'), ',cache=unsafe'),
@@ -120,7 +121,7 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 export async function makeMachine(place: MachinePlace, machine: Machine): Promise<void> {
   const source = own(place, 'disk.d');
   const files: Readonly<Record<string, string>> = {
-    addresses: `${NETWORKS.map((name) => `${nodeAddress(name, place.index)}/24`).join('\n')}\n`,
+    interfaces: `${bootLines(place.index).join('\n')}\n`,
     // As in docs/shared-storage.md, LVM uses lvmlockd, and scans the DRBD device but not its backing disk.
     'lvmlocal.conf': 'global/use_lvmlockd = 1\ndevices/global_filter = [ "a|^/dev/drbd|", "r|.*|" ]\n',
     ...machine.files,

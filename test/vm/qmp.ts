@@ -1,5 +1,6 @@
-/** QEMU's QMP events, such as a reset, a shutdown or an expired watchdog. */
+/** QEMU's monitor: commands, and events such as a reset, a shutdown or an expired watchdog. */
 import { connect } from 'node:net';
+import { createInterface } from 'node:readline';
 import { until } from '#test/lab/until.ts';
 
 export interface QmpEvent {
@@ -46,4 +47,20 @@ export function followQmp(path: string): Promise<QmpEvents> {
       close: () => socket.destroy(),
     };
   });
+}
+
+/** Rejects if QEMU is not running or refuses the command. */
+export async function executeQmp(path: string, execute: string, args: object = {}): Promise<void> {
+  const socket = connect(path);
+  socket.write(`{"execute":"qmp_capabilities"}\n${JSON.stringify({ execute, arguments: args, id: 1 })}\n`);
+  try {
+    for await (const line of createInterface(socket)) {
+      const reply = JSON.parse(line) as { id?: number; error?: unknown };
+      if (reply.error !== undefined) throw new Error(`${execute}: ${line}`);
+      if (reply.id !== undefined) return;
+    }
+    throw new Error(`${execute}: QEMU has exited`);
+  } finally {
+    socket.destroy();
+  }
 }

@@ -7,8 +7,9 @@ import { installPackages } from '../packages.ts';
 import { DESIGNS, type DesignName } from './designs.ts';
 import { createDrbdGuest } from './drbd-guest.ts';
 import { HOST_PACKAGES } from './image/packages.ts';
+import { createVirtualPair } from './virtual-pair.ts';
 
-async function show(design: DesignName): Promise<void> {
+async function show(design: DesignName | 'pair'): Promise<void> {
   const began = performance.now();
   let last = began;
   const step = (what: string): void => {
@@ -19,13 +20,16 @@ async function show(design: DesignName): Promise<void> {
   console.log(
     'Creating two virtual hosts. QEMU emulates them, so everything is about ten times slower than on real hosts.',
   );
-  const { lab } = await createDrbdGuest(design, step);
+  const { lab } = await (design === 'pair' ? createVirtualPair(step) : createDrbdGuest(design, step));
   const over = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => over.abort());
   try {
     console.log(
-      `\nThe guest web0 runs on n1. A shell on each host, from another terminal of this machine (as root):\n`,
+      design === 'pair'
+        ? `\nTo inject a fault: PICKET_LAB_PAIR=${lab.directory} npm run test:lab -- reference-pair -t 'row 4:'`
+        : '\nThe guest web0 runs on n1.',
     );
+    console.log('A shell on each host, from another terminal of this machine (as root):\n');
     for (const node of lab.nodes) console.log(`  ${node}:  ${lab.shell(node)}\n`);
     console.log('To try: picket status; picket migrate web0 n2; drbdadm status; picket fence n1 (from n2).');
     const terminal = createInterface({ input: process.stdin, output: process.stdout });
@@ -43,8 +47,8 @@ function isDesign(word: string): word is DesignName {
 }
 
 const [name = '', ...more] = process.argv.slice(2);
-if (!isDesign(name) || more.length > 0) {
-  console.error(`usage: npm run lab ${Object.keys(DESIGNS).join('|')}`);
+if (!(isDesign(name) || name === 'pair') || more.length > 0) {
+  console.error(`usage: npm run lab ${Object.keys(DESIGNS).join('|')}|pair`);
   process.exitCode = 2;
 } else if (process.getuid?.() !== 0) {
   console.error('npm run lab requires root to create network namespaces and virtual machines');

@@ -1,19 +1,22 @@
 /** The inputs of the image: Debian's packages in one archive, and its kernel with the required modules. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { must } from '#test/lab/run.ts';
+import { must, run } from '#test/lab/run.ts';
 import { cached } from './cache.ts';
 import { KERNEL_PACKAGE, NODE_PACKAGES, SUITE } from './packages.ts';
 import { unpackKernel } from './vmlinux.ts';
 
-export interface Debian {
-  /** tar of the root file system. */
-  readonly root: string;
+export interface Kernel {
   /** Uncompressed. */
   readonly kernel: string;
   /** The directory that contains lib/modules/VERSION. */
   readonly modules: string;
   readonly version: string;
+}
+
+export interface Debian extends Kernel {
+  /** tar of the root file system. */
+  readonly root: string;
 }
 
 const MINUTES = 60_000;
@@ -37,15 +40,28 @@ export async function obtainDebian(report: (line: string) => void): Promise<Debi
       { timeout: 30 * MINUTES },
     );
   });
+  return { root: `${directory}/root.tar`, ...(await obtainKernel()) };
+}
+
+export async function obtainKernel(): Promise<Kernel> {
   const suite = process.env['PICKET_LAB_KERNEL'] ?? SUITE;
   const kernel = await cached('kernel', [suite], (work) => fetchKernel(suite, work));
   const [version = ''] = await readdir(`${kernel}/modules/lib/modules`);
-  return {
-    root: `${directory}/root.tar`,
-    kernel: `${kernel}/vmlinux`,
-    modules: `${kernel}/modules`,
-    version,
-  };
+  return { kernel: `${kernel}/vmlinux`, modules: `${kernel}/modules`, version };
+}
+
+/** The files of these modules and their dependencies, in load order. */
+export async function moduleFiles(
+  { modules, version }: Kernel,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  const files = new Set<string>();
+  for (const name of names) {
+    const { stdout } = await run(['modprobe', '-d', modules, '-S', version, '--show-depends', name]);
+    if (!/^(insmod|builtin) /m.test(stdout)) throw new Error(`the kernel ${version} has no module ${name}`);
+    for (const [, file = ''] of stdout.matchAll(/^insmod (\S+)/gm)) files.add(file);
+  }
+  return [...files];
 }
 
 /** Returns apt options for a private set of package lists, so that the machine's own lists stay unchanged. */

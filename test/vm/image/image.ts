@@ -4,9 +4,9 @@
  */
 import { cp, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { must, run } from '#test/lab/run.ts';
+import { must } from '#test/lab/run.ts';
 import { cached } from './cache.ts';
-import { type Debian, obtainDebian } from './debian.ts';
+import { type Debian, moduleFiles, obtainDebian } from './debian.ts';
 import { makeInitrd } from './initrd.ts';
 import { EARLY_MODULES, KERNEL_MODULES, XEN_GUEST_MODULES } from './packages.ts';
 
@@ -65,20 +65,6 @@ async function ingredients(): Promise<readonly (string | Buffer)[]> {
     files.toSorted().map(async (path) => [path.slice(HERE.length), await readFile(path)]),
   );
   return each.flat();
-}
-
-/** The files of these modules and their dependencies, in load order. */
-async function moduleFiles(
-  { modules, version }: Debian,
-  names: readonly string[],
-): Promise<readonly string[]> {
-  const files = new Set<string>();
-  for (const name of names) {
-    const { stdout } = await run(['modprobe', '-d', modules, '-S', version, '--show-depends', name]);
-    if (!/^(insmod|builtin) /m.test(stdout)) throw new Error(`the kernel ${version} has no module ${name}`);
-    for (const [, file = ''] of stdout.matchAll(/^insmod (\S+)/gm)) files.add(file);
-  }
-  return [...files];
 }
 
 async function installModules(debian: Debian, root: string): Promise<void> {

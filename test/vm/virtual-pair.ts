@@ -1,0 +1,83 @@
+/** The reference pair on virtual hosts, set up with the commands of examples/guest-per-drbd. */
+import { installPicket } from '#test/lab/install.ts';
+import {
+  GUEST_DISK_MIB,
+  GUEST_MEMORY_MIB,
+  GUESTS,
+  installGuest,
+  kernelCommandLine,
+} from '#test/lab/pair/guest.ts';
+import { HOSTS, type Pair } from '#test/lab/pair/pair.ts';
+import { ipBatch } from '#test/lab/pair/wiring.ts';
+import { asOperator, createBareHosts, DEVICE, IMAGE, initCluster, shell } from './bare-hosts.ts';
+import { lastConsoles, PASSWORD, statusOf, together, WAIT_MS } from './cluster.ts';
+import { attachVmLab, type VmLab } from './lab.ts';
+
+export interface VirtualPair extends Pair {
+  readonly lab: VmLab;
+}
+
+/** The options after `--` boot the kernel directly instead of the image, and omit the devices that the guest does not use. */
+function guestCreate(name: string): string {
+  const hardware = [
+    '--machine pc --graphics none --video none --controller usb,model=none --memballoon none --rng none',
+    `--boot 'kernel=/shared/vmlinux,initrd=/shared/initrd,kernel_args="${kernelCommandLine(name)}"'`,
+    `--serial file,path=/shared/${name}.console --xml ./devices/serial/source/@append=on`,
+  ];
+  return `picket guest create ${name} --memory ${GUEST_MEMORY_MIB}M --vcpus 1 --disk ${GUEST_DISK_MIB}M --image ${IMAGE} --yes -- ${hardware.join(' ')}`;
+}
+
+function pairOf(lab: VmLab): VirtualPair {
+  return {
+    lab,
+    prefix: lab.prefix,
+    deadline: WAIT_MS,
+    shell: (host, script) => shell(lab, host, script),
+    status: (host) => statusOf(lab, host),
+    async setLink(host, network, state) {
+      await ipBatch(`${lab.prefix}sw`, [`link set ${network}${host} ${state}`]);
+      await lab.setCarrier(host, network, state === 'up');
+    },
+    powerOff: (host) => lab.powerOff(host),
+    powerOn: (host) => lab.powerOn(host).then(() => lab.reach(host)),
+    orders: (host) => lab.orders(host),
+    replicas: () => HOSTS.map((host) => `${lab.directory}/nodes/${host}/drbd0`),
+    logs: () => lastConsoles(lab, 12_000),
+    destroy: () => lab.destroy(),
+  };
+}
+
+/** `step` is called after each step of the setup. */
+export async function createVirtualPair(step: (what: string) => void = () => {}): Promise<VirtualPair> {
+  const lab = await createBareHosts({ kvm: true });
+  try {
+    step('both hosts have booted');
+    await installGuest(lab.shared);
+    await initCluster(lab);
+    step('picket init');
+    await asOperator(lab, `picket disk init ${DEVICE} --yes`);
+    step('picket disk init');
+    for (const name of Object.keys(GUESTS)) {
+      await asOperator(lab, guestCreate(name));
+      step(`picket guest create ${name}`);
+    }
+    return pairOf(lab);
+  } catch (error) {
+    console.error(await lastConsoles(lab));
+    await lab.destroy();
+    throw error;
+  }
+}
+
+/** Upgrades the hosts of a running pair to the current checkout. Their guests keep running, and `destroy` leaves them on. */
+export async function attachVirtualPair(directory: string): Promise<Pair> {
+  const lab = await attachVmLab(directory, PASSWORD);
+  await installPicket(`${directory}/picket`);
+  for (const host of HOSTS) {
+    await lab.reach(host);
+    // The host caches the shared installation until it drops its caches.
+    await shell(lab, host, 'sync; echo 3 >/proc/sys/vm/drop_caches; systemctl restart picket');
+    await together(lab);
+  }
+  return pairOf(lab);
+}
