@@ -30,7 +30,7 @@ const address = (node: number) => ({ host: `127.77.0.${node}`, port });
 const files = createFiles();
 const log = createLog({ level: 'warn', journal: false });
 await files.makeDirectory(directory, 0o700);
-const durable = createDurableDirectory(files, directory, log);
+const durable = createDurableDirectory(files, directory);
 const store = createLedgerStore(files, durable, log);
 const { state } = await store.load();
 

@@ -36,6 +36,7 @@ export function mergeReports(proposal: MergeInput, parts: NodeParts): Merged {
     refuted: parts.refutation.isRefuted,
     whyFenced: operators.whyWished,
     held: (id) => membership.held(id) !== undefined,
+    isHeldUnwritable: (id) => membership.isHeldUnwritable(id),
     idleFor: parts.watches.lifeSign.idleFor(),
     formerHolders: quorum.formerHolders(input.epoch),
     heard: (id) => heardAs(membership.peer(id)),

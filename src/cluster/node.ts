@@ -13,6 +13,7 @@ import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 import { createEventDiff, type EventDiff } from '#src/cluster/events/ledger-events.ts';
 import { viewEvent } from '#src/cluster/events/peer-events.ts';
 import type { GuestManager } from '#src/cluster/guests/manager.ts';
+import type { StateDisk } from '#src/cluster/health/state-disk.ts';
 import type { ReportExchange } from '#src/cluster/report/exchange.ts';
 import { explainService } from '#src/cluster/status/explain.ts';
 import { answerWhy } from '#src/cluster/status/why.ts';
@@ -144,9 +145,10 @@ export class Node implements ClusterControl {
     else this.#warnings.set(about, warning);
   }
 
-  /** Reports in heartbeats why the ledger cannot be written. A warning would need a write, and get this node fenced. */
-  setUnwritable(why: string | undefined): void {
-    this.#parts.membership.agreement.unwritable = why;
+  /** A failure is reported in heartbeats, because a warning would need a write to reach the other nodes. */
+  diskChecked(disk: StateDisk): void {
+    this.#parts.membership.agreement.disk.checked(disk);
+    this.warn('disk', disk.warning);
   }
 
   status(): StatusDocument {

@@ -156,6 +156,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       resumes: () => watches.lifeSign.since() !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
+      awaitsFence: () => drbd.waits().length > 0,
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,

@@ -259,11 +259,26 @@ export const WAITS = {
       ],
     }),
   },
+  'disk.held': {
+    area: 'disk',
+    meaning: 'A node is left out of the view because its disk refuses writes. It is not fenced.',
+    title: ({ node }) => `${node} is left out of the view until it can write to its disk`,
+    impact: ({ node }) =>
+      `services keep running, but none can move or fail over, and those on ${node} are not restarted`,
+    render: ({ node }: Named<'node'>) => ({
+      ends: [
+        `${node} can write to its disk again`,
+        manual(
+          advise`to shut down its services and start them elsewhere, run on ${node}: ${run(node, 'systemctl', 'stop', 'picket')}. The node is then fenced`,
+        ),
+      ],
+    }),
+  },
   'view.write-failed': {
     area: 'disk',
     meaning: 'No view can form because a node cannot write its ledger.',
     title: ({ node }) => `${node} cannot store the new view`,
-    impact: ({ node }) => `no view can form, and ${node} is fenced if this persists`,
+    impact: ({ node }) => `${node} cannot join a view, so no service can start there`,
     render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(freeSpaceAdvice(node))] }),
   },
   'drbd.suspended': {

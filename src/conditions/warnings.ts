@@ -217,7 +217,7 @@ export const WARNINGS = {
     area: 'disk',
     meaning: 'The disk that holds the state directory is full or nearly full.',
     render: ({ node, path, isFull, find }: Named<'node' | 'path'> & { isFull: boolean; find: Step }) => ({
-      summary: `the disk that holds ${path} is ${isFull ? 'full' : 'nearly full'}; ${node} is fenced if it cannot write its state`,
+      summary: `the disk that holds ${path} is ${isFull ? `full, so services may fail to start on ${node}` : `nearly full on ${node}`}`,
       remedies: [
         advise`free up disk space. To list the largest files (often service logs), run on ${node}: ${{ ...find, on: node }}`,
       ],

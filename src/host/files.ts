@@ -11,7 +11,7 @@ import {
   readSync,
   type Stats,
 } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { link, mkdir, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
@@ -21,10 +21,19 @@ import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
  * files are readable only by their owner, unless `mode` is specified.
  */
 export function createFiles(): Files {
-  const writing = new Map<string, Promise<void>>();
+  const writing = new Map<string, Promise<unknown>>();
   return {
     read: (path) => ignoringAbsent(readWhole(path), `read ${path}`),
     writeDurably: (path, data, mode) => inTurn(writing, path, () => replace(path, data, mode ?? 0o600)),
+    async reserve(sizes) {
+      for (const [path, size] of sizes)
+        for (const reserve of reservesOf(path)) {
+          if (((await ignoringAbsent(stat(reserve), `stat ${reserve}`))?.size ?? 0) >= size) continue;
+          await inTurn(writing, path, () => replace(reserve, new Uint8Array(size), 0o600));
+        }
+    },
+    writeReserved: (path, data) =>
+      inTurn(writing, path, () => attempt(() => writeReserved(path, data), `write ${path}`)),
     append: (path, data, options) => attempt(() => append(path, data, options.sync), `append to ${path}`),
     rename: (from, to) =>
       attempt(async () => {
@@ -59,16 +68,16 @@ async function ignoringAbsent<T>(work: Promise<T>, action: string): Promise<T | 
   }
 }
 
-async function inTurn(
-  running: Map<string, Promise<void>>,
+async function inTurn<T>(
+  running: Map<string, Promise<unknown>>,
   path: string,
-  work: () => Promise<void>,
-): Promise<void> {
+  work: () => Promise<T>,
+): Promise<T> {
   const before = running.get(path) ?? Promise.resolve();
   const mine = before.then(work, work);
   running.set(path, mine);
   try {
-    await mine;
+    return await mine;
   } finally {
     if (running.get(path) === mine) running.delete(path);
   }
@@ -96,6 +105,37 @@ async function writeNew(path: string, data: Uint8Array, mode: number): Promise<v
   await using file = await open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, mode);
   await file.chmod(mode); // Override the umask, and the mode of any file left by a crash.
   await file.writeFile(data);
+  await file.sync();
+}
+
+function reservesOf(path: string): readonly string[] {
+  return [`${path}.reserve.1`, `${path}.reserve.2`];
+}
+
+/**
+ * Overwrites the reserve that is not in use, and then makes `path` a hard link to it. The reserve keeps its own name, so
+ * its blocks stay allocated when `path` is replaced again.
+ */
+async function writeReserved(path: string, data: Uint8Array): Promise<boolean> {
+  const temporary = `${path}.link`;
+  await ignoringAbsent(unlink(temporary), `remove ${temporary}`);
+  // If a process was killed after its rename, the disk may still record the other reserve as the one in use.
+  await syncDirectory(dirname(path));
+  for (const reserve of reservesOf(path)) {
+    if ((await ignoringAbsent(stat(reserve), `stat ${reserve}`))?.nlink !== 1) continue;
+    await overwrite(reserve, data);
+    await link(reserve, temporary);
+    await rename(temporary, path);
+    await syncDirectory(dirname(path));
+    return true;
+  }
+  return false;
+}
+
+async function overwrite(path: string, data: Uint8Array): Promise<void> {
+  await using file = await open(path, constants.O_WRONLY | constants.O_NOFOLLOW);
+  await file.writeFile(data);
+  await file.truncate(data.length);
   await file.sync();
 }
 

@@ -266,6 +266,13 @@ export interface Files {
    * data is on disk. Rejects with HostError, for example if the disk is full or read-only.
    */
   writeDurably(path: string, data: Uint8Array, mode?: number): Promise<void>;
+  /** Preallocates space for `writeReserved`, given in bytes by path, unless it exists. Rejects with HostError. */
+  reserve(sizes: ReadonlyMap<string, number>): Promise<void>;
+  /**
+   * Like `writeDurably`, but needs no free space, except on a copy-on-write file system. Data that is shorter than the
+   * reserve shrinks it. Resolves with false if the file has no reserve.
+   */
+  writeReserved(path: string, data: Uint8Array): Promise<boolean>;
   /** Appends; with `sync` it is on the disk when this resolves. */
   append(path: string, data: Uint8Array, options: { readonly sync: boolean }): Promise<void>;
   /** Renames a file within a directory. Used to set a corrupt file aside. */
@@ -281,6 +288,13 @@ export interface Files {
   /** Creates the directory and its parents. */
   makeDirectory(path: string, mode?: number): Promise<void>;
   stat(path: string): Promise<FileStat | undefined>;
+}
+
+/** The sizes are in bytes. */
+export interface DiskSpace {
+  readonly available: number;
+  readonly size: number;
+  readonly mount: string;
 }
 
 export interface FileStat {

@@ -66,6 +66,7 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const inView = deps.agreement().view?.members.find((other) => other.id === peer.id);
     if (inView === undefined && peer.state === 'late') return undefined;
     if (hasLeft(member) || deps.barred(member) !== undefined || isUnable(peer.id, now)) return undefined;
+    if (peer.heartbeat?.unwritable === true) return undefined;
     const isSame = sameIncarnation(inView?.incarnation, member.incarnation);
     const open = sameIncarnation(deps.session(peer.id), member.incarnation);
     if (open && (isSame || peer.heartbeat?.ready === true)) return member;
@@ -102,6 +103,7 @@ export function createAdmission(deps: AdmissionDeps): Admission {
       const { id, incarnation, state, heartbeat } = peer;
       if (incarnation === undefined || state !== 'up' || heartbeat?.ready !== true || isUnable(id, now))
         return false;
+      if (heartbeat.unwritable === true) return false;
       return !hasLeft({ id, incarnation }) && sameIncarnation(deps.session(id), incarnation);
     },
     hasLeft,

@@ -72,8 +72,6 @@ export type ProposalResult = { readonly ok: true } | { readonly ok: false; reado
 export class Agreement {
   readonly #deps: AgreementDeps;
   readonly #disk: DurableBox;
-  /** Why the next write would fail. It is only reported, and affects no decision. */
-  unwritable: string | undefined;
   #promised: Epoch | undefined;
   #highestSeen: number;
   /** Records an epoch number that is in use, so that this node's next proposal uses a higher one. */
@@ -115,6 +113,10 @@ export class Agreement {
   /** On the coordinator, the ledger without the uncommitted change. Undefined if there is no such change. */
   get ledgerBeforeDoubt(): Ledger | undefined {
     return this.#replicator?.inDoubt;
+  }
+
+  get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable'> {
+    return this.#disk;
   }
 
   /** See DurableBox.knowsPast. */
@@ -219,7 +221,7 @@ export class Agreement {
 
   /** Cancels pending changes at shutdown. */
   stop = (): void => this.#replicator?.stop();
-  readonly unstored = (): string | undefined => this.#disk.problem ?? this.unwritable;
+  readonly unstored = (): string | undefined => this.#disk.problem?.message;
 
   /** Whether a command from `from` in `epoch` may be executed now. */
   obeys(from: Member, epoch: Epoch): boolean {

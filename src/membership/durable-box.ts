@@ -1,8 +1,16 @@
 /** The durable agreement state. Updates are serialized, and `state` always reflects the last completed write. */
 import { type Clock, HostError, type Millis } from '#src/host/ports.ts';
+import { isDiskFull, isDiskReadOnly } from './durable-directory.ts';
 import { toLedger } from './ledger.ts';
 import type { DurableState, LedgerStore } from './ledger-store.ts';
 import type { Ledger } from './types.ts';
+
+/** The result of a periodic test write. */
+export interface DiskCheck {
+  readonly isFull: boolean;
+  /** The error, unless the write failed for lack of space. The ledger has reserved space, and does not need any. */
+  readonly failure: HostError | undefined;
+}
 
 export interface DurableBox {
   readonly state: DurableState;
@@ -13,8 +21,12 @@ export interface DurableBox {
    * so records that it later receives from other nodes look new although they are old.
    */
   readonly knowsPast: boolean;
-  /** The error from the last write, or undefined if it succeeded. */
-  readonly problem: string | undefined;
+  /** The error from the last write or check, or undefined if both succeeded. */
+  readonly problem: HostError | undefined;
+  /** Whether the disk refuses writes but otherwise works, unlike a disk that hangs or returns I/O errors. */
+  readonly isUnwritable: boolean;
+  readonly isFull: boolean;
+  checked(check: DiskCheck): void;
   /**
    * Resolves when the new state is on disk. Rejects with HostError if the write fails or takes longer than a deadtime,
    * because a hung disk must not block agreement indefinitely. Errors thrown by `change` are propagated.
@@ -34,7 +46,8 @@ export function createDurableBox(
   let ledger = toLedger(initial.records);
   let knowsPast = initial.records.length > 0;
   let writes: Promise<void> = Promise.resolve();
-  let problem: string | undefined;
+  let problem: HostError | undefined;
+  let check: DiskCheck = { isFull: false, failure: undefined };
 
   function withTimeout(write: Promise<void>): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -43,7 +56,7 @@ export function createDurableBox(
     });
     write.then(resolve, reject).finally(late);
     return promise.catch((error: unknown) => {
-      if (error instanceof HostError) problem = error.message;
+      if (error instanceof HostError) problem = error;
       throw error;
     });
   }
@@ -59,7 +72,18 @@ export function createDurableBox(
       return knowsPast;
     },
     get problem() {
-      return problem;
+      return problem ?? check.failure;
+    },
+    get isUnwritable() {
+      return isRefusal(problem) || isRefusal(check.failure);
+    },
+    get isFull() {
+      return check.isFull;
+    },
+    checked(next) {
+      check = next;
+      // An unwritable node is offered no view, so it may have no other occasion to write.
+      if (isRefusal(problem) && !next.isFull && next.failure === undefined) problem = undefined;
     },
     update(change) {
       const done = writes.then(async () => {
@@ -69,10 +93,15 @@ export function createDurableBox(
         state = next;
         knowsPast ||= (next.view?.members.length ?? 0) > 1;
         problem = undefined;
+        check = { ...check, failure: undefined };
       });
       writes = done.catch(() => undefined);
       return withTimeout(done);
     },
     settled: () => withTimeout(writes),
   };
+}
+
+function isRefusal(error: HostError | undefined): boolean {
+  return isDiskFull(error) || isDiskReadOnly(error);
 }

@@ -20,6 +20,6 @@ export async function nextIncarnation(
   const last = /^\d{1,9}\n$/.test(text) ? Number(text) : 0;
   const used = known.filter(({ boot }) => boot === bootId).map(({ count }) => count);
   const count = Math.max(last, ...used) + 1;
-  await directory.write(NAME, Buffer.from(`${count}\n`));
+  await directory.write(NAME, () => Buffer.from(`${count}\n`));
   return { boot: bootId, count };
 }

@@ -61,7 +61,7 @@ export function createLedgerStore(files: Files, directory: DurableDirectory, log
         problem: `the ledger file ${path} was corrupt and has been moved to ${kept}`,
       };
     },
-    save: (state) => directory.write(NAME, encode(state)),
+    save: (state) => directory.write(NAME, (size) => encode(state, size)),
   };
 }
 
@@ -77,9 +77,9 @@ function writeRecord(record: LedgerRecord): string {
   return fresh;
 }
 
-export function encode({ records, ...head }: DurableState): Uint8Array {
+export function encode({ records, ...head }: DurableState, size = 0): Uint8Array {
   const body = `${JSON.stringify(head).slice(0, -1)},"records":[${records.map(writeRecord).join()}]}`;
-  return writeStored(TITLE, FORMAT, body);
+  return writeStored(TITLE, FORMAT, body, size);
 }
 
 /** Returns undefined for anything but the complete output of `encode`. */

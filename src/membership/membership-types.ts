@@ -44,6 +44,8 @@ export interface MembershipDelegate
   peerAnnouncementChanged(peer: NodeId): void;
   /** Whether this node has been asked to leave but cannot do so yet. */
   toLeave?(): boolean;
+  /** Whether storage on this node is waiting for a peer to be fenced. */
+  awaitsFence?(): boolean;
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;

@@ -19,6 +19,7 @@ import type { Hold } from './holds.ts';
 import type { LinkTiming } from './link-timing.ts';
 import type { MembershipDeps } from './membership-types.ts';
 import { createOwnHeartbeat } from './own-heartbeat.ts';
+import { isHeard } from './peer-machine.ts';
 import type { PeerView, StoodStill } from './peer-view.ts';
 import type { ProposalDecision } from './proposal-policy.ts';
 import { createProposer, type Proposer } from './proposer.ts';
@@ -94,6 +95,7 @@ export class Membership {
           feedsBmc: delegate.feedsBmc?.() === true,
           unfedLimit: config.unfedLimit,
           lacksWitness: delegate.lacksWitness?.() === true,
+          unwritable: this.asksToBeHeld,
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,
@@ -176,6 +178,7 @@ export class Membership {
       barred: (...about) => delegate.barred(...about),
       session: (peer) => this.#sessions.openTo(peer),
       held: (peer) => this.held(peer) !== undefined,
+      isHeldUnwritable: (peer) => this.isHeldUnwritable(peer),
       heldUntil: (peer) => this.held(peer)?.until,
       confirmedDown: () => this.confirmedDown,
       recheck: () => this.consider(),
@@ -344,6 +347,22 @@ export class Membership {
     return this.#restarting.held(id);
   }
 
+  /** See Heartbeat.unwritable. A node whose I/O waits for a fence cannot request one, so it has nothing left to protect. */
+  get asksToBeHeld(): boolean {
+    return this.agreement.disk.isUnwritable && this.#deps.delegate.awaitsFence?.() !== true;
+  }
+
+  /**
+   * Whether the peer is left out of views without being fenced, because its disk refuses writes. It cannot store a view,
+   * but its services still work. As in a daemon restart, they start nowhere else, so the hold needs no time limit.
+   */
+  isHeldUnwritable(id: NodeId): boolean {
+    const { state, heartbeat, incarnation } = this.peer(id) ?? {};
+    if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
+    const { delegate } = this.#deps;
+    return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
+  }
+
   /** See StallCheck. */
   get stallCheck(): Pick<StallCheck, 'confirmed' | 'since' | 'last'> {
     return this.#stallCheck;
@@ -438,6 +457,8 @@ export class Membership {
     if (verdict === 'accepted') {
       this.#deps.delegate.heard?.(heartbeat);
       this.#restarting.heard(heartbeat);
+      // The failed writes must not exclude the peer once its disk has been repaired.
+      if (heartbeat.unwritable === true) this.#admission.able(heartbeat.sender);
       if (this.agreement.heard(heartbeat)) this.#proposing.overtaken();
       this.#viewless.heard(heartbeat, at);
     }

@@ -22,6 +22,7 @@ export interface OwnHeartbeatDeps {
     readonly feedsBmc: boolean;
     readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;
+    readonly unwritable: boolean;
     readonly configVersion: number;
     /** Fingerprints of the keys that this node accepts. */
     readonly keys: readonly number[];
@@ -43,6 +44,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       feedsBmc,
       unfedLimit,
       lacksWitness,
+      unwritable,
       configVersion,
       keys,
       agreement,
@@ -65,6 +67,8 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       view: agreement.activeView?.epoch,
       highestEpoch: agreement.highestEpoch,
       unstored: agreement.unstored(),
+      unwritable,
+      diskFull: agreement.disk.isFull,
       configVersion,
       echoes: echoing.echoes(link, clock.now()),
       ...health,

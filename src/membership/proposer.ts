@@ -30,6 +30,8 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly barred: MembershipDelegate['barred'];
   /** When the wait for a peer that is restarting its daemon ends (monotonic ms). */
   readonly heldUntil: (peer: NodeId) => Millis | undefined;
+  /** See Membership. */
+  readonly isHeldUnwritable: (peer: NodeId) => boolean;
   readonly confirmedDown: () => readonly NodeId[];
   /** Triggers a full reevaluation, which calls `consider`. */
   readonly recheck: () => void;
@@ -93,11 +95,15 @@ export function createProposer(deps: ProposerDeps): Proposer {
     );
   }
 
+  function isHeld(id: NodeId): boolean {
+    return deps.held(id) || deps.isHeldUnwritable(id);
+  }
+
   /** Records the live peers that could become members as soon as they can take requests. */
   function noteArriving(now: Millis): void {
     const peers = detector.peers(now).flatMap(({ id, incarnation, silentFor }) => {
       const audible = silentFor !== undefined && silentFor <= 2 * config.keepalive;
-      if (!audible || incarnation === undefined || deps.held(id)) return [];
+      if (!audible || incarnation === undefined || isHeld(id)) return [];
       const member = { id, incarnation };
       const out = includesMember(eligible, member) || admission.hasLeft(member);
       return out || deps.barred(member) !== undefined ? [] : [id];
@@ -106,18 +112,22 @@ export function createProposer(deps: ProposerDeps): Proposer {
   }
 
   /**
-   * On the coordinator, abandons the view if a node that was omitted during a daemon restart has not returned in time.
-   * The next view fences that node.
+   * On the coordinator, abandons the view if the hold of a node that was omitted has ended. The next view admits or
+   * fences that node.
    */
   function endHolds(): void {
     const agreement = deps.agreement();
     // Without quorum, the next view could not record the loss either. A new view forms when quorum returns.
     if (!agreement.isCoordinator || !deps.quorate()) return;
     const over = config.votes.nodes.find(
-      ({ id }) => nodeRecord(agreement.ledger, id).standing === 'held' && !deps.held(id),
+      ({ id }) => nodeRecord(agreement.ledger, id).standing === 'held' && !isHeld(id),
     );
     if (over === undefined) return;
-    deps.log.warn({ node: over.id }, 'a restarting daemon did not return in time; treating its node as lost');
+    if (nodeRecord(agreement.ledger, over.id).unwritable !== true)
+      deps.log.warn(
+        { node: over.id },
+        'a restarting daemon did not return in time; treating its node as lost',
+      );
     agreement.abandonView();
   }
 

@@ -134,6 +134,7 @@ async function diskHere(path: string, ask: Ask): Promise<DiskFacts | undefined> 
   const at = mount.replaceAll(/\\x([\da-f]{2})/gi, (_, code: string) =>
     String.fromCodePoint(Number(`0x${code}`)),
   );
-  const readOnly = options.split(',').includes('ro');
+  // After an error, ext4 on a newer kernel keeps `rw` and adds `emergency_ro`.
+  const readOnly = options.split(',').some((option) => option === 'ro' || option === 'emergency_ro');
   return { path, mount: at, readOnly, free: Number(free), size: Number(size) };
 }

@@ -37,7 +37,7 @@ export type DeviceMode =
   /** Shares its host's power supply, so without mains power it cannot respond or power the host on. */
   | 'shares-power';
 
-export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full';
+export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full' | 'read-only';
 /**
  * The behavior of an operation. `post-copy`: the guest resumes on the target before all of its memory has arrived.
  * `no-cancel`: as under Xen, the migration is slow and cannot be canceled, and neither host reports the guest's state.

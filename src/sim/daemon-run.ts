@@ -12,6 +12,7 @@ import type {
 } from '#src/cluster/base/configuration.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
+import { watchStateDisk } from '#src/cluster/health/state-disk.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -21,7 +22,7 @@ import { startOrder } from '#src/config/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { Clock, Files, Log, Millis, Watchdogs } from '#src/host/ports.ts';
+import type { Files, Log, Millis, Watchdogs } from '#src/host/ports.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { toLedger } from '#src/membership/ledger.ts';
@@ -40,7 +41,7 @@ import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
 import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
-import type { Dice } from './random.ts';
+import { createDice, type Dice } from './random.ts';
 import { simulatedRequirements } from './requirements.ts';
 import type { SharedSealers } from './sealers.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
@@ -87,7 +88,6 @@ export interface DaemonParts extends WorldParts {
 
 const STATE = '/var/lib/picket';
 export const LEDGER = `${STATE}/ledger`;
-const HOUSEKEEPING_MS = 60_000;
 
 const PATH = '/etc/picket/cluster.xml';
 
@@ -104,7 +104,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     sysfs: () => parts.bridges.sysfs(self.id),
   });
   const commands = createCommands(timeline, processes, life, parts.follow);
-  const directory = createDurableDirectory(files, STATE, log);
+  const directory = createDurableDirectory(files, STATE);
   const store = createLedgerStore(files, directory, log);
   const { state, problem } = await store.load();
   const configuration = await openConfiguration(files, log, `${STATE}/config`, parts, state);
@@ -171,7 +171,15 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   if (problem !== undefined) node.warn('ledger', condition('ledger.damaged', { cause: problem }));
   made(node);
   await node.start();
-  scheduleHousekeeping(clock, () => void directory.createBallast().catch(() => undefined));
+  watchStateDisk({
+    node: self.name,
+    directory,
+    // The probe has its own dice, so that its interval does not affect the timing of a scenario.
+    files: createFiles({ disk, timeline, dice: createDice(self.id), life, processes }),
+    space: async () => undefined,
+    clock,
+    checked: (found) => node.diskChecked(found),
+  });
 }
 
 /** An interface that is down reports no carrier, just like an unplugged one. */
@@ -180,11 +188,6 @@ function hasCarrier(network: Network, node: number, address: string): boolean | 
   if (place?.node !== node) return undefined;
   const mode = network.interfaces.modeOf(node, place.link);
   return mode !== 'down' && mode !== 'no-carrier';
-}
-
-function scheduleHousekeeping(clock: Clock, work: () => void): void {
-  work();
-  clock.after(HOUSEKEEPING_MS, () => scheduleHousekeeping(clock, work));
 }
 
 // A simulated host stores cluster.xml as JSON. The file exists on its disk only after it has been written.

@@ -1,6 +1,6 @@
 /**
  * The disk of a simulated host. Writes take time. A power loss discards unsynced data, and a write in progress may or
- * may not complete. The disk can be slow, fill up, fail, hang, tear writes and corrupt data.
+ * may not complete. The disk can be slow, fill up, become read-only, fail, hang, tear writes and corrupt data.
  */
 import type { DiskMode } from './action.ts';
 import type { Dice } from './random.ts';
@@ -8,7 +8,7 @@ import type { Dice } from './random.ts';
 export interface Disk {
   readonly files: Map<string, Content>;
   /** The behavior of new writes. /run is in memory and is not affected. */
-  writes: 'ok' | 'slow' | 'fail' | 'hang';
+  writes: 'ok' | 'slow' | 'fail' | 'hang' | 'read-only';
   /** Capacity in bytes; Infinity by default. */
   room: number;
   /** Whether the next power loss leaves a partially written file. */
@@ -84,8 +84,8 @@ export function createDisk(): Disk {
     become(mode) {
       const before = { writes: this.writes, room: this.room };
       this.writes = WRITES[mode];
-      if (mode === 'full') this.fill();
-      else this.room = Infinity;
+      // The program that has filled the disk also takes any space that is freed.
+      this.room = mode === 'full' ? 0 : Infinity;
       const waiting = this.writes === 'hang' ? [] : hung;
       if (waiting.length > 0) hung = [];
       for (const done of waiting) done();
@@ -155,4 +155,5 @@ const WRITES: Readonly<Record<DiskMode, Disk['writes']>> = {
   fails: 'fail',
   hangs: 'hang',
   full: 'ok',
+  'read-only': 'read-only',
 };

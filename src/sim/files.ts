@@ -24,6 +24,13 @@ const MAX_SYNC_MS = 3;
 const MIN_SLOW_MS = 200;
 const MAX_SLOW_MS = 4_000;
 
+/** Only the existence of a reserve is simulated. */
+const RESERVE = new Uint8Array(1);
+
+function reserveOf(path: string): string {
+  return `${path}.reserve`;
+}
+
 export function createFiles({ disk, timeline, dice, life, processes, sysfs }: DiskParts): Files {
   const kernelFiles = (path: string): ReadonlyMap<string, string> | undefined =>
     path.startsWith(NET_DIRECTORY) ? sysfs?.() : undefined;
@@ -40,6 +47,10 @@ export function createFiles({ disk, timeline, dice, life, processes, sysfs }: Di
     const inMemory = path.startsWith('/run/');
     if (disk.writes === 'fail' && !inMemory)
       return life.bound(Promise.reject(new HostError('EIO', `cannot write ${path}: input/output error`)));
+    if (disk.writes === 'read-only' && !inMemory)
+      return life.bound(
+        Promise.reject(new HostError('EROFS', `cannot write ${path}: read-only file system`)),
+      );
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const write = inMemory ? undefined : disk.begin(path, data);
     let pending = true;
@@ -75,7 +86,7 @@ export function createFiles({ disk, timeline, dice, life, processes, sysfs }: Di
   }
 
   function checkRoom(path: string, more: number): void {
-    if (disk.room !== Infinity && disk.used() + more > disk.room)
+    if (disk.room !== Infinity && !path.startsWith('/run/') && disk.used() + more > disk.room)
       throw new HostError('ENOSPC', `cannot write ${path}: no space left on device`);
   }
 
@@ -87,6 +98,21 @@ export function createFiles({ disk, timeline, dice, life, processes, sysfs }: Di
         checkRoom(path, data.byteLength);
         disk.put(path, data);
       }),
+    async reserve(sizes) {
+      const missing = [...sizes.keys()].map(reserveOf).filter((path) => !disk.files.has(path));
+      if (missing[0] === undefined) return;
+      await synced(missing[0], RESERVE, () => {
+        for (const path of missing) {
+          checkRoom(path, RESERVE.byteLength);
+          disk.put(path, RESERVE);
+        }
+      });
+    },
+    async writeReserved(path, data) {
+      if (!disk.files.has(reserveOf(path))) return false;
+      await synced(path, data, () => disk.put(path, data));
+      return true;
+    },
     append(path, data, { sync }) {
       const extend = (): void => {
         checkRoom(path, data.byteLength);

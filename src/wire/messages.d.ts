@@ -318,6 +318,12 @@ export namespace picket {
         /** Heartbeat contained. */
         contained: boolean;
 
+        /** Heartbeat diskFull. */
+        diskFull: boolean;
+
+        /** Heartbeat unwritable. */
+        unwritable: boolean;
+
         /** Heartbeat disksDown. */
         disksDown: boolean;
 
@@ -428,6 +434,12 @@ export namespace picket {
 
             /** Heartbeat contained */
             contained?: (boolean|null);
+
+            /** Heartbeat diskFull */
+            diskFull?: (boolean|null);
+
+            /** Heartbeat unwritable */
+            unwritable?: (boolean|null);
 
             /** Heartbeat disksDown */
             disksDown?: (boolean|null);

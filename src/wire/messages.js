@@ -551,6 +551,8 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [firewall] Heartbeat firewall
          * @property {number|null} [unfedLimitMs] Heartbeat unfedLimitMs
          * @property {boolean|null} [contained] Heartbeat contained
+         * @property {boolean|null} [diskFull] Heartbeat diskFull
+         * @property {boolean|null} [unwritable] Heartbeat unwritable
          * @property {boolean|null} [disksDown] Heartbeat disksDown
          * @property {Array.<string>|null} [disksUp] Heartbeat disksUp
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
@@ -808,6 +810,22 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.contained = false;
 
         /**
+         * Heartbeat diskFull.
+         * @member {boolean} diskFull
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.diskFull = false;
+
+        /**
+         * Heartbeat unwritable.
+         * @member {boolean} unwritable
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.unwritable = false;
+
+        /**
          * Heartbeat disksDown.
          * @member {boolean} disksDown
          * @memberof picket.Heartbeat
@@ -895,6 +913,10 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 26, wireType 0 =*/208).uint32(message.unfedLimitMs);
             if (message.contained != null && $Object.hasOwnProperty.call(message, "contained") && message.contained !== false)
                 writer.uint32(/* id 27, wireType 0 =*/216).bool(message.contained);
+            if (message.diskFull != null && $Object.hasOwnProperty.call(message, "diskFull") && message.diskFull !== false)
+                writer.uint32(/* id 28, wireType 0 =*/224).bool(message.diskFull);
+            if (message.unwritable != null && $Object.hasOwnProperty.call(message, "unwritable") && message.unwritable !== false)
+                writer.uint32(/* id 29, wireType 0 =*/232).bool(message.unwritable);
             if (message.disksDown != null && $Object.hasOwnProperty.call(message, "disksDown") && message.disksDown !== false)
                 writer.uint32(/* id 32, wireType 0 =*/256).bool(message.disksDown);
             if (message.disksUp != null && message.disksUp.length)
@@ -1197,6 +1219,24 @@ export const picket = $root.picket = (() => {
                             message.contained = value;
                         else
                             delete message.contained;
+                        continue;
+                    }
+                case 28: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.diskFull = value;
+                        else
+                            delete message.diskFull;
+                        continue;
+                    }
+                case 29: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.unwritable = value;
+                        else
+                            delete message.unwritable;
                         continue;
                     }
                 case 32: {

@@ -19,11 +19,13 @@ export interface Later {
   readonly writer: string | undefined;
 }
 
-/** `body` is a JSON object. */
-export function writeStored(name: string, format: number, body: string): Uint8Array {
+/** `body` is a JSON object. It is padded with spaces, which every version ignores, until the file has `size` bytes. */
+export function writeStored(name: string, format: number, body: string, size = 0): Uint8Array {
   const rest = body === '{}' ? '}' : `,${body.slice(1)}`;
   const signed = `{"picket":${JSON.stringify(VERSION)}${rest}`;
-  return Buffer.from(`${name} ${format} ${checksum(signed)}\n${signed}\n`);
+  const file = (json: string): Buffer => Buffer.from(`${name} ${format} ${checksum(json)}\n${json}\n`);
+  const plain = file(signed);
+  return plain.length >= size ? plain : file(signed + ' '.repeat(size - plain.length));
 }
 
 /** Never throws. */

@@ -46,7 +46,7 @@ export interface LedgerRecord {
 
 export type Ledger = ReadonlyMap<string, LedgerRecord>;
 
-/** `held` means that the daemon is restarting. Its services may be running, and `restart_hold` defers fencing. */
+/** `held` means that the daemon is restarting or cannot write its ledger. Its services may be running, and fencing is deferred. */
 export type NodeStanding = 'never' | 'member' | 'left' | 'lost' | 'held' | 'fenced';
 
 /** Value of the record `node:ID`. */
@@ -62,6 +62,8 @@ export interface NodeRecord {
   readonly why: string;
   /** Fenced without a power reading, because its watchdog must have reset it or it had already stopped everything. */
   readonly byTime?: true;
+  /** Held because its state disk refuses writes. */
+  readonly unwritable?: true;
   /** For a member that has returned after being lost: its previous state, and the view that recorded that state. */
   readonly before?: {
     readonly standing: 'lost' | 'fenced';
@@ -120,6 +122,10 @@ export interface Heartbeat {
   readonly padding?: number;
   /** The error message if the sender cannot write its ledger. */
   readonly unstored?: string | undefined;
+  /** Whether the sender's state disk is full. Absent in older versions. */
+  readonly diskFull?: boolean;
+  /** Whether the sender asks to be held, because its state disk refuses writes. Absent in older versions. */
+  readonly unwritable?: boolean;
   /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
   readonly toLeave?: boolean;
   /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */

@@ -58,6 +58,8 @@ function operation(type: string, attributes: Readonly<Record<string, string>>, l
       files: {
         read: async () => undefined,
         writeDurably: refused,
+        reserve: refused,
+        writeReserved: refused,
         append: refused,
         rename: refused,
         rotate: refused,

@@ -80,7 +80,7 @@ test.skipIf(process.getuid?.() !== 0)('a full disk does not block a failover', a
     await daemon.statusWhere('everything runs', ({ services }) =>
       services.every((one) => one.state === 'started'),
     );
-  await expect.poll(() => readdir(state)).toContain('ballast');
+  await expect.poll(() => readdir(state)).toContain('probe');
   const a = await cluster.processes('service:a');
   await writeFile(`${state}/core`, Buffer.alloc(4 * 1024 * 1024)).catch((error: NodeJS.ErrnoException) =>
     expect(error.code).toBe('ENOSPC'),
@@ -92,7 +92,7 @@ test.skipIf(process.getuid?.() !== 0)('a full disk does not block a failover', a
   await n1.statusWhere('the warning', ({ warnings }) =>
     warnings.some((warning) =>
       warning.startsWith(
-        `the disk that holds ${state} is full; n1 is fenced if it cannot write its state. Free up disk space`,
+        `the disk that holds ${state} is full, so services may fail to start on n1. Free up disk space`,
       ),
     ),
   );

@@ -1,6 +1,7 @@
 /** After a crash, a durable write leaves the new or the old content. Uses real files, and a full disk if run as root. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -107,6 +108,46 @@ describe('writing durably', () => {
       }
     },
   );
+});
+
+describe('writing into reserved space', () => {
+  const SIZE = 64 * 1024;
+  const filled = (letter: string): Buffer => Buffer.alloc(SIZE, letter);
+
+  it('never overwrites the current content in place, even after an interrupted write', async () => {
+    const path = join(mkdtempSync(join(directory, 'reserved-')), 'ledger');
+    expect(await files.writeReserved(path, filled('a'))).toBe(false);
+    await files.reserve(new Map([[path, SIZE]]));
+    await files.writeDurably(path, filled('a'));
+    for (const [before, next] of ['ab', 'bc', 'cd', 'de'].map((pair) => [...pair] as [string, string])) {
+      // A daemon that is killed before its rename leaves this link behind.
+      const unused = [1, 2].map((n) => `${path}.reserve.${n}`).find((one) => statSync(one).nlink === 1);
+      linkSync(unused as string, `${path}.link`);
+      await using current = await open(path);
+      expect(await files.writeReserved(path, filled(next))).toBe(true);
+      expect((await current.readFile()).equals(filled(before))).toBe(true);
+      expect(readFileSync(path).equals(filled(next))).toBe(true);
+    }
+  });
+
+  it.runIf(canMount())('releases no space that another program could take', async () => {
+    const disk = mkdtempSync(join(tmpdir(), 'picket-full-'));
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', disk]);
+    try {
+      const path = join(disk, 'ledger');
+      await files.reserve(new Map([[path, SIZE]]));
+      await files.writeDurably(path, filled('a'));
+      for (const letter of 'bcde') {
+        const log = files.append(join(disk, 'log'), Buffer.alloc(512 * 1024), { sync: false });
+        await expect(log).rejects.toMatchObject({ code: 'ENOSPC' });
+        expect(await files.writeReserved(path, filled(letter))).toBe(true);
+        expect(readFileSync(path).equals(filled(letter))).toBe(true);
+      }
+    } finally {
+      execFileSync('umount', [disk]);
+      rmSync(disk, { recursive: true });
+    }
+  });
 });
 
 describe('rotating', () => {

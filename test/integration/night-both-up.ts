@@ -167,23 +167,12 @@ esac
   test('a disk is full', async () => {
     const { night } = fixture;
     const log = `${night.lab.disk('n2')}/shop.log`;
-    // The loop also consumes the reserve that Picket releases.
-    const fill = night.shell(
-      'n2',
-      `until [ -e /run/stop-filling ]; do cat /dev/zero >>${log}; sleep 0.2; done`,
-    );
-    const change = night.shell('n1', 'picket freeze base');
-    const reports = await night.both(/n2 cannot (store|write) .*no space left on device/);
-    await night.shell('n2', 'touch /run/stop-filling');
-    await fill;
+    await night.shell('n2', `cat /dev/zero >${log} || true`);
+    const reports = await night.both(/the disk that holds \S+ is full/);
+    await night.shell('n1', 'picket freeze base && picket thaw base');
+    for (const { steps } of reports) expect(await night.type(steps[0], 'n1')).toContain(log);
     await night.shell('n2', `rm ${log}`);
-    for (const { steps } of reports) expect(await night.type(steps[0], 'n1')).toContain('8.0M');
-    await change;
-    await night.shell('n1', 'picket thaw base');
-    await Promise.all([
-      night.silent('n1', /cannot (store|write the cluster state)/),
-      night.silent('n2', /cannot (store|write the cluster state)/),
-    ]);
+    await Promise.all([night.silent('n1', /is full/), night.silent('n2', /is full/)]);
   });
 
   test('a node was left in standby after some work', async () => {

@@ -9,7 +9,6 @@ import {
   encode,
   NOTHING_KNOWN,
 } from '#src/membership/ledger-store.ts';
-import { readableLog } from '#test/fencing/support/world.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { type TestDisk, testDisk } from './support/disk.ts';
 import { boot, epoch, member, record, view } from './support/samples.ts';
@@ -24,7 +23,7 @@ const STATE: DurableState = {
 };
 
 function storeOn(disk: TestDisk) {
-  const directory = createDurableDirectory(disk.files, DIRECTORY, SILENT);
+  const directory = createDurableDirectory(disk.files, DIRECTORY);
   return { directory, store: createLedgerStore(disk.files, directory, SILENT) };
 }
 
@@ -106,54 +105,32 @@ describe('the ledger file', () => {
 });
 
 describe('a full disk', () => {
-  test('releases the ballast file, so that the ledger can still be written', async () => {
+  test('does not prevent writing the ledger or the start counter', async () => {
     const disk = testDisk();
     const { directory, store } = storeOn(disk);
-    expect(await disk.done(directory.createBallast())).toBe(true);
-    disk.disk.fill();
-    await disk.done(store.save(STATE));
-    expect((await store.load()).state).toEqual(STATE);
-    expect(await disk.done(directory.createBallast())).toBe(false);
-    disk.disk.room = Infinity;
-    expect(await disk.done(directory.createBallast())).toBe(true);
+    await disk.done(directory.reserve());
+    disk.disk.become('full');
+    for (const count of [1, 2, 3]) {
+      await disk.done(store.save({ ...STATE, version: count }));
+      expect(await disk.done(nextIncarnation(disk.files, directory, boot(5)))).toMatchObject({ count });
+      disk.disk.powerLost();
+      expect((await store.load()).state).toEqual({ ...STATE, version: count });
+    }
   });
 
-  test('gets a new ballast file when there is room, if the old one was deleted', async () => {
-    const disk = testDisk();
-    const { directory, store } = storeOn(disk);
-    await disk.done(directory.createBallast());
-    await disk.done(disk.files.remove(`${DIRECTORY}/ballast`));
-    disk.disk.fill();
-    await expect(disk.done(store.save(STATE))).rejects.toMatchObject({ code: 'ENOSPC' });
-    expect(directory.full).toBe(true);
-    disk.disk.room = Infinity;
-    expect(await disk.done(directory.createBallast())).toBe(true);
-    expect(directory.full).toBe(false);
-  });
-
-  test('without ballast is reported, and the old ledger is kept', async () => {
+  test('without a reserve is reported, and the old ledger is kept', async () => {
     const disk = testDisk();
     const { store } = storeOn(disk);
     await disk.done(store.save(STATE));
-    disk.disk.fill();
+    disk.disk.become('full');
     await expect(disk.done(store.save({ ...STATE, version: 13 }))).rejects.toMatchObject({ code: 'ENOSPC' });
     expect((await store.load()).state).toEqual(STATE);
   });
 
-  test('is reported once, not on every attempt', async () => {
-    const disk = testDisk();
-    const log = readableLog();
-    const directory = createDurableDirectory(disk.files, DIRECTORY, log);
-    await disk.done(directory.createBallast());
-    const write = (bytes: number) => disk.done(directory.write('ledger', new Uint8Array(bytes)));
-    disk.disk.fill();
-    await write(1_000);
-    disk.disk.fill();
-    for (let time = 0; time < 3; time++) await expect(write(9_000)).rejects.toMatchObject({ code: 'ENOSPC' });
-    expect(log.lines.map((line) => line.split(' {')[0])).toEqual([
-      'the disk is full; deleting the ballast file to free space',
-      'cannot write state because the disk is full; free up disk space',
-    ]);
+  test('gets a ledger that fills its reserve exactly, also with characters of several bytes', () => {
+    expect(encode(STATE, 4_096)).toHaveLength(4_096);
+    expect(decode(encode(STATE, 4_096))).toEqual(STATE);
+    expect(encode(STATE, 10)).toEqual(encode(STATE));
   });
 });
 

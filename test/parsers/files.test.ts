@@ -27,6 +27,8 @@ function holding(name: string, text: string): Files {
     list: async () => [name],
     remove: async () => {},
     writeDurably: unused,
+    reserve: unused,
+    writeReserved: unused,
     append: unused,
     rename: unused,
     rotate: unused,

@@ -78,7 +78,10 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
     { ms: MS },
   ),
   'device-path': one('device-path', { node: NODE, by: NODE, up: fc.boolean() }),
-  disk: one('disk', { node: NODE, mode: fc.constantFrom('ok', 'slow', 'fails', 'hangs', 'full') }),
+  disk: one('disk', {
+    node: NODE,
+    mode: fc.constantFrom('ok', 'slow', 'fails', 'hangs', 'full', 'read-only'),
+  }),
   tear: one('tear', { node: NODE }),
   corrupt: one('corrupt', { node: NODE }),
   clock: one('clock', { node: NODE, by: fc.integer({ min: -10_000_000, max: 10_000_000 }) }),

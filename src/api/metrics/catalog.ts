@@ -53,7 +53,7 @@ export const METRICS = {
   witness_reachable: gauge('Whether the witness responds to this node; absent without a witness.'),
 
   node_state: gauge(
-    'Membership state of the node; lost means not yet fenced, and held means that its daemon is restarting.',
+    'Membership state of the node; lost means not yet fenced, and held means that its daemon is restarting or cannot write its state.',
     {
       ...NODE,
       state: ['member', 'left', 'held', 'lost', 'fenced', 'never'],

@@ -42,10 +42,10 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
   return new ControlError(error.kind, message, error.problem, error.code);
 }
 
-/** picketd cannot start on a full disk, because it must record its start before it does anything else. */
+/** picketd must record its start before it does anything else, which fails on a full disk without reserved space. */
 export function withFullDisk(error: ControlError, disk: DiskFacts | undefined): ControlError {
   if (disk === undefined || disk.free >= MEBIBYTE) return error;
   const find = largeFiles({ mount: disk.mount, large: Math.ceil((disk.size * LARGE_PART) / MEBIBYTE) });
-  const message = `picketd is not running on this host and cannot start because the file system of ${disk.path} is full. To find large files, run: ${commandLine(find)}. Free some space, then run: systemctl start picket`;
+  const message = `picketd is not running on this host, and may be unable to start because the file system of ${disk.path} is full. To find large files, run: ${commandLine(find)}. Free some space, then run: systemctl start picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }

@@ -8,18 +8,17 @@ import { createUnitGuard } from '#src/agents/unit-guard.ts';
 import { serveControl } from '#src/api/server.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
+import { watchStateDisk } from '#src/cluster/health/state-disk.ts';
 import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { largeFiles } from '#src/conditions/remedies.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
-import { isReadOnly, type Scarcity, scarcity } from '#src/host/free-space.ts';
+import { diskSpace } from '#src/host/free-space.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
 import { type Host, pause } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
-import { createDurableDirectory, type DurableDirectory } from '#src/membership/durable-directory.ts';
+import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
@@ -68,7 +67,6 @@ interface RequestHandlers {
 
 /** The time allowed for cleanup during a restart. */
 const END_MS = 5_000;
-const HOUSEKEEPING_MS = 60_000;
 const STATUS_MS = 5_000;
 /** The number of systemd restarts that indicates a persistent problem. */
 const OFTEN = 3;
@@ -89,7 +87,7 @@ export async function runDaemon(
     refusal === undefined ? undefined : condition('daemon.not-real-time', { cause: refusal });
   if (notRealTime !== undefined) log.warn({}, notRealTime.text);
   const timed = timedFiles(files, clock);
-  const stateDirectory = createDurableDirectory(timed.files, options.state, log);
+  const stateDirectory = createDurableDirectory(timed.files, options.state);
   const store = createLedgerStore(timed.files, stateDirectory, log);
   const { state, problem } = await store.load();
   const versions = `${options.state}/config`;
@@ -181,7 +179,9 @@ export async function runDaemon(
     log,
   );
   await node.start();
-  startHousekeeping(host, node, stateDirectory);
+  startHousekeeping(host, node);
+  const checked = node.diskChecked.bind(node);
+  watchStateDisk({ node: self.name, directory: stateDirectory, files, space: diskSpace, clock, checked });
   void warnAboutRestarts(host, node, self.name, stateDirectory.path);
   keepLogsSmall(host, options.run);
   notify.ready();
@@ -257,8 +257,8 @@ export async function runDaemon(
   };
 }
 
-/** Periodic tasks: systemd's watchdog, the line in `systemctl status`, and the file that reserves disk space. */
-function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirectory: DurableDirectory): void {
+/** Periodic tasks: systemd's watchdog, and the line in `systemctl status`. */
+function startHousekeeping({ clock, notify }: Host, node: Node): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {
     work();
@@ -271,31 +271,6 @@ function startHousekeeping({ clock, notify, log }: Host, node: Node, stateDirect
     if (line !== last) notify.status(line);
     last = line;
   });
-  let hasWarned = false;
-  const createBallast = (): void => {
-    stateDirectory.createBallast().catch((error: unknown) => {
-      if (!hasWarned) log.warn({ error }, 'cannot create the ballast file');
-      hasWarned = true;
-    });
-  };
-  let scantSince: number | undefined;
-  // Checks never overlap, because pending calls to a hung disk would block all other file access.
-  const checkDisk = async (): Promise<void> => {
-    const { path } = stateDirectory;
-    node.setUnwritable((await isReadOnly(path)) ? `${path} is on a read-only file system` : undefined);
-    const scant = await scarcity(path);
-    if (scant === undefined && stateDirectory.full) createBallast();
-    if (scant === undefined && !stateDirectory.full) scantSince = undefined;
-    else scantSince ??= clock.wall();
-    const since = scantSince;
-    node.warn(
-      'disk',
-      since === undefined ? undefined : diskWarning(node.status().node, stateDirectory, scant, since),
-    );
-    clock.after(STATUS_MS, () => void checkDisk());
-  };
-  void checkDisk();
-  repeat(HOUSEKEEPING_MS, createBallast);
 }
 
 /** Warns that systemd has restarted the daemon repeatedly, until the current run has proven stable. */
@@ -305,16 +280,6 @@ async function warnAboutRestarts(host: Host, node: Node, name: string, state: st
   const since = unit.since ?? host.clock.wall();
   node.warn('restarts', condition('daemon.restarting', { node: name, count: unit.restarts, since }));
   host.clock.after(STEADY_MS, () => node.warn('restarts', undefined));
-}
-
-function diskWarning(
-  node: string,
-  { path, full }: DurableDirectory,
-  scant: Scarcity | undefined,
-  since: number,
-): Condition {
-  const find = largeFiles(scant ?? { mount: path, large: 1 });
-  return condition('disk.low', { node, path, isFull: full || scant?.full === true, find, since });
 }
 
 function statusLine(node: Node): string {

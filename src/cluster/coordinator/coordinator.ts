@@ -26,6 +26,7 @@ import { createDirectives, type Directives } from '#src/cluster/ledger/directive
 import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
 import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts';
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
+import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
@@ -99,7 +100,7 @@ export interface CoordinatorDeps
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
   readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
-  /** Nodes whose daemon is restarting. No service starts while the cluster waits for them. */
+  /** Nodes whose daemon is restarting or cannot write its ledger. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
   readonly falseFence: () => string | undefined;
@@ -177,7 +178,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   function absentNodes(): string | undefined {
     const held = deps.held();
-    if (held.length > 0) return `waiting for the daemon on ${held.map(nodeName).join(', ')} to restart`;
+    if (held.length > 0) return heldReason(held, ledger, nodeName);
     const lost = fences.lost();
     if (lost.length === 0) return undefined;
     return `${lost.map(nodeName).join(', ')} ${lost.length === 1 ? 'is' : 'are'} lost and not fenced yet`;

@@ -47,6 +47,7 @@ const NODE: Fields<NodeRecord> = {
   since: true,
   why: true,
   byTime: true,
+  unwritable: true,
   before: true,
 };
 

@@ -77,6 +77,8 @@ export interface MergeContext {
   readonly silence?: (id: NodeId) => FenceRecord['silence'];
   /** Whether the node's daemon is restarting. The node is then not fenced, and its services do not start elsewhere. */
   readonly held: (id: NodeId) => boolean;
+  /** See Membership.isHeldUnwritable. */
+  readonly isHeldUnwritable?: (id: NodeId) => boolean;
   /** See LifeSign.idleFor. */
   readonly idleFor: Millis;
   /** The former holders that the witness reported when it granted its vote to this view. */
@@ -304,12 +306,9 @@ function nodeChanges(input: Merge, context: MergeContext, base: Ledger): Readonl
     // from being mistaken for a return.
     const incarnation =
       context.heard(id) ?? latest(known.filter((member) => member.id === id)) ?? before.incarnation;
-    const why =
-      standing === 'held'
-        ? 'its daemon is restarting; its services keep running'
-        : whyLost(id, input, context, base);
+    const cause = standing === 'held' ? whyHeld(id, context) : { why: whyLost(id, input, context, base) };
     const { predecessors } = before;
-    changes.set(id, { standing, incarnation, since, why, ...(predecessors && { predecessors }) });
+    changes.set(id, { standing, incarnation, since, ...cause, ...(predecessors && { predecessors }) });
   }
   return changes;
 }
@@ -321,9 +320,19 @@ function goneBefore(id: NodeId, base: Ledger): Pick<NodeRecord, 'before'> {
   return { before: { standing, since, why, epoch: base.get(nodeKey(id))?.stamp.epoch.number ?? 0 } };
 }
 
-/** Whether the node is lost rather than held. A node that was lost before it announced its restart stays lost. */
-function isLost(id: NodeId, input: MergeInput, context: MergeContext, base: Ledger): boolean {
-  return nodeRecord(base, id).standing === 'lost' || input.startUp || !context.held(id);
+/** Whether the node is lost rather than held. A node that was lost before its hold began stays lost. */
+function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): boolean {
+  const mayBeHeld = (one: NodeId): boolean =>
+    nodeRecord(base, one).standing !== 'lost' &&
+    (context.held(one) || context.isHeldUnwritable?.(one) === true);
+  if (input.startUp || !mayBeHeld(id)) return true;
+  // A hold blocks starts, so a hold without a time limit would prevent the failover of another node.
+  return !context.held(id) && !lostNodes(input, context, base).every(mayBeHeld);
+}
+
+function whyHeld(id: NodeId, { held }: MergeContext): Pick<NodeRecord, 'why' | 'unwritable'> {
+  if (held(id)) return { why: 'its daemon is restarting; its services keep running' };
+  return { why: 'it cannot write the cluster state; its services keep running', unwritable: true };
 }
 
 function whyLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string {
@@ -346,7 +355,8 @@ function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledge
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
   if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
-  if (nodeRecord(base, id).standing === 'held') return 'its daemon did not restart in time';
+  const { standing, unwritable } = nodeRecord(base, id);
+  if (standing === 'held' && unwritable !== true) return 'its daemon did not restart in time';
   return context.missing?.(id);
 }
 

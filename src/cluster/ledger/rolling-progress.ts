@@ -57,7 +57,11 @@ function nodeObstacle(
         : failed(`${name} rebooted unexpectedly`);
     if (on) return { kind: 'boot', why: `${name} has not rejoined yet` };
   }
-  if (standing === 'held') return { kind: 'recovery', why: `${name} is restarting its daemon` };
+  if (standing === 'held')
+    return {
+      kind: 'recovery',
+      why: `${name} ${nodeRecord(ledger, id).unwritable ? 'cannot write the cluster state' : 'is restarting its daemon'}`,
+    };
   if (standing !== 'member') return failed(`${name} is offline (${why})`);
   return turn > 0 && incarnation?.boot !== boot ? failed(`${name} rebooted unexpectedly`) : undefined;
 }

@@ -124,7 +124,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           now: clock.now(),
           peers: membership().peers(),
           witnessed: watch.holdsVote(),
-          quorate: watch.now().quorate,
+          quorate: watch.now().quorate || isHeldByPeer(),
         }),
       owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
       refused() {
@@ -148,6 +148,13 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
    */
   function guardsDisks(): boolean {
     return watchdog?.guardsDisks() === true;
+  }
+
+  /** A node that cannot store a view starts nothing, so it needs no reset while its peer responds. */
+  function isHeldByPeer(): boolean {
+    if (!membership().asksToBeHeld) return false;
+    const peers = membership().peers();
+    return peers.some(({ state }) => state === 'up');
   }
 
   function runsAnything(): boolean {

@@ -21,6 +21,8 @@ export interface Observations {
   readonly withoutWitness: readonly NodeId[];
   /** The members that cannot write their ledger. */
   readonly unstored: readonly NodeId[];
+  /** The members whose state disk is full. */
+  readonly full: readonly NodeId[];
   /** The members whose state is about to change, each with a phrase that follows its name. */
   readonly unsettled: readonly (readonly [node: NodeId, state: string])[];
   /**
@@ -105,12 +107,17 @@ function quorumCauses(input: VerdictInput, survivors: readonly NodeId[]): readon
     });
 }
 
-/** Every survivor must store the next view. */
-function diskCauses({ config, unstored }: VerdictInput, survivors: readonly NodeId[]): readonly Cause[] {
-  return survivors
-    .filter((id) => unstored.includes(id))
-    .map((id) => nameOfNode(config.nodes, id))
-    .map((node) => ({ kind: 'member', node, text: `${node} cannot write its ledger` }));
+/** Every survivor must store the next view. On a full disk it can, but libvirt and most services fail to start. */
+function diskCauses(
+  { config, unstored, full }: VerdictInput,
+  survivors: readonly NodeId[],
+): readonly Cause[] {
+  const hasSpace = survivors.some((id) => !full.includes(id));
+  return survivors.flatMap((id): readonly Cause[] => {
+    const node = nameOfNode(config.nodes, id);
+    if (unstored.includes(id)) return [{ kind: 'member', node, text: `${node} cannot write its ledger` }];
+    return hasSpace ? [] : [{ kind: 'member', node, text: `the system disk of ${node} is full` }];
+  });
 }
 
 /** Any survivor is enough, because the coordinator delegates a fence that it cannot complete. */
@@ -151,10 +158,11 @@ function commonCauses({ config, ledger, unsettled }: VerdictInput): readonly Cau
       ...fixedBy(advise`run: ${picket('unlock')}`),
     });
   for (const { id, name: node } of config.nodes) {
-    const { standing } = nodeRecord(ledger, id);
+    const { standing, unwritable } = nodeRecord(ledger, id);
     const state =
       standing === 'held' ? 'is restarting its daemon' : unsettled.find(([one]) => one === id)?.[1];
     if (standing === 'lost') causes.push({ kind: 'lost', node, text: `${node} is lost and not fenced yet` });
+    else if (unwritable) causes.push({ kind: 'member', node, text: `${node} cannot write its ledger` });
     else if (state !== undefined)
       causes.push({ kind: 'member', node, text: `${node} ${state}`, pending: true });
   }

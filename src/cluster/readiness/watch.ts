@@ -79,6 +79,9 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
       unstored: ids.filter((id) =>
         id === self ? membership().agreement.unstored() : membership().peer(id)?.heartbeat?.unstored,
       ),
+      full: ids.filter((id) =>
+        id === self ? membership().agreement.disk.isFull : membership().peer(id)?.heartbeat?.diskFull,
+      ),
       unsettled: ids.flatMap((id) => {
         const state = unsettled(id, leaving);
         return state === undefined ? [] : [[id, state] as const];

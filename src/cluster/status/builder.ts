@@ -14,6 +14,7 @@ import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits, powerOnWarnings, recentFalseProofs } from '#src/cluster/fencing/status.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
+import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
@@ -90,13 +91,13 @@ export interface StatusInput
 export function buildStatus(input: StatusInput): StatusDocument {
   const { config, view, ledger } = input;
   const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
-  const held = heldNodes(input).map((id) => nameOfNode(config.nodes, id));
+  const held = heldNodes(input);
   const { quorate } = input.quorum;
   const blocked = quorate
     ? lost.length === 0
       ? held.length === 0
         ? directiveReason(ledger)
-        : `waiting for the daemon on ${held.join(', ')} to restart`
+        : heldReason(held, ledger, (id) => nameOfNode(config.nodes, id))
       : `waiting for ${lost.join(', ')} to be fenced`
     : input.quorum.reason;
   const conditions = [...allWaits(input), ...allWarnings(input)];
@@ -379,7 +380,9 @@ function holdWaits(input: StatusInput): readonly Condition[] {
   return heldNodes(input).map((id) => {
     const hold = holds.find(({ node }) => node === id);
     const since = hold?.since ?? nodeRecord(ledger, id).since;
-    return condition('daemon.held', { node: nameOfNode(config.nodes, id), since, until: hold?.until });
+    const node = nameOfNode(config.nodes, id);
+    if (nodeRecord(ledger, id).unwritable === true) return condition('disk.held', { node, since });
+    return condition('daemon.held', { node, since, until: hold?.until });
   });
 }
 

@@ -96,6 +96,8 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
       };
     }
     case 'held':
+      if (nodeRecord(ledger, id).unwritable === true)
+        return { is: 'is left out of the view', ...found, next: [] };
       return { is: 'is restarting its daemon', ...found, next: [] };
     case 'fenced': {
       // An excluded node does not rejoin automatically, and its wait provides the remedy.

@@ -233,7 +233,11 @@ const CATALOG = {
       'node',
       'failover',
     ),
-    held: clusterEvent('info', 'a node is restarting its daemon, and the cluster waits for it', 'node'),
+    held: clusterEvent(
+      'info',
+      'a node is restarting its daemon or cannot write its state, and the cluster waits for it',
+      'node',
+    ),
     joined: clusterEvent('info', 'a node joined the cluster', 'node'),
     left: clusterEvent('info', 'a node left the cluster cleanly', 'node'),
     'let-in': clusterEvent('info', '`picket online`: an excluded node is admitted', 'node'),

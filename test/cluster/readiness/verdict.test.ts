@@ -38,6 +38,7 @@ function assess({ nodes = 2, services = [{ name: 'web' }], records = {}, ...rest
     devices: { faults: [], wasChecked: () => true },
     withoutWitness: [],
     unstored: [],
+    full: [],
     unsettled: [],
     isEarly: false,
     ...rest.input,

@@ -49,20 +49,23 @@ test('a failed start on the standby outlasts a restart of the service, until a s
   }
 });
 
-test('a read-only state directory is shown on both nodes before a write fails, and causes no fence', async () => {
+test.each(['full', 'read-only'] as const)('a standby whose system disk is %s is not ready', async (mode) => {
   const world = await runningCluster({ nodes: 2, services: WEB });
   await world.run(65_000);
   const owner = world.where('service:web')[0] ?? 0;
   const standby = world.host(3 - owner).daemon;
-  standby?.setUnwritable('the disk is read-only');
-  await world.run(60_000);
+  world.apply({ kind: 'disk', node: 3 - owner, mode });
+  await world.run(20_000);
+  expect(statusOf(world, owner).readiness?.state).toBe('not-ready');
   for (const { id } of world.hosts) {
-    expect(text(world, id)).toContain(`If node${owner} fails, service:web stays down`);
-    expect(text(world, id)).toMatch(/Cause: +the disk is read-only.*remount/s);
-    expect(check(statusOf(world, id)).state).toBe('WARNING');
+    expect(text(world, id)).not.toContain('Failover ready');
+    expect(text(world, id)).toMatch(
+      mode === 'full' ? /is full.*du -xah/s : /read-only file system.*remount/s,
+    );
+    expect(check(statusOf(world, id)).state).not.toBe('OK');
   }
-  standby?.setUnwritable(undefined);
-  await world.run(5_000);
+  world.apply({ kind: 'disk', node: 3 - owner, mode: 'ok' });
+  await world.run(80_000);
   expect(states(world)).toEqual(['ready', 'ready']);
   expect(world.host(3 - owner).daemon).toBe(standby);
 });

@@ -1,0 +1,107 @@
+/** A full or read-only system disk costs no running service, and gets no host powered off. */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { runScenario } from '#src/sim/scenario/run.ts';
+import { parseScenario } from '#src/sim/scenario/text.ts';
+
+/** Runs the steps on a cluster that has booted, and returns the changes to hosts and services from 100 s on. */
+async function changesIn(cluster: string, steps: string): Promise<readonly string[]> {
+  const text = `cluster ${cluster}.xml\nseed 1\n0s boot all\n${steps.replaceAll(/^ +/gm, '')}\n`;
+  const read = (name: string): string => readFileSync(`test/scenarios/clusters/${name}`, 'utf8');
+  const { violation, refuted, log } = await runScenario(parseScenario(text, 'steps', read));
+  expect({ violation, refuted }, log.slice(-60).join('\n')).toEqual({ violation: undefined, refuted: [] });
+  return log.flatMap((line) => {
+    const [, at, change = ''] = /([\d.]+)s +world +(.*(?:active on|loses power|reset).*)/.exec(line) ?? [];
+    return Number(at) >= 100 ? change : [];
+  });
+}
+
+const ROLES = [
+  ['node1', 'node2'],
+  ['node2', 'node1'],
+] as const;
+
+describe('a full system disk', () => {
+  test.each(ROLES)('on %s is reported, and the node can be drained', async (full, other) => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `100s disk ${full} full
+      125s check status of ${other} shows "is full"
+      126s restart-daemon ${full}
+      150s operator ${other} standby ${full}
+      200s check service web runs on ${other}
+      200s check service mail runs on ${other}
+      200s check ${full} is member
+      200s disk ${full} ok
+      201s operator ${other} online ${full}
+      290s check status of ${other} lacks "is full"
+      290s check event service.stopping never
+      290s check fences: none
+      290s end`,
+    );
+    expect(changes.join()).not.toMatch(/power|reset/);
+  });
+});
+
+describe('a read-only system disk', () => {
+  const OTHERS = [
+    'two-node-witness',
+    'two-node-stop-watchdog',
+    'two-node-self',
+    'two-node-fast',
+    'three-node',
+  ];
+  const cases = [
+    ...ROLES.map((roles) => [...roles, 'two-node-drbd']),
+    ...OTHERS.map((cluster) => [...ROLES[0], cluster]),
+  ];
+
+  test.each(cases)('on %s is reported by %s, and affects no service in %s', async (bad, other, cluster) => {
+    const changes = await changesIn(
+      cluster,
+      `100s disk ${bad} read-only
+      101s operator ${other} freeze web
+      120s check ${other} reports ${bad} is held
+      120s check status of ${other} shows "read-only file system"
+      120s check status of ${bad} shows "read-only file system"
+      120s check status of ${other} lacks "restarting"
+      121s operator ${other} thaw web
+      250s disk ${bad} ok
+      275s check ${bad} is member
+      275s check no node waits
+      275s check fences: none
+      275s end`,
+    );
+    expect(changes).toEqual([]);
+  });
+
+  test('does not prevent the restart of a guest on the other node', async () => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `100s disk node2 read-only
+      130s crash web
+      180s check service web runs on node1
+      180s check fences: none
+      180s end`,
+    );
+    expect(changes.join()).not.toContain('mail');
+  });
+
+  test.each([
+    ['it loses power', 'two-node-off', 'power-off node2'],
+    ['an operator fences it', 'two-node-off', 'operator node1 fence node2 off'],
+    ['an operator stops Picket there, as the status advises', 'two-node-off', 'leave node2'],
+    ['DRBD has suspended its I/O', 'two-node-drbd', 'cut node1 - node2 on bcn'],
+    ['another node fails', 'five-node', 'power-off node1'],
+  ])('no longer defers the failover when %s', async (_, cluster, fault) => {
+    await changesIn(
+      cluster,
+      `100s disk node2 read-only
+      130s check node2 is held
+      130s ${fault}
+      260s check node2 is fenced
+      260s check every service runs exactly once
+      260s repair`,
+    );
+  });
+});
