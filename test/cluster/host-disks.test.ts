@@ -1,4 +1,4 @@
-/** A full or read-only system disk costs no running service, and gets no host powered off. */
+/** A failed data disk, or a full or read-only system disk, costs no running service, and gets no host powered off. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { runScenario } from '#src/sim/scenario/run.ts';
@@ -20,6 +20,51 @@ const ROLES = [
   ['node1', 'node2'],
   ['node2', 'node1'],
 ] as const;
+
+describe('a failed data disk', () => {
+  const moves = (service: string, from: string, to: string): readonly string[] => [
+    `service:${service} is inactive on ${from}`,
+    `service:${service} is active on ${to}`,
+  ];
+
+  test('makes its guest migrate live to the good copy, and fail back only after the resync', async () => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `100s drbd-disk r0 on node1 dead
+      120s check service web runs on node2
+      200s check service web runs on node2
+      200s drbd-disk r0 on node1 ok
+      330s check fences: none
+      330s end`,
+    );
+    expect(changes).toEqual([...moves('web', 'node1', 'node2'), ...moves('web', 'node2', 'node1')]);
+  });
+
+  test('on each node moves each guest once', async () => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `100s drbd-disk r0 on node1 dead
+      100s drbd-disk r1 on node2 dead
+      250s check fences: none
+      250s end`,
+    );
+    const expected = [...moves('web', 'node1', 'node2'), ...moves('mail', 'node2', 'node1')];
+    expect(changes.toSorted()).toEqual(expected.toSorted());
+  });
+
+  test('leaves a guest running if its migration fails, and retries later', async () => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `90s behave mail on node2 migrate fail
+      100s drbd-disk r1 on node2 dead
+      200s check service mail runs on node2
+      200s behave mail on node2 migrate ok
+      700s check fences: none
+      700s end`,
+    );
+    expect(changes).toEqual(moves('mail', 'node2', 'node1'));
+  });
+});
 
 describe('a full system disk', () => {
   test.each(ROLES)('on %s is reported, and the node can be drained', async (full, other) => {

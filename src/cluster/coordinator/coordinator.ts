@@ -274,7 +274,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     unhealthy: health.finding,
     healthySince: health.since,
     networks: health.networks,
-    evacuationReason: (service, from, to) => networkLoss(service, from, to),
+    evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     config,
     ledger,
     submit: deps.submit,
@@ -353,6 +353,15 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     if (config().onNetworkLoss !== 'migrate') return undefined;
     const lost = regainedByMove(health.networks(from, service), health.networks(to, service));
     return lost && faultText(lost);
+  }
+
+  /**
+   * A diskless Primary works through its peer, so its guest depends on both hosts and the replication link. Placement
+   * accepts only a node with a connected, current copy, which also keeps the guest from returning before the resync.
+   */
+  function diskLoss(service: ServiceConfig, from: NodeId): string | undefined {
+    const { copy } = readiness.unready(from, service);
+    return copy?.fault === 'diskless' ? `DRBD ${copy.resource} has no local disk` : undefined;
   }
 
   function changed(): void {

@@ -32,14 +32,13 @@ const LOW_BYTES = 512 * MEBIBYTE;
 const LOW_PART = 0.1;
 /** The warning clears at this multiple of the threshold, so that a rotating log does not make it flap. */
 const CLEARS_AT = 1.25;
-/** A full disk is still treated as full with less than this, because a few free blocks are enough for the probe. */
+/** A disk with less space is full even if the probe fits, because ext4 leaves a few blocks that large writes cannot use. */
 const FULL_PART_OF_LOW = 1 / 32;
 /** Files that take more than this fraction of the disk are worth investigating. */
 const LARGE_PART = 0.04;
 
 export function watchStateDisk({ node, directory, files, space, clock, checked }: StateDiskDeps): void {
   const { path } = directory;
-  let isFull = false;
   let since: Millis | undefined;
 
   async function probe(): Promise<HostError | undefined> {
@@ -59,7 +58,7 @@ export function watchStateDisk({ node, directory, files, space, clock, checked }
     const error = await probe();
     const { available = Infinity, size = 0, mount = path } = (await space(path)) ?? {};
     const low = Math.min(LOW_BYTES, size * LOW_PART);
-    isFull = isDiskFull(error) || (isFull && available < low * FULL_PART_OF_LOW);
+    const isFull = isDiskFull(error) || available < low * FULL_PART_OF_LOW;
     const isLow = isFull || available < low * (since === undefined ? 1 : CLEARS_AT);
     since = isLow ? (since ?? clock.wall()) : undefined;
     const find = largeFiles({ mount, large: Math.max(1, Math.ceil((size * LARGE_PART) / MEBIBYTE)) });

@@ -104,6 +104,8 @@ test('refuses before the first reboot if a later node cannot be drained', async 
 test('no command takes down the node with the only current data of a guest on its peer', async () => {
   const world = await guestOnEachNode();
   await world.run(10_000);
+  // The guest would otherwise migrate to the good copy.
+  world.apply({ kind: 'behave', service: 'service:b', node: 2, operation: 'migrate', manner: 'fail' });
   world.apply({ kind: 'drbd-disk', resource: 'b', node: 2, dead: true });
   await world.run(30_000);
   const { daemon } = world.host(2);
