@@ -44,7 +44,12 @@ function stateOf({ isFull, failure, warning }: StateDisk): string {
 test.each<[string, number, readonly Reading[], string]>([
   ['a large disk warns early, and does not flap', 100_000, [[600], [500], [600], [700]], 'ok low low ok'],
   ['a small disk warns only in its last tenth', 64, [[8], [6]], 'ok low'],
-  ['a disk is full although the probe fits into its last blocks', 100_000, [[0.1], [1], [100], [900]], 'full full low ok'],
+  [
+    'a disk is full although the probe fits into its last blocks',
+    100_000,
+    [[0.1], [1], [100], [900]],
+    'full full low ok',
+  ],
   ['a disk without free inodes is full', 100_000, [[9_000, 'ENOSPC'], [9_000]], 'full ok'],
   ['any other error is a failure', 100_000, [[9_000, 'EROFS'], [9_000]], 'EROFS ok'],
 ])('%s', async (_, size, readings, expected) => {
