@@ -138,6 +138,19 @@ export const FAULTS: readonly Trial[] = [
   },
   { name: 'a BMC loses its cable', ...unplugs((node) => `bmc${node}`), ...HARMLESS },
   {
+    name: 'a data disk fails',
+    inject: (pair, node) => setDataDisk(pair, node, true),
+    undo: (pair, node) => setDataDisk(pair, node, false),
+    own: MIGRATES,
+    others: UNAFFECTED,
+  },
+  {
+    name: 'a system disk is read-only',
+    inject: applies((node) => ({ kind: 'disk', node, mode: 'read-only' })),
+    undo: applies((node) => ({ kind: 'disk', node, mode: 'ok' })),
+    ...HARMLESS,
+  },
+  {
     name: 'a system disk is full',
     inject: applies((node) => ({ kind: 'disk', node, mode: 'full' })),
     undo: applies((node) => ({ kind: 'disk', node, mode: 'ok' })),
@@ -172,3 +185,8 @@ export const FAULTS: readonly Trial[] = [
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
 ];
+
+function setDataDisk({ world }: Pair, node: number, dead: boolean): void {
+  for (const { name: resource } of world.drbd.devices)
+    world.apply({ kind: 'drbd-disk', resource, node, dead });
+}

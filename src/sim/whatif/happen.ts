@@ -10,7 +10,7 @@ const FOREVER = 1e9;
 const NETWORK_RESTART_MS = 3_000;
 const DISK_MODES = {
   'system-disk-full': 'full',
-  'system-disk-read-only': 'fails',
+  'system-disk-read-only': 'read-only',
   'system-disk-works': 'ok',
 } as const;
 
