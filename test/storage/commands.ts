@@ -10,6 +10,7 @@ import { type GuestRequest, planGuestCreate } from '#src/apps/storage/guest-crea
 import { planGuestRemove } from '#src/apps/storage/guest-remove.ts';
 import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
 import { success } from '#src/apps/storage/plan.ts';
+import { planSetLink } from '#src/apps/storage/set-link.ts';
 import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
 import { parseSize } from '#src/apps/storage/values.ts';
 import { GIB } from './model/state.ts';
@@ -57,6 +58,10 @@ export function nodeRebuild(
   acceptOutdated: readonly string[] = [],
 ): Planner {
   return (cluster) => planNodeRebuild(cluster, node, { device, acceptOutdated, sshKeys: true });
+}
+
+export function drbdSetLink(link: string): Planner {
+  return (cluster) => planSetLink(cluster, link);
 }
 
 export function drbdResolve(name: string, discard: string, snapshot = true): Planner {

@@ -10,6 +10,7 @@ import {
   diskInit,
   diskRemove,
   drbdResolve,
+  drbdSetLink,
   guestCreate,
   guestRemove,
   IMAGE,
@@ -130,6 +131,12 @@ const CASES: readonly Case[] = [
     design: 'drbd',
     prepare: replaceDisk,
     command: nodeRebuild(),
+    contents: { web: ['data of web', 'data of web'] },
+  },
+  {
+    name: 'drbd set-link',
+    design: 'drbd',
+    command: drbdSetLink('lan'),
     contents: { web: ['data of web', 'data of web'] },
   },
   {

@@ -12,7 +12,7 @@ import { user } from './user.ts';
 export function declareDrbd(program: Command, end: End): void {
   program
     .command('drbd')
-    .description('recover DRBD replicated disks')
+    .description('recover DRBD replicated disks, or change their link')
     .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
     .command('use-data <resource> <node>')
     .description("use a node's copy of the data when its peer does not return after a power failure")

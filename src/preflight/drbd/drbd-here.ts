@@ -6,6 +6,7 @@ import { installCommand } from '#src/conditions/packages.ts';
 import { didYouMean, suggestion } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
+import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { inspectPaths } from '#src/preflight/paths-here.ts';
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
 import { type Complaint, error, type Finding, type Wanted, warning } from '#src/preflight/wanted.ts';
@@ -15,6 +16,7 @@ import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints, nodesMeant } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';
 import { isFound, readLvmSettings } from './lvm-settings.ts';
+import { networkComplaints } from './network-check.ts';
 import { quorumComplaints } from './quorum-check.ts';
 import { selinuxComplaints } from './selinux-check.ts';
 import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
@@ -67,14 +69,15 @@ async function keptFindings(
     return definition === undefined ? [] : [{ definition, use }];
   });
   const isAlone = here?.every((name) => names.includes(name)) === true;
-  const ofHost = await Promise.all([
+  const [addresses = '', ...ofHost] = await Promise.all([
+    ask(ports, 'ip', LIST_ADDRESSES),
     handlerComplaints(ports, used),
     lvmHere(ports, used, isAlone),
     interferenceComplaints(ports, names, isAlone),
   ]);
   const ofResources = [
     ...(definitions === undefined ? [] : undefinedResources(names, definitions)),
-    ...resourceComplaints(used, here),
+    ...resourceComplaints(used, here, parseLinkUses(addresses)),
   ];
   return kept.flatMap((one, index) =>
     [
@@ -272,6 +275,7 @@ async function whyUnread(ports: AskPorts, code: number, stderr: string): Promise
 export function resourceComplaints(
   used: readonly UsedDefinition[],
   here: readonly string[] | undefined,
+  linkUses: LinkUses = new Map(),
 ): readonly ResourceComplaint[] {
   const found = used.flatMap(({ definition, use }) =>
     [
@@ -279,6 +283,7 @@ export function resourceComplaints(
       ...fencingComplaints(definition, use),
       ...dataComplaints(definition, use),
       ...quorumComplaints(definition),
+      ...networkComplaints(definition, use, linkUses),
     ].map((complaint) => ({ resource: definition.name, complaint })),
   );
   return mergeDuplicates(found);

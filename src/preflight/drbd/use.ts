@@ -16,6 +16,9 @@ export interface DrbdUse {
   readonly holdsGroup: boolean;
   /** All nodes in cluster.xml. */
   readonly nodes: readonly DrbdUseNode[];
+  /** The names of the links, in the order of each node's addresses. */
+  readonly links?: readonly string[];
+  readonly replicationLink?: string | undefined;
   /** Name of this host's node. */
   readonly here: string;
   readonly deadtime: Millis;
@@ -56,6 +59,8 @@ export function drbdUse({ config, service, resource, node }: Used, agents: Agent
       ips: addresses.map(({ ip }) => ip),
       runs: instances.some((one) => mayRunOn(one, config, id)),
     })),
+    links: config.heartbeat.links,
+    replicationLink: config.replicationLink,
     here: config.nodes.find(({ id }) => id === node)?.name ?? '',
     deadtime: config.heartbeat.deadtime,
     startTimeout: timing === undefined ? LONGEST : effectiveTiming(timing, resource.actions).startTimeout,

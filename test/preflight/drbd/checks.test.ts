@@ -32,6 +32,51 @@ test('the settings of packaging/drbd are fine', () => {
   expect(messagesFor(GOOD_9)).toBe('');
 });
 
+test.each([
+  ['the private link', { '10.0.1.1': {} }, '(run picket drbd set-link cable)'],
+  ['a new cable', { '10.0.1.1': { bridge: 'br1' } }, '(connect the hosts with a direct cable'],
+])("replication over the guests' bridge is a warning that recommends %s", (_name, others, remedy) => {
+  const [definition] = parseDefinitions(GOOD_84) ?? [];
+  const nodes = NODES.map((node, index) => ({ ...node, ips: [...node.ips, `10.0.1.${index + 1}`] }));
+  const complaints = (bridged: string, guest = true): readonly string[] =>
+    resourceComplaints(
+      definition ? [{ definition, use: { ...USE, nodes, guest, links: ['lan', 'cable'] } }] : [],
+      undefined,
+      new Map(Object.entries({ ...others, [bridged]: { bridge: 'br0' } })),
+    ).map(({ complaint: { severity, message, hint } }) => `${severity}: ${message} (${hint})`);
+  expect(complaints('10.0.0.1')).toEqual([expect.stringContaining(remedy)]);
+  expect(complaints('10.0.0.1')[0]).toMatch(/^warning: DRBD replicates over the network of bridge br0/);
+  expect([...complaints('10.0.1.1'), ...complaints('10.0.0.1', false)]).toEqual([]);
+});
+
+test.each([
+  ['cable', 'run picket drbd set-link cable'],
+  [undefined, 'run picket drbd set-link with the name of the private link, cable or bmc'],
+])('with two other links and the role on %s, the remedy is: %s', (replicationLink, hint) => {
+  const nodes = NODES.map((node, index) => ({
+    ...node,
+    ips: [0, 1, 2].map((net) => `10.0.${net}.${index + 1}`),
+  }));
+  const use = { ...USE, nodes, links: ['lan', 'cable', 'bmc'], replicationLink };
+  const uses = new Map(Object.entries({ '10.0.0.1': { bridge: 'br0' }, '10.0.1.1': {}, '10.0.2.1': {} }));
+  const used = (parseDefinitions(GOOD_84) ?? []).map((definition) => ({ definition, use }));
+  expect(resourceComplaints(used, undefined, uses)).toMatchObject([{ complaint: { hint } }]);
+});
+
+test('migration over the bridge is a warning until the link of DRBD has the role', () => {
+  const nodes = NODES.map((node, index) => ({ ...node, ips: [`10.0.1.${index + 1}`, ...node.ips] }));
+  const hints = (replicationLink?: string) =>
+    resourceComplaints(
+      (parseDefinitions(GOOD_84) ?? []).map((definition) => ({
+        definition,
+        use: { ...USE, nodes, links: ['lan', 'cable'], replicationLink },
+      })),
+      undefined,
+      new Map([['10.0.1.1', { bridge: 'br0' }]]),
+    ).map(({ complaint }) => complaint.hint);
+  expect([hints(), hints('cable')]).toEqual([['run picket drbd set-link cable'], []]);
+});
+
 const option = (section: string, name: string, value: string): string =>
   `<section name="${section}"><option name="${name}" value="${value}"/></section>`;
 const COMMON = '<common>';

@@ -86,6 +86,10 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
   }
   const client = {
     status: async () => ({
+      nodes: world.hosts.map(({ name }) => ({
+        name,
+        links: [{ name: 'cable', up: world.isLinkUp, reason: 'no carrier' }],
+      })),
       services: configOf(world.clusterXml).services.map(({ id }) => ({
         id,
         owner: world.owners.get(id),

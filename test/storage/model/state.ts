@@ -71,6 +71,8 @@ export interface World {
   isLinkUp: boolean;
   /** The network in which a firewall blocks DRBD, such as `192.0.2.`. */
   blocked?: string;
+  /** The largest ping that passes between the hosts. */
+  longestPing?: number;
 }
 
 export function bareHost(name: string): Host {

@@ -48,6 +48,8 @@ export const SYSTEM_QUERIES: Programs = {
     ]);
   },
   'ip route': () => '[{"dst":"default","dev":"br0"}]',
+  ping: ({ world, value }) =>
+    Number(value('-s')) <= (world.longestPing ?? Infinity) || refuse('100% packet loss'),
   dmesg: ({ host }) => host.kernelLog.join('\n'),
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
   realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,

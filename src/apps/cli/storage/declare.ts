@@ -1,4 +1,4 @@
-/** Declares `picket disk`, `picket guest create|remove`, `picket node rebuild` and `picket drbd resolve`. */
+/** Declares `picket disk`, `picket guest create|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
@@ -105,6 +105,16 @@ export function declareStorage(program: Command, end: End): void {
         withCluster(client, 'change', (current) => resolveSplitBrain(current, name, options)),
       );
     });
+
+  planned(
+    parent('drbd'),
+    'set-link <link>',
+    'move replication and migration to another link, while the guests keep running',
+    'drbd set-link eno2',
+  ).action(async (link: string, _options: unknown, command: Command) => {
+    const { planSetLink } = await import('#src/apps/storage/set-link.ts');
+    await run(command, (cluster) => planSetLink(cluster, link));
+  });
 
   program
     .command('storage-helper', { hidden: true })
