@@ -45,6 +45,12 @@ export async function isDetached(files: Pick<Files, 'stat'>, name: string): Prom
   return !(await has(files, name, 'master')) && (await interfaceExists(files, name));
 }
 
+/** Whether the bridge assigns VLANs to its ports. Never rejects. */
+export async function filtersVlans(files: Pick<Files, 'read'>, name: string): Promise<boolean> {
+  const bytes = await files.read(`${NET_DIRECTORY}/${name}/bridge/vlan_filtering`).catch(() => undefined);
+  return new TextDecoder().decode(bytes).trim() === '1';
+}
+
 /** Never rejects. */
 export function interfaceExists(files: Pick<Files, 'stat'>, name: string): Promise<boolean> {
   return has(files, name, 'ifindex');

@@ -3,7 +3,7 @@
  * the guests' ports, and libvirt does not restore them.
  */
 
-import { bridgePorts, interfaceExists, isDetached } from '#src/agents/carrier.ts';
+import { bridgePorts, filtersVlans, interfaceExists, isDetached } from '#src/agents/carrier.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -46,6 +46,9 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
     if (serviceEntry(deps.ledger(), service)?.frozen) return `${service} is frozen`;
     // Without these settings, the guest would be connected to a network that it must not reach.
     if (port.isRestricted) return 'only libvirt can restore its VLAN or isolation settings';
+    // A libvirt hook may have assigned VLANs that the definition does not show.
+    if (await filtersVlans(files, bridge))
+      return `${bridge} filters VLANs, and those of the port are unknown`;
     return (await interfaceExists(files, bridge)) ? undefined : `${bridge} does not exist`;
   }
 

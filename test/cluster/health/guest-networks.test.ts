@@ -283,6 +283,16 @@ describe("a restart of the host's networking", () => {
     await world.until('all guests are reachable', () => allReachable(world), 10_000);
   });
 
+  test('is only reported for a bridge that filters VLANs', async () => {
+    const world = await pair();
+    world.host(1).disk.put('/sys/class/net/br0/bridge/vlan_filtering', Buffer.from('1\n'));
+    world.apply({ kind: 'restart-network', node: 1, ms: 1_000 });
+    await world.run(15_000);
+    expect(warning(world, 2, 'guest.detached')).toContain('br0 filters VLANs');
+    await migrate(world, 'service:a', 'node2');
+    expect(allReachable(world)).toBe(true);
+  });
+
   test('is only reported for a frozen guest', async () => {
     const world = await pair();
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:a' });
