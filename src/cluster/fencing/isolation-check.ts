@@ -137,7 +137,15 @@ export function createIsolationCheck(deps: IsolationCheckDeps, ports: AgentPorts
         return isolation;
       };
     },
-    afterGrace: grace.guard,
+    afterGrace(node, permit) {
+      const guarded = grace.guard(node, permit);
+      return async (cancel) => {
+        // The isolation may have ended since the last check, and the first turn of the race skips its own check.
+        const isolation =
+          isIsolated && pingTargets(config()).length > 0 ? await check(node, cancel) : undefined;
+        return isolation ?? guarded(cancel);
+      };
+    },
     stop: () => void discard(),
   };
 }

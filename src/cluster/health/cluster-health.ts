@@ -58,6 +58,8 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   const failingSince = new Map<string, Millis>();
   /** Until when a failing check may pass again without an operator, by check and node, monotonic ms. */
   const recoversBy = new Map<string, Millis>();
+  /** The failures that have already been given extra time to recover. */
+  const extended = new Set<string>();
   const timers = new Set<Cancel>();
   const recordOf = (node: NodeId): HealthRecord | undefined =>
     records.get(node) ?? healthRecord(ledger, node);
@@ -85,7 +87,12 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   function awaitRecovery({ name, interval }: HealthCheck, allowance: Millis): void {
     const failing = view.members.filter(({ id }) => healthFinding(recordOf(id), bootOf(id), name)?.known);
     const wait = allowance + interval + settleTime(name);
-    for (const { id } of failing) recoversBy.set(`${name}@${id}`, clock.now() + wait);
+    for (const key of failing.map(({ id }) => `${name}@${id}`)) {
+      // A check that flaps on another node must not postpone the move indefinitely.
+      if (extended.has(key)) continue;
+      if (allowance > 0) extended.add(key);
+      recoversBy.set(key, clock.now() + wait);
+    }
     if (failing.length > 0) reevaluateAfter(wait);
   }
 
@@ -116,6 +123,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
         if (failing.includes(check)) continue;
         failingSince.delete(`${check}@${node}`);
         recoversBy.delete(`${check}@${node}`);
+        extended.delete(`${check}@${node}`);
       }
       for (const check of failing) waitForOthers(node, check);
       const recovered = deps

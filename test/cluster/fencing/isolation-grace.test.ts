@@ -102,6 +102,17 @@ test.each([0, 750, 1_500, 2_250])(
   },
 );
 
+test.each([8_000, 8_500, 9_000, 9_500])(
+  'the wait applies if the first port returns after %i ms, just before the deadtime',
+  async (ms) => {
+    const outage = await switchDown({ witness: false, fast: true }, ms);
+    const { world } = outage;
+    restore(outage, 'host2');
+    await world.run(30_000);
+    expect(world.power.powerCommands).toEqual([]);
+  },
+);
+
 test('a failure right after the nodes have rejoined is handled without delay', async () => {
   const outage = await switchDown({ witness: true, fast: false }, 30_000);
   const { world } = outage;
