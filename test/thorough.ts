@@ -52,6 +52,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'pacemaker-guest',
   'power-loss',
   'guests-behind',
+  'guests-migration-links',
   'guests-reboot',
   'guests-recovery',
   'guests-source-dies',
