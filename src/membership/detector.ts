@@ -126,8 +126,11 @@ export class Detector {
     }
     const state = peer.links[link] as Link;
     if (!state.window.accept(heartbeat.sequence)) return ignored('replayed');
-    this.timings.heard(peer.id, link, at, state.heardAt);
     peer.resumedAt = this.steadySince(peer.id, at);
+    // A gap that another link has bridged is an outage of this link, and needs no longer deadtime.
+    const { heardAt = -Infinity } = state;
+    const isBridged = at - heardAt > 2 * this.#timing.keepalive && peer.resumedAt <= heardAt;
+    this.timings.heard(peer.id, link, at, isBridged ? undefined : state.heardAt);
     state.heardAt = at;
     if (heartbeat.padding !== undefined)
       state.lastPadded = Math.max(state.lastPadded ?? 0, heartbeat.sequence);

@@ -35,6 +35,19 @@ function stateAt(made: Detector, now: number): string | undefined {
   return made.peer(2, now)?.state;
 }
 
+test.each([
+  ['is not lateness if another link kept working', true, 0],
+  ['is lateness if all links were silent', false, 3_000],
+])('a gap on one link %s', (_, isBridged, late) => {
+  const made = detector();
+  for (let at = 1_000; at <= 8_000; at += 500) {
+    const isGap = at > 3_000 && at < 6_500;
+    if (!isGap || isBridged) hear(made, at, {}, 0);
+    if (!isGap) hear(made, at, {}, 1);
+  }
+  expect(made.timings.all().find(({ link }) => link === 1)?.late.max).toBe(late);
+});
+
 describe('a peer', () => {
   test('is unknown until it echoes this incarnation', () => {
     const made = detector();
