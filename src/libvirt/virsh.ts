@@ -28,6 +28,9 @@ export interface Caller {
 /** Timeout for one query. libvirt has taken several seconds to respond on loaded hosts. */
 export const QUERY_MS: Millis = 10_000;
 
+/** For the first definition after QEMU was installed or upgraded, libvirt starts QEMU to probe its capabilities. */
+export const DEFINE_MS: Millis = 30_000;
+
 /** LC_ALL makes virsh's own messages English, but not the daemon's. HOME locates the keys for qemu+ssh. */
 export const VIRSH_ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
@@ -39,7 +42,8 @@ export const VIRSH_ENVIRONMENT: Readonly<Record<string, string>> = {
 export type Virsh = (args: readonly string[], input?: string) => Promise<Answer>;
 
 export function virshAt(ports: VirshPorts, uri: string, timeout: Millis = QUERY_MS): Virsh {
-  return (args, input) => callVirsh({ ports }, uri, args, timeout, undefined, input);
+  return (args, input) =>
+    callVirsh({ ports }, uri, args, args[0] === 'define' ? DEFINE_MS : timeout, undefined, input);
 }
 
 /** See {@link Virsh} for `input`. Never rejects. */

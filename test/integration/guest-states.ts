@@ -14,7 +14,9 @@ export function guestsXml(...attributes: readonly string[]): string {
 /** Runs `picket` and expects it to succeed. */
 export async function picketOk(hosts: BareHosts, node: string, ...args: readonly string[]): Promise<void> {
   const { code, stdout, stderr } = await hosts.picket(node, ...args);
-  expect(code, `picket ${args.join(' ')}: ${stdout}${stderr}`).toBe(0);
+  // The summary of a test run keeps only the first line of a message.
+  const output = `${stdout}${stderr}`.replaceAll(/\s*\n\s*/g, ' | ');
+  expect(code, `picket ${args.join(' ')}: ${output}`).toBe(0);
 }
 
 /** Takes an external snapshot and returns the path of its overlay. */

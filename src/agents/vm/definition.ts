@@ -1,7 +1,7 @@
 /** Defines a guest in libvirt before it starts, from the configured file. */
 import { HostError, type Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { QUERY_MS } from '#src/libvirt/virsh.ts';
+import { DEFINE_MS } from '#src/libvirt/virsh.ts';
 import { candidateFiles, drbdDiskProblem } from './definition-files.ts';
 import type { Guest } from './guest.ts';
 import { guestSettings } from './settings.ts';
@@ -62,7 +62,7 @@ export async function defineGuest(guest: Guest, known: boolean): Promise<string 
   if (found === undefined && !known)
     return 'the guest is not defined in libvirt on this node, and no definition was found through xmlfile or path';
   if (found !== undefined) {
-    const answer = await guest.call(['define', '/dev/stdin'], QUERY_MS, found.xml);
+    const answer = await guest.call(['define', '/dev/stdin'], DEFINE_MS, found.xml);
     if (answer.kind !== 'done') return `cannot define the guest from ${found.file}: ${answer.message}`;
   }
   const answer = await guest.call(['autostart', '--disable', guest.name]);
