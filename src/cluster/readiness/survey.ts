@@ -148,10 +148,11 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
     if (disks === undefined)
       return { kind: 'data', node, text: `${node} has not checked its disks yet`, pending: true };
     // A disconnected copy only prevents a move, but it misses the owner's writes and would be refused afterward.
-    const { start, move } = disks[service.id] ?? {};
+    const { start, move, copy } = disks[service.id] ?? {};
     const why = start ?? move;
     if (why === undefined) return undefined;
-    const fix = advise`check the copy on ${node} with: ${run(node, 'drbdadm', 'status')}`;
+    const link = copy?.fault === 'disconnected' ? 'repair the replication link if it is down, then ' : '';
+    const fix = advise`${link}check the copy on ${node} with: ${run(node, 'drbdadm', 'status')}`;
     return { kind: 'data', node, text: `on ${node}, ${why}`, ...fixedBy(fix) };
   }
 
