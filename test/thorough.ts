@@ -37,6 +37,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-network',
   'replace-host',
   'guest-stalls',
+  'host-disks',
   'guest-operations',
   'membership-3',
   'membership-5',
