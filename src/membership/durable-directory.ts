@@ -28,7 +28,12 @@ export function createDurableDirectory(files: Files, path: string): DurableDirec
       try {
         await files.writeDurably(file, content(0), 0o600);
       } catch (error) {
-        if (!isDiskFull(error) || !(await files.writeReserved(file, content(RESERVED[name])))) throw error;
+        if (!isDiskFull(error)) throw error;
+        if (await files.writeReserved(file, content(RESERVED[name]))) return;
+        // Nothing is reserved yet at the first start after an upgrade.
+        if ((await files.stat(`${path}/${BALLAST}`)) === undefined) throw error;
+        await files.remove(`${path}/${BALLAST}`);
+        await files.writeDurably(file, content(0), 0o600);
       }
     },
     async reserve() {

@@ -150,3 +150,27 @@ describe('a read-only system disk', () => {
     );
   });
 });
+
+describe('a system disk that turns read-only', () => {
+  test.each(ROLES)('on %s during a migration does not leave the guest paused', async (node) => {
+    await changesIn(
+      'two-node-drbd',
+      `90s behave mail on node2 migrate slow
+      100s operator node1 migrate mail to node1
+      101s disk ${node} read-only
+      101s operator node1 freeze web
+      200s check service mail runs on ${node === 'node1' ? 'node2' : 'node1'}
+      200s end`,
+    );
+  });
+
+  test('does not keep the other node from shutting down', async () => {
+    const changes = await changesIn(
+      'two-node-drbd',
+      `100s disk node2 read-only
+      130s operator node1 shutdown poweroff
+      200s end`,
+    );
+    expect(changes).toEqual(['service:web is inactive on node1', 'node1 loses power']);
+  });
+});

@@ -17,6 +17,7 @@ import { findLost } from '#src/membership/lost.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
+import { isOnItsWay } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
@@ -326,8 +327,15 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
     nodeRecord(base, one).standing !== 'lost' &&
     (context.held(one) || context.isHeldUnwritable?.(one) === true);
   if (input.startUp || !mayBeHeld(id)) return true;
+  if (context.held(id)) return false;
+  // Only a member or a fence can complete an operation. A migrating guest would otherwise stay paused on its target.
+  const isBusy = context.config.services.some((service) => {
+    const entry = serviceEntry(base, service.id);
+    return entry !== undefined && isOnItsWay(entry) && mayRunOn(entry).includes(id);
+  });
+  if (isBusy && nodeRecord(base, id).standing !== 'held') return true;
   // A hold blocks starts, so a hold without a time limit would prevent the failover of another node.
-  return !context.held(id) && !lostNodes(input, context, base).every(mayBeHeld);
+  return !lostNodes(input, context, base).every(mayBeHeld);
 }
 
 function whyHeld(id: NodeId, { held }: MergeContext): Pick<NodeRecord, 'why' | 'unwritable'> {

@@ -16,6 +16,7 @@ import {
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameMembers } from '#src/membership/epoch.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { shutdownOrder } from '#src/resources/rules/shutdown-order.ts';
@@ -98,7 +99,9 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
   }
 
   function isIdle(): boolean {
-    return deps.held().length === 0 && !members.some(({ id }) => services().mayRunOn(id));
+    // A node that cannot write its state may never return. The result of the shutdown names it instead.
+    const isAwaited = deps.held().some((id) => nodeRecord(deps.ledger, id).unwritable !== true);
+    return !isAwaited && !members.some(({ id }) => services().mayRunOn(id));
   }
 
   function bootTime(node: NodeId): Millis {
