@@ -101,12 +101,19 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   /** Returns a member whose proof that the target has left is still valid in a view of these members. */
   function findProof(members: readonly number[], target: number): number | undefined {
     const proof = proofs.get(target);
-    if (proof === undefined) return undefined;
-    // A member without a ledger may have met the target in a view that only a majority would remember.
-    const intact = members.filter((id) => contact.lastBlank(id) < proof.at);
-    if (intact.length < members.length && 2 * votesOf(intact) <= config.quorum.expectedVotes)
-      return undefined;
-    return intact.find((id) => proof.holders.has(id));
+    if (proof === undefined || isVoid(members, proof.at)) return undefined;
+    return members.find((id) => contact.lastBlank(id) < proof.at && proof.holders.has(id));
+  }
+
+  /** A member without a ledger may have met the target in a view that only a majority would remember. */
+  function isVoid(members: readonly number[], provenAt: Millis): boolean {
+    const intact = members.filter((id) => contact.lastBlank(id) < provenAt);
+    return intact.length < members.length && 2 * votesOf(intact) <= config.quorum.expectedVotes;
+  }
+
+  /** A view without quorum records that a proof is void, so the proof stays void in the later views. */
+  function dropVoidProofs(members: readonly number[]): void {
+    for (const [id, { at }] of proofs) if (!members.includes(id) && isVoid(members, at)) proofs.delete(id);
   }
 
   function votesOf(ids: readonly number[]): number {
@@ -215,6 +222,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
         const view = host(id).daemon?.activeView;
         if (view === undefined) continue;
         dropMinorityProofs(id);
+        dropVoidProofs(view.members.map((member) => member.id));
         joined.add(id);
         const members = view.members.map((member) => member.id);
         for (const member of members) {
