@@ -22,7 +22,7 @@ export const AGREEMENT: readonly Sabotage[] = [
     patches: [
       {
         file: 'membership/ledger-store.ts',
-        find: 'save: (state) => directory.write(NAME, encode(state)),',
+        find: 'save: (state) => directory.write(NAME, (size) => encode(state, size)),',
         replace: `save: async (state) => {
       await files.remove(path);
       await files.append(path, encode(state), { sync: false });
