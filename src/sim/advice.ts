@@ -7,9 +7,9 @@
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Invariants } from './invariants.ts';
 import { type Although, asks, type OperatorParts, type Typed, type } from './operators.ts';
 import { createDice } from './random.ts';
+import type { Invariants } from './rules/invariants.ts';
 import type { World } from './world-type.ts';
 
 export interface AdviceParts extends OperatorParts {

@@ -16,8 +16,8 @@ import {
   syncTarget,
 } from './drbd-device.ts';
 import type { SimHost } from './host.ts';
-import type { ReportViolation } from './invariants.ts';
 import type { Dice } from './random.ts';
+import type { ReportViolation } from './rules/invariants.ts';
 
 export interface DrbdParts {
   readonly timeline: Timeline;

@@ -23,11 +23,11 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Exemption } from './counts.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
 import { MAX_BOOT_MS } from './host.ts';
-import type { Invariants } from './invariants.ts';
 import { readLedger } from './ledger-file.ts';
 import { FAIR, MAX_PACKET_DELAY_MS, WHOLE_MTU } from './network.ts';
 import { hasNoEligibleNode } from './obstacles.ts';
-import { isServing } from './serving.ts';
+import type { Invariants } from './rules/invariants.ts';
+import { isServing } from './rules/serving.ts';
 import type { World } from './world-type.ts';
 
 const POLL_MS = 1_000;

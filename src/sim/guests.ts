@@ -6,9 +6,9 @@
 
 import type { Manner } from './action.ts';
 import type { Timeline } from './clock.ts';
-import type { Invariants } from './invariants.ts';
 import type { Run } from './processes.ts';
 import type { Dice } from './random.ts';
+import type { Invariants } from './rules/invariants.ts';
 
 /** A host as a migration sees it. */
 export interface GuestHost {

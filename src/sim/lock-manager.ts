@@ -11,10 +11,10 @@ import {
   type Millis,
 } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
-import type { ReportViolation } from './invariants.ts';
 import type { Life } from './life.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
+import type { ReportViolation } from './rules/invariants.ts';
 
 export const MOUNT_PROGRAM = 'sim_mount';
 

@@ -1,7 +1,7 @@
 /** Derives from the simulated world whether a service has no node to run on, so that L1 need not believe the status. */
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { conflicts } from './stop-invariants.ts';
+import { conflicts } from './rules/stop-invariants.ts';
 import type { World } from './world-type.ts';
 
 /** `awaitsOperator` returns the nodes on which a frozen or failed service may still run, and undefined for any other. */

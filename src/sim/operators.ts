@@ -9,8 +9,8 @@ import type {
 import { LOCK, MAINTENANCE, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Action } from './action.ts';
-import type { DirectiveInvariants } from './directive-invariants.ts';
 import type { SimHost } from './host.ts';
+import type { DirectiveInvariants } from './rules/directive-invariants.ts';
 import type { World } from './world-type.ts';
 
 type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;

@@ -6,12 +6,12 @@
 import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 import type { Manner } from './action.ts';
-import { createDiskInvariants } from './disk-invariants.ts';
 import type { Guest, GuestParts, Guests } from './guests.ts';
-import type { Invariants } from './invariants.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
 import { unitOf } from './requirements.ts';
+import { createDiskInvariants } from './rules/disk-invariants.ts';
+import type { Invariants } from './rules/invariants.ts';
 
 export interface Manners {
   readonly start?: Manner;

@@ -1,8 +1,8 @@
 /** The simulated world: reproducible runs, event ordering, and detection of rule violations. */
 import { describe, expect, test } from 'vitest';
 import { createTimeline } from '#src/sim/clock.ts';
-import { createInvariants } from '#src/sim/invariants.ts';
 import { createDice } from '#src/sim/random.ts';
+import { createInvariants } from '#src/sim/rules/invariants.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { createWorld, createWorldFrom } from '#src/sim/world.ts';

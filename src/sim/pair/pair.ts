@@ -1,6 +1,6 @@
 /** The reference pair: two hosts on one switch, with a direct cable for DRBD, guests on both hosts, and a client. */
 import type { Millis } from '#src/host/ports.ts';
-import { Violation } from '#src/sim/invariants.ts';
+import { Violation } from '#src/sim/rules/invariants.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';

@@ -4,7 +4,7 @@
  * without a command. Lost writes are violations of S6, which the world checks.
  */
 import type { Millis } from '#src/host/ports.ts';
-import { Violation } from '#src/sim/invariants.ts';
+import { Violation } from '#src/sim/rules/invariants.ts';
 import { type Outcome, outcomeOf } from '#src/sim/scenario/run.ts';
 import type { Observed } from './client.ts';
 import type { Wiring } from './config.ts';

@@ -7,7 +7,7 @@ import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
-import { isServing } from '#src/sim/serving.ts';
+import { isServing } from '#src/sim/rules/serving.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { readSimulationConfig } from './config.ts';

@@ -5,7 +5,7 @@ import { type DurableState, decode } from '#src/membership/ledger-store.ts';
 import type { Simulation } from '#src/sim/action.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { Disk } from '#src/sim/disk.ts';
-import { Violation } from '#src/sim/invariants.ts';
+import { Violation } from '#src/sim/rules/invariants.ts';
 import { createWorldFrom, type WorldOptions } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { judge, type Witnessed, writeCheck } from './checks.ts';

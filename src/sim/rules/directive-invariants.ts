@@ -8,10 +8,10 @@ import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { SimHost } from '../host.ts';
+import { readLedger } from '../ledger-file.ts';
 import { compareEpochs } from './epochs.ts';
-import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
-import { readLedger } from './ledger-file.ts';
 
 export interface DirectiveInvariants {
   /** Records a command on that node. Pass its result to the returned function. */

@@ -1,5 +1,5 @@
 /** A service whose I/O is suspended is still active, but of no use to its clients. */
-import type { World } from './world-type.ts';
+import type { World } from '../world-type.ts';
 
 /** Whether the service is active on a node and its I/O completes. */
 export function isServing({ where, drbd }: World, service: string): boolean {

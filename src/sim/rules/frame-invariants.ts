@@ -7,11 +7,11 @@ import type { Epoch, Member } from '#src/membership/types.ts';
 import { readEpoch } from '#src/wire/epochs.ts';
 import { decodeFrame, type Frame } from '#src/wire/frames.ts';
 import { picket } from '#src/wire/messages.js';
-import { LEDGER } from './daemon-run.ts';
+import { LEDGER } from '../daemon-run.ts';
+import type { SimHost } from '../host.ts';
+import { readLedgerHead } from '../ledger-file.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
-import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
-import { readLedgerHead } from './ledger-file.ts';
 
 export interface FrameInvariants {
   /** Checks a frame that the node's daemon passes to its kernel. */

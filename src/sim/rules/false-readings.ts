@@ -4,10 +4,10 @@
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Timeline } from './clock.ts';
-import type { SimHost } from './host.ts';
+import type { Timeline } from '../clock.ts';
+import type { SimHost } from '../host.ts';
+import type { Network, Place } from '../network.ts';
 import type { Invariants } from './invariants.ts';
-import type { Network, Place } from './network.ts';
 
 export interface FalseReadings {
   /** The node's device may report a false "off" from now on. */

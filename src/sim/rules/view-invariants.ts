@@ -8,11 +8,11 @@ import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { LedgerRecord, NodeStanding, View } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { LEDGER } from './daemon-run.ts';
+import { LEDGER } from '../daemon-run.ts';
+import type { SimHost } from '../host.ts';
+import { readLedger } from '../ledger-file.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
-import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
-import { readLedger } from './ledger-file.ts';
 
 export interface ViewInvariants {
   /** Call this after every step. */

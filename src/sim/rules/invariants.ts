@@ -3,7 +3,7 @@
  * service runs, and where it has not been proven stopped. The daemons' own state is ignored.
  *
  * The other rules are checked in view-invariants.ts and frame-invariants.ts (S3, S4), directive-invariants.ts
- * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), stop-invariants.ts (L3), ending.ts (L1), drbd.ts (S5, S6).
+ * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), stop-invariants.ts (L3), ../ending.ts (L1), ../drbd.ts (S5, S6).
  */
 import type { Millis } from '#src/host/ports.ts';
 

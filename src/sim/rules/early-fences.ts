@@ -5,10 +5,10 @@
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { SimHost } from '../host.ts';
+import type { Network } from '../network.ts';
 import type { Contact } from './contact.ts';
 import { answersPing } from './false-readings.ts';
-import type { SimHost } from './host.ts';
-import type { Network } from './network.ts';
 
 export interface EarlyFences {
   /** When the target last appeared dead to `by`, or -Infinity. */

@@ -13,12 +13,12 @@
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
+import type { Exempt, Exemption } from '../counts.ts';
+import type { SimHost } from '../host.ts';
+import { readLedger } from '../ledger-file.ts';
 import type { ContactHistory } from './contact.ts';
-import type { Exempt, Exemption } from './counts.ts';
 import type { FailedStops } from './failed-stops.ts';
-import type { SimHost } from './host.ts';
 import type { ReportViolation } from './invariants.ts';
-import { readLedger } from './ledger-file.ts';
 
 export interface FencingInvariants {
   /** Records that the node has completed its departure. */

@@ -1,11 +1,11 @@
 /** Ends the exemption of a node that was falsely reported off, once Picket has had time to contain its services. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Exempt } from '../counts.ts';
+import type { SimHost } from '../host.ts';
+import type { ServiceWorld } from '../services.ts';
 import type { Contact } from './contact.ts';
-import type { Exempt } from './counts.ts';
-import type { SimHost } from './host.ts';
 import type { Invariants } from './invariants.ts';
-import type { ServiceWorld } from './services.ts';
 
 export interface Exemptions {
   /** Call this several times per second. */

@@ -6,11 +6,11 @@ import { commonApartGroup } from '#src/config/keep-apart.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Exempt } from '../counts.ts';
+import type { SimHost } from '../host.ts';
+import type { Requests } from '../requests.ts';
 import type { ContactHistory } from './contact.ts';
-import type { Exempt } from './counts.ts';
-import type { SimHost } from './host.ts';
 import type { Invariants } from './invariants.ts';
-import type { Requests } from './requests.ts';
 
 export interface StopInvariants {
   /** A start begins a new run of the service on that node. */

@@ -5,7 +5,7 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { SimHost } from './host.ts';
+import type { SimHost } from '../host.ts';
 import type { ReportViolation } from './invariants.ts';
 
 export interface PeerInvariants {

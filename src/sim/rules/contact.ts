@@ -4,9 +4,9 @@
  */
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { LEDGER } from './daemon-run.ts';
-import type { SimHost } from './host.ts';
-import { HOST_MTU, type Network } from './network.ts';
+import { LEDGER } from '../daemon-run.ts';
+import type { SimHost } from '../host.ts';
+import { HOST_MTU, type Network } from '../network.ts';
 
 export interface Contact extends ContactHistory {
   /** Records that a daemon sends a datagram. Call the result whenever the datagram reaches the peer's socket. */
