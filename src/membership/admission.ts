@@ -30,7 +30,10 @@ export interface AdmissionDeps {
 export interface Admission {
   /** The possible members of the next view, including this node, sorted by ID. */
   eligible(peers: readonly PeerView[], now: Millis): readonly Member[];
-  /** Whether a peer that is not a member could become one, if it is not barred. */
+  /**
+   * Whether a peer that is not a member could become one, if it is not barred. Like a member, it has a deadtime to open
+   * its session.
+   */
   couldJoin(peer: PeerView | undefined, now: Millis): boolean;
   /**
    * Whether this incarnation has left the cluster. It can rejoin after a daemon restart, or by announcing that it is
@@ -45,9 +48,11 @@ export interface Admission {
    * Records that a live peer failed a request. It is excluded a deadtime after its first failed request (gray failure).
    * If a stall or a closed session interrupted that request, the deadtime starts at the interruption.
    */
-  unable(peer: NodeId, askedAt: Millis, why: Inability): void;
+  unable(peer: NodeId, askedAt: Millis, why: Inability, now: Millis): void;
   /** Records a refusal, which is still a response. A node barred for minutes must not treat it as a gray failure. */
   answered(peer: NodeId): void;
+  /** Records a proposal, which the peer has stored before sending it. That ends an exclusion for a failed disk. */
+  proposed(peer: NodeId): void;
   /** Clears the failure after the peer has done its part, restarted its daemon, or returned from the dead state. */
   able(peer: NodeId): void;
 }
@@ -55,9 +60,16 @@ export interface Admission {
 /** How long a failing peer is excluded. A peer that must not be fenced then gets another chance. */
 const FORGIVE_AFTER_MS = 60_000;
 
+/** The requests that a peer has failed since it last succeeded. */
+interface Failures {
+  readonly since: Millis;
+  readonly latest: Millis;
+  readonly why: Inability;
+}
+
 export function createAdmission(deps: AdmissionDeps): Admission {
   const waitingSince = new Map<NodeId, Millis>();
-  const unable = new Map<NodeId, { readonly since: Millis; readonly why: Inability }>();
+  const unable = new Map<NodeId, Failures>();
 
   /** Returns the peer's entry in the next view, or undefined if it is not eligible. */
   function memberFor(peer: PeerView, now: Millis): Member | undefined {
@@ -82,8 +94,12 @@ export function createAdmission(deps: AdmissionDeps): Admission {
   }
 
   function isUnable(peer: NodeId, now: Millis): boolean {
-    const failing = now - (unable.get(peer)?.since ?? now);
-    return failing >= deps.deadtime && failing < FORGIVE_AFTER_MS;
+    const failures = unable.get(peer);
+    if (failures === undefined) return false;
+    const { since, latest, why } = failures;
+    // An interrupted request that this node has not repeated is no evidence against the peer.
+    if (why === 'silent' && latest - since < deps.deadtime / 2) return false;
+    return now - since >= deps.deadtime && now - since < FORGIVE_AFTER_MS;
   }
 
   function hasLeft(member: Member): boolean {
@@ -103,21 +119,27 @@ export function createAdmission(deps: AdmissionDeps): Admission {
       const { id, incarnation, state, heartbeat } = peer;
       if (incarnation === undefined || state !== 'up' || heartbeat?.ready !== true || isUnable(id, now))
         return false;
-      if (heartbeat.unwritable === true) return false;
-      return !hasLeft({ id, incarnation }) && sameIncarnation(deps.session(id), incarnation);
+      if (heartbeat.unwritable === true || hasLeft({ id, incarnation })) return false;
+      const since = Math.max(waitingSince.get(id) ?? -Infinity, deps.steadySince(id));
+      return sameIncarnation(deps.session(id), incarnation) || now - since < deps.deadtime;
     },
     hasLeft,
     waits: (peer, now) => void waitingSince.set(peer, now),
-    unable(peer, askedAt, why) {
+    unable(peer, askedAt, why, latest) {
       // A new daemon cannot reply for its predecessor. It has initdead to become ready.
       if (deps.isStarting(peer)) return;
       const known = unable.get(peer);
       const since = Math.max(askedAt, waitingSince.get(peer) ?? askedAt, deps.steadySince(peer));
-      if (known === undefined || askedAt - known.since >= FORGIVE_AFTER_MS) unable.set(peer, { since, why });
-      else if (why === 'disk') unable.set(peer, { since: known.since, why });
+      if (known === undefined || askedAt - known.since >= FORGIVE_AFTER_MS)
+        unable.set(peer, { since, latest, why });
+      else unable.set(peer, { since: known.since, latest, why: why === 'disk' ? why : known.why });
     },
     answered(peer) {
       if (unable.get(peer)?.why === 'silent') unable.delete(peer);
+    },
+    proposed(peer) {
+      const isExcluded = deps.agreement().activeView?.members.every(({ id }) => id !== peer) === true;
+      if (isExcluded && unable.get(peer)?.why === 'disk') unable.delete(peer);
     },
     able: (peer) => void unable.delete(peer),
   };

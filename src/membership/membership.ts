@@ -122,7 +122,7 @@ export class Membership {
       psks: () => this.#keys.sessions,
       listenOn: config.links.map((link) => link.local),
       peers,
-      routes: (peer) => routesTo(peer, config.links, linksOf(this.peers(), peer)),
+      routes: (peer) => routesTo(peer, config.links, linksOf(this.peers(), peer), this.#heartbeats.paths),
       longest: (peer, remote) => pieceLimit(peer, remote, config.links, this.#heartbeats.paths),
       handle: (from, request) => this.#handle(from, request),
       changed: (peer) => this.#sessionChanged(peer),
@@ -205,7 +205,8 @@ export class Membership {
         viewEnded: () => this.#viewEnded(),
         unable: ({ id, incarnation }, ...what) => {
           // A request to a daemon that has been replaced cannot succeed, so it is no evidence against the new one.
-          if (sameIncarnation(this.peer(id)?.incarnation, incarnation)) this.#admission.unable(id, ...what);
+          if (sameIncarnation(this.peer(id)?.incarnation, incarnation))
+            this.#admission.unable(id, ...what, this.#now());
         },
         answered: (member) => this.#admission.answered(member),
         ledgerStored: () => delegate.ledgerStored(),
@@ -397,7 +398,7 @@ export class Membership {
     const now = this.#now();
     const steadyFor = (peer: NodeId): Millis => now - this.#detector.steadySince(peer, now);
     const { config, ports } = this.#deps;
-    moveSessions(this.#sessions, this.peers(), config, steadyFor, (address) =>
+    moveSessions(this.#sessions, this.peers(), config, this.#heartbeats.paths, steadyFor, (address) =>
       ports.kernel?.carrier(address),
     );
   }

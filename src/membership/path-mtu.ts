@@ -16,6 +16,8 @@ export interface PathMtu {
   heard(heartbeat: Heartbeat, link: number): boolean;
   /** If large packets are dropped, the largest size that arrives, in bytes. 0 means that only heartbeats arrive. */
   short(peer: NodeId, link: number): number | undefined;
+  /** The largest packet that is expected to arrive, in bytes. It is 0 while smaller and smaller sizes are probed. */
+  width(peer: NodeId, link: number): number;
   /** Adds `longest` to the links that drop large packets. */
   explain(peers: readonly PeerView[]): readonly PeerView[];
   /** Whether full-size packets are known to arrive. True for a path that cannot be measured. */
@@ -121,6 +123,10 @@ export function createPathMtu(
       return path.step < 0 && path.misses === SUSPECT;
     },
     short: (peer, link) => pathTo(peer, link)?.short,
+    width(peer, link) {
+      const path = pathTo(peer, link);
+      return path?.short ?? ((path?.step ?? -1) < 0 ? Infinity : 0);
+    },
     explain(peers) {
       if ([...paths.values()].every(({ short }) => short === undefined)) return peers;
       return peers.map((peer) => ({

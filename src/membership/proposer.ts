@@ -259,6 +259,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
     },
     consider,
     objection(proposer) {
+      admission.proposed(proposer.id);
       const unable = deps.unable();
       if (unable !== undefined) return unable;
       if (!isAlive(proposer)) return 'the proposer is not considered up';

@@ -1,7 +1,7 @@
 /** Chooses the link for each session, and moves the session when that link fails. */
 import type { Address, Millis } from '#src/host/ports.ts';
 import type { SessionPool } from '#src/wire/session-pool.ts';
-import type { PathMtu } from './path-mtu.ts';
+import { LONGEST_PACKET, type PathMtu } from './path-mtu.ts';
 import type { LinkView, PeerView } from './peer-view.ts';
 import type { HeartbeatLink, NodeId } from './types.ts';
 
@@ -15,20 +15,21 @@ export function linksOf(peers: readonly PeerView[], peer: NodeId): readonly Link
 }
 
 /**
- * Returns the routes to a peer, best first: healthy links, links that drop large packets, then links that are down.
+ * Returns the routes to a peer, best first: links by the size of the packets that they carry, then links that are down.
  * The most recent heartbeat breaks ties. A link that has never received a heartbeat from the peer is omitted.
  */
 export function routesTo(
   peer: NodeId,
   links: readonly HeartbeatLink[],
   seen: readonly LinkView[],
+  paths: Pick<PathMtu, 'width'>,
 ): readonly Route[] {
   const routes = links.flatMap(({ local, peers }, index) => {
     const to = peers.get(peer);
     const silentFor = seen[index]?.silentFor;
     if (to === undefined || silentFor === undefined) return [];
-    const { up, longest } = seen[index] as LinkView;
-    return [{ from: local.host, to, worth: up ? (longest === undefined ? 2 : 1) : 0, silentFor }];
+    const worth = seen[index]?.up === true ? Math.min(paths.width(peer, index), LONGEST_PACKET) : -1;
+    return [{ from: local.host, to, worth, silentFor }];
   });
   const best = routes.toSorted((a, b) => b.worth - a.worth || a.silentFor - b.silentFor);
   return best.map(({ from, to }) => ({ from, to }));
@@ -60,11 +61,29 @@ export function isStranded(
   return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= recent);
 }
 
+/** Whether a session uses a link that carries little more than heartbeats, while another link could carry the session. */
+export function isChoked(
+  peer: NodeId,
+  remote: Address,
+  links: readonly HeartbeatLink[],
+  seen: readonly LinkView[],
+  paths: Pick<PathMtu, 'width'>,
+  warntime: Millis,
+): boolean {
+  const current = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
+  const fits = (link: number): boolean => paths.width(peer, link) >= SAFE_PACKET_BYTES;
+  return (
+    !fits(current) &&
+    seen.some(({ up, silentFor = Infinity }, link) => up && silentFor < warntime && fits(link))
+  );
+}
+
 /** Closes sessions on failed links and reconnects over a better link. */
 export function moveSessions(
   sessions: Pick<SessionPool, 'remoteOf' | 'drop' | 'connect'>,
   peers: readonly PeerView[],
   config: { readonly links: readonly HeartbeatLink[]; readonly keepalive: Millis; readonly warntime: Millis },
+  paths: Pick<PathMtu, 'width'>,
   steadyFor: (peer: NodeId) => Millis,
   hasCarrier: (address: string) => boolean | undefined,
 ): void {
@@ -72,11 +91,9 @@ export function moveSessions(
     const remote = sessions.remoteOf(id);
     const isUnplugged = (link: number): boolean =>
       heartbeat?.carriers?.[link] === 'down' || hasCarrier(config.links[link]?.local.host ?? '') === false;
-    if (
-      remote === undefined ||
-      !isStranded(id, remote, config.links, links, config, steadyFor(id), isUnplugged)
-    )
-      continue;
+    if (remote === undefined) continue;
+    const hasFailed = isStranded(id, remote, config.links, links, config, steadyFor(id), isUnplugged);
+    if (!hasFailed && !isChoked(id, remote, config.links, links, paths, config.warntime)) continue;
     sessions.drop(id, 'switching from a failed link to a working one');
     sessions.connect(id);
   }

@@ -9,14 +9,15 @@ import { CALM, epoch, heartbeat, incarnation, member, view } from './support/sam
 
 const DEADTIME = CALM.deadtime;
 
-function node1() {
-  const agreement = { view: view(3, 1, 1, 2), ledger: new Map() } as unknown as Agreement;
+function node1({ members = [1, 2], hasSession = true } = {}) {
+  const installed = view(3, 1, ...members);
+  const agreement = { view: installed, activeView: installed, ledger: new Map() } as unknown as Agreement;
   const admission = createAdmission({
     self: member(1),
     deadtime: DEADTIME,
     initdead: 20_000,
     agreement: () => agreement,
-    session: () => incarnation(2),
+    session: () => (hasSession ? incarnation(2) : undefined),
     barred: () => undefined,
     reportedState: () => undefined,
     isStarting: () => false,
@@ -32,13 +33,17 @@ function node1() {
     unheardFor: 0,
     links: [],
   };
-  return { admission, isIn: (now: number): boolean => admission.eligible([peer], now).length === 2 };
+  return {
+    admission,
+    isIn: (now: number): boolean => admission.eligible([peer], now).length === 2,
+    couldJoin: (now: number): boolean => admission.couldJoin(peer, now),
+  };
 }
 
 describe('a member that cannot store', () => {
   test('is treated as dead after a deadtime, not before', () => {
     const { admission, isIn } = node1();
-    admission.unable(2, 1_000, 'disk');
+    admission.unable(2, 1_000, 'disk', 1_000);
     expect(isIn(1_000)).toBe(true);
     expect(isIn(1_000 + DEADTIME - 1)).toBe(true);
     expect(isIn(1_000 + DEADTIME)).toBe(false);
@@ -46,31 +51,31 @@ describe('a member that cannot store', () => {
 
   test('does not get a new deadtime by failing again', () => {
     const { admission, isIn } = node1();
-    for (const at of [0, 1_000, 2_000, 3_000, 4_000]) admission.unable(2, at, 'disk');
+    for (const at of [0, 1_000, 2_000, 3_000, 4_000]) admission.unable(2, at, 'disk', at);
     expect(isIn(DEADTIME)).toBe(false);
   });
 
   test('is cleared once it succeeds', () => {
     const { admission, isIn } = node1();
-    admission.unable(2, 0, 'disk');
+    admission.unable(2, 0, 'disk', 0);
     admission.able(2);
     expect(isIn(DEADTIME)).toBe(true);
   });
 
   test('proves by a refusal that it responds, but not that it can store', () => {
     const { admission, isIn } = node1();
-    admission.unable(2, 0, 'silent');
+    admission.unable(2, 0, 'silent', 0);
     admission.answered(2);
     expect(isIn(DEADTIME)).toBe(true);
-    admission.unable(2, DEADTIME, 'silent');
-    admission.unable(2, DEADTIME, 'disk');
+    admission.unable(2, DEADTIME, 'silent', DEADTIME);
+    admission.unable(2, DEADTIME, 'disk', DEADTIME);
     admission.answered(2);
     expect(isIn(2 * DEADTIME)).toBe(false);
   });
 
   test('gets another chance after a minute', () => {
     const { admission, isIn } = node1();
-    admission.unable(2, 0, 'disk');
+    admission.unable(2, 0, 'disk', 0);
     expect(isIn(59_999)).toBe(false);
     expect(isIn(60_000)).toBe(true);
   });
@@ -80,11 +85,36 @@ test('a member whose session closes during a request has a deadtime to reconnect
   const { admission, isIn } = node1();
   const closedAt = DEADTIME - 1;
   admission.waits(2, closedAt);
-  admission.unable(2, 0, 'silent');
-  admission.waits(2, closedAt + 1_000);
-  admission.unable(2, closedAt + 500, 'silent');
+  admission.unable(2, 0, 'silent', closedAt);
+  admission.waits(2, closedAt + DEADTIME - 100);
+  admission.unable(2, closedAt + 500, 'silent', closedAt + DEADTIME - 100);
   expect(isIn(closedAt + DEADTIME - 1)).toBe(true);
   expect(isIn(closedAt + DEADTIME)).toBe(false);
+});
+
+test('a member is not excluded for an interrupted request that was never repeated', () => {
+  const { admission, isIn } = node1();
+  admission.unable(2, 1_000, 'silent', 1_000);
+  expect(isIn(1_000 + 2 * DEADTIME)).toBe(true);
+});
+
+describe('a node that is being fenced', () => {
+  test('has a deadtime to open its session', () => {
+    const { admission, isIn, couldJoin } = node1({ members: [1], hasSession: false });
+    expect([couldJoin(DEADTIME - 1), couldJoin(DEADTIME)]).toEqual([true, false]);
+    admission.waits(2, 30_000);
+    expect([couldJoin(30_000 + DEADTIME - 1), couldJoin(30_000 + DEADTIME)]).toEqual([true, false]);
+    expect(isIn(30_000)).toBe(false);
+  });
+
+  test('proves with a proposal that its disk works again, which a member cannot', () => {
+    for (const members of [[1], [1, 2]]) {
+      const { admission, isIn } = node1({ members });
+      admission.unable(2, 0, 'disk', 0);
+      admission.proposed(2);
+      expect(isIn(DEADTIME)).toBe(members.length === 1);
+    }
+  });
 });
 
 /** Node 3 in a view of 1, 2 and 3 that node 1 coordinates. */

@@ -1,7 +1,7 @@
 /** Selecting the link for a session. */
 import { expect, test } from 'vitest';
 import type { LinkView } from '#src/membership/peer-view.ts';
-import { isStranded, routesTo } from '#src/membership/routes.ts';
+import { isChoked, isStranded, routesTo } from '#src/membership/routes.ts';
 
 const LINKS = [0, 1].map((link) => ({
   name: `link${link}`,
@@ -13,10 +13,25 @@ const fine: LinkView = { up: true, silentFor: 500, reason: '' };
 const silent: LinkView = { up: true, silentFor: 3_000, reason: '' };
 const never: LinkView = { up: false, silentFor: undefined, reason: 'no heartbeat yet' };
 
+const widths = (...bytes: number[]) => ({ width: (_: number, link: number) => bytes[link] ?? Infinity });
+
+test('a session prefers the link that carries larger packets, and leaves one that only carries heartbeats', () => {
+  expect(routesTo(2, LINKS, [fine, fine], widths(0, 1_400))[0]?.from).toBe('10.1.0.1');
+  const moves = (seen: LinkView[], ...bytes: number[]) =>
+    isChoked(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, widths(...bytes), TIMING.warntime);
+  expect(moves([fine, fine], 0, 1_400)).toBe(true);
+  expect(moves([fine, fine], 1_400, Infinity)).toBe(false);
+  expect(moves([fine, fine], 0, 0)).toBe(false);
+  expect(moves([fine, silent], 0, Infinity)).toBe(false);
+});
+
 test('the link with the latest heartbeat comes first, and a link without any is omitted', () => {
-  expect(routesTo(2, LINKS, [silent, fine]).map(({ to }) => to.host)).toEqual(['10.1.0.2', '10.0.0.2']);
-  expect(routesTo(2, LINKS, [never, fine]).map(({ from }) => from)).toEqual(['10.1.0.1']);
-  expect(routesTo(2, LINKS, [never, never])).toEqual([]);
+  expect(routesTo(2, LINKS, [silent, fine], widths()).map(({ to }) => to.host)).toEqual([
+    '10.1.0.2',
+    '10.0.0.2',
+  ]);
+  expect(routesTo(2, LINKS, [never, fine], widths()).map(({ from }) => from)).toEqual(['10.1.0.1']);
+  expect(routesTo(2, LINKS, [never, never], widths())).toEqual([]);
 });
 
 test.each([

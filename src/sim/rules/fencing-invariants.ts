@@ -78,6 +78,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   const proofs = new Map<number, { readonly at: Millis; readonly holders: Set<number> }>();
   /** The nodes whose current daemon has been in a view. */
   const joined = new Set<number>();
+  /** When each node was last in a view with quorum. */
+  const quorateAt = new Map<number, Millis>();
   /** When each node's latest daemon started. */
   const startedAt = new Map<number, Millis>();
   /** For each node, when each peer was last a member of its active view. */
@@ -215,6 +217,9 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     began(node) {
       proofs.delete(node);
       joined.delete(node);
+      // A new daemon only inherits the proofs of a predecessor that had quorum a moment ago.
+      if (now() - (quorateAt.get(node) ?? -Infinity) > deadtime / 2)
+        for (const { holders } of proofs.values()) holders.delete(node);
       startedAt.set(node, now());
     },
     sample() {
@@ -230,7 +235,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
           if (wasAbsent) admittedAt.get(id)?.set(member, now() - keepalive);
           lastMember.get(id)?.set(member, now());
         }
-        if (proofs.size > 0 && !deps.hasQuorum(id)) dropContestedProofs(members);
+        if (deps.hasQuorum(id)) quorateAt.set(id, now());
+        else dropContestedProofs(members);
       }
       // Stored proof is not trusted after a boot or a long absence, because the departed node may have returned since.
       for (const { holders } of proofs.values())
