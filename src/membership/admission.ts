@@ -10,6 +10,8 @@ import type { Incarnation, Member, NodeId } from './types.ts';
 
 export interface AdmissionDeps {
   readonly self: Member;
+  readonly keepalive: Millis;
+  readonly warntime: Millis;
   readonly deadtime: Millis;
   readonly initdead: Millis;
   readonly agreement: () => Agreement;
@@ -42,7 +44,7 @@ export interface Admission {
    * without it must form first.
    */
   hasLeft(member: Member): boolean;
-  /** Records that a peer cannot take requests, because its session closed or its daemon has just started. */
+  /** Records that a peer cannot take requests, because its session closed, or it has just started or returned. */
   waits(peer: NodeId, now: Millis): void;
   /**
    * Records that a live peer failed a request. It is excluded a deadtime after its first failed request (gray failure).
@@ -96,10 +98,13 @@ export function createAdmission(deps: AdmissionDeps): Admission {
   function isUnable(peer: NodeId, now: Millis): boolean {
     const failures = unable.get(peer);
     if (failures === undefined) return false;
-    const { since, latest, why } = failures;
-    // An interrupted request that this node has not repeated is no evidence against the peer.
-    if (why === 'silent' && latest - since < deps.deadtime / 2) return false;
-    return now - since >= deps.deadtime && now - since < FORGIVE_AFTER_MS;
+    const { since } = failures;
+    return hasPersisted(failures) && now - since >= deps.deadtime && now - since < FORGIVE_AFTER_MS;
+  }
+
+  /** Interrupted requests are no evidence against a peer unless this node has repeated them for a deadtime. */
+  function hasPersisted({ since, latest, why }: Failures): boolean {
+    return why === 'disk' || latest - since >= deps.deadtime - deps.keepalive;
   }
 
   function hasLeft(member: Member): boolean {
@@ -116,12 +121,12 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     },
     couldJoin(peer, now) {
       if (peer === undefined) return false;
-      const { id, incarnation, state, heartbeat } = peer;
+      const { id, incarnation, state, heartbeat, silentFor = Infinity } = peer;
       if (incarnation === undefined || state !== 'up' || heartbeat?.ready !== true || isUnable(id, now))
         return false;
       if (heartbeat.unwritable === true || hasLeft({ id, incarnation })) return false;
-      const since = Math.max(waitingSince.get(id) ?? -Infinity, deps.steadySince(id));
-      return sameIncarnation(deps.session(id), incarnation) || now - since < deps.deadtime;
+      if (sameIncarnation(deps.session(id), incarnation)) return true;
+      return silentFor < deps.warntime && now - (waitingSince.get(id) ?? -Infinity) < deps.deadtime;
     },
     hasLeft,
     waits: (peer, now) => void waitingSince.set(peer, now),
@@ -130,7 +135,11 @@ export function createAdmission(deps: AdmissionDeps): Admission {
       if (deps.isStarting(peer)) return;
       const known = unable.get(peer);
       const since = Math.max(askedAt, waitingSince.get(peer) ?? askedAt, deps.steadySince(peer));
-      if (known === undefined || askedAt - known.since >= FORGIVE_AFTER_MS)
+      const isUnrelated =
+        known !== undefined &&
+        !hasPersisted(known) &&
+        askedAt - known.latest > deps.deadtime + deps.keepalive;
+      if (known === undefined || isUnrelated || askedAt - known.since >= FORGIVE_AFTER_MS)
         unable.set(peer, { since, latest, why });
       else unable.set(peer, { since: known.since, latest, why: why === 'disk' ? why : known.why });
     },

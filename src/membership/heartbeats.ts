@@ -62,7 +62,7 @@ export interface HeartbeatExchange {
   keyOf(peer: NodeId): number | undefined;
   /** When a heartbeat to that address was last rejected with an ICMP error. */
   rejectedAt(to: Address): Millis | undefined;
-  readonly paths: Pick<PathMtu, 'short' | 'width' | 'isWide'>;
+  readonly paths: Pick<PathMtu, 'short' | 'width' | 'abandon' | 'isWide'>;
   stop(): void;
   /** Datagram counters and the longest local stall since startup. */
   readonly counts: {

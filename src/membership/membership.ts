@@ -479,9 +479,11 @@ export class Membership {
   }
 
   #changed(change: PeerChange): void {
-    if (change.renewed) this.#admission.waits(change.id, this.#now());
-    // Failures while a peer was disconnected do not predict its behavior now.
-    if (change.renewed || change.from === 'dead') this.#admission.able(change.id);
+    if (change.renewed || change.from === 'dead') {
+      this.#admission.waits(change.id, this.#now());
+      // Failures while a peer was disconnected do not predict its behavior now.
+      this.#admission.able(change.id);
+    }
     if (change.to === 'up') this.#confirmedDown.delete(change.id);
     if (change.to === 'dead') this.#sessions.drop(change.id, 'the peer is dead');
     if (change.renewed) this.#sessions.renewed(change.id, this.peer(change.id)?.incarnation);

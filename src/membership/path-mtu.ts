@@ -18,6 +18,8 @@ export interface PathMtu {
   short(peer: NodeId, link: number): number | undefined;
   /** The largest packet that is expected to arrive, in bytes. It is 0 while smaller and smaller sizes are probed. */
   width(peer: NodeId, link: number): number;
+  /** Records that a session leaves the path. Returns false if one has done so since a padded heartbeat last arrived. */
+  abandon(peer: NodeId, link: number): boolean;
   /** Adds `longest` to the links that drop large packets. */
   explain(peers: readonly PeerView[]): readonly PeerView[];
   /** Whether full-size packets are known to arrive. True for a path that cannot be measured. */
@@ -37,6 +39,7 @@ interface Path {
   step: number;
   /** Keepalives until the next padded heartbeat. */
   rest: number;
+  isAbandoned?: boolean;
 }
 
 /** Larger frames are rare, and the daemon rejects larger datagrams. */
@@ -75,6 +78,7 @@ export function createPathMtu(
   function arrived(path: Path, bytes: number): void {
     path.misses = 0;
     path.rest = REST;
+    path.isAbandoned = false;
     path.wide = bytes === path.full;
     path.short = path.wide ? undefined : bytes;
     path.step = -1;
@@ -126,6 +130,12 @@ export function createPathMtu(
     width(peer, link) {
       const path = pathTo(peer, link);
       return path?.short ?? ((path?.step ?? -1) < 0 ? Infinity : 0);
+    },
+    abandon(peer, link) {
+      const path = pathTo(peer, link);
+      if (path === undefined || path.isAbandoned === true) return false;
+      path.isAbandoned = true;
+      return true;
     },
     explain(peers) {
       if ([...paths.values()].every(({ short }) => short === undefined)) return peers;

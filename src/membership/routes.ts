@@ -52,7 +52,7 @@ export function isStranded(
   steadyFor: Millis,
   isUnplugged: (link: number) => boolean = () => false,
 ): boolean {
-  const current = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
+  const current = linkTo(peer, remote, links);
   const silentFor = seen[current]?.silentFor;
   if (silentFor === undefined) return false;
   if (silentFor < timing.warntime && (silentFor <= 2 * timing.keepalive || !isUnplugged(current)))
@@ -61,21 +61,25 @@ export function isStranded(
   return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= recent);
 }
 
-/** Whether a session uses a link that carries little more than heartbeats, while another link could carry the session. */
-export function isChoked(
+/**
+ * Whether a session leaves a link that carries little more than heartbeats for one that is wide enough. It does so only
+ * once, because the peer may choose the same link again, or the other link may block sessions.
+ */
+export function leavesNarrowLink(
   peer: NodeId,
-  remote: Address,
-  links: readonly HeartbeatLink[],
+  current: number,
   seen: readonly LinkView[],
-  paths: Pick<PathMtu, 'width'>,
+  paths: Pick<PathMtu, 'width' | 'abandon'>,
   warntime: Millis,
 ): boolean {
-  const current = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
   const fits = (link: number): boolean => paths.width(peer, link) >= SAFE_PACKET_BYTES;
-  return (
-    !fits(current) &&
-    seen.some(({ up, silentFor = Infinity }, link) => up && silentFor < warntime && fits(link))
-  );
+  const isBetter = ({ up, silentFor = Infinity }: LinkView, link: number): boolean =>
+    up && silentFor < warntime && fits(link);
+  return !fits(current) && seen.some(isBetter) && paths.abandon(peer, current);
+}
+
+function linkTo(peer: NodeId, remote: Address, links: readonly HeartbeatLink[]): number {
+  return links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
 }
 
 /** Closes sessions on failed links and reconnects over a better link. */
@@ -83,7 +87,7 @@ export function moveSessions(
   sessions: Pick<SessionPool, 'remoteOf' | 'drop' | 'connect'>,
   peers: readonly PeerView[],
   config: { readonly links: readonly HeartbeatLink[]; readonly keepalive: Millis; readonly warntime: Millis },
-  paths: Pick<PathMtu, 'width'>,
+  paths: Pick<PathMtu, 'width' | 'abandon'>,
   steadyFor: (peer: NodeId) => Millis,
   hasCarrier: (address: string) => boolean | undefined,
 ): void {
@@ -93,7 +97,8 @@ export function moveSessions(
       heartbeat?.carriers?.[link] === 'down' || hasCarrier(config.links[link]?.local.host ?? '') === false;
     if (remote === undefined) continue;
     const hasFailed = isStranded(id, remote, config.links, links, config, steadyFor(id), isUnplugged);
-    if (!hasFailed && !isChoked(id, remote, config.links, links, paths, config.warntime)) continue;
+    if (!hasFailed && !leavesNarrowLink(id, linkTo(id, remote, config.links), links, paths, config.warntime))
+      continue;
     sessions.drop(id, 'switching from a failed link to a working one');
     sessions.connect(id);
   }
@@ -113,7 +118,7 @@ export function pieceLimit(
   links: readonly HeartbeatLink[],
   paths: Pick<PathMtu, 'short' | 'isWide'>,
 ): number | undefined {
-  const link = links.findIndex(({ peers }) => peers.get(peer)?.host === remote.host);
+  const link = linkTo(peer, remote, links);
   if (paths.isWide(peer, link)) return undefined;
   const longest = Math.min(paths.short(peer, link) ?? SAFE_PACKET_BYTES, MAX_PACKET_BYTES);
   return Math.max(longest - OVERHEAD_BYTES, MIN_PIECE_BYTES);

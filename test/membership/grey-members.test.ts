@@ -14,6 +14,8 @@ function node1({ members = [1, 2], hasSession = true } = {}) {
   const agreement = { view: installed, activeView: installed, ledger: new Map() } as unknown as Agreement;
   const admission = createAdmission({
     self: member(1),
+    keepalive: 100,
+    warntime: 1_000,
     deadtime: DEADTIME,
     initdead: 20_000,
     agreement: () => agreement,
@@ -92,16 +94,20 @@ test('a member whose session closes during a request has a deadtime to reconnect
   expect(isIn(closedAt + DEADTIME)).toBe(false);
 });
 
-test('a member is not excluded for an interrupted request that was never repeated', () => {
+test.each([
+  ['an interrupted request that was never repeated', [0]],
+  ['an outage that ended before the deadtime', [0, 0.2 * DEADTIME, 0.6 * DEADTIME]],
+  ['two unrelated interruptions', [0, 1.5 * DEADTIME]],
+])('a member is not excluded for %s', (_, failures) => {
   const { admission, isIn } = node1();
-  admission.unable(2, 1_000, 'silent', 1_000);
-  expect(isIn(1_000 + 2 * DEADTIME)).toBe(true);
+  for (const at of failures) admission.unable(2, at, 'silent', at);
+  expect(isIn(3 * DEADTIME)).toBe(true);
 });
 
 describe('a node that is being fenced', () => {
   test('has a deadtime to open its session', () => {
     const { admission, isIn, couldJoin } = node1({ members: [1], hasSession: false });
-    expect([couldJoin(DEADTIME - 1), couldJoin(DEADTIME)]).toEqual([true, false]);
+    expect(couldJoin(0)).toBe(false);
     admission.waits(2, 30_000);
     expect([couldJoin(30_000 + DEADTIME - 1), couldJoin(30_000 + DEADTIME)]).toEqual([true, false]);
     expect(isIn(30_000)).toBe(false);

@@ -1,7 +1,8 @@
 /** Selecting the link for a session. */
 import { expect, test } from 'vitest';
+import { createPathMtu } from '#src/membership/path-mtu.ts';
 import type { LinkView } from '#src/membership/peer-view.ts';
-import { isChoked, isStranded, routesTo } from '#src/membership/routes.ts';
+import { isStranded, leavesNarrowLink, routesTo } from '#src/membership/routes.ts';
 
 const LINKS = [0, 1].map((link) => ({
   name: `link${link}`,
@@ -18,11 +19,24 @@ const widths = (...bytes: number[]) => ({ width: (_: number, link: number) => by
 test('a session prefers the link that carries larger packets, and leaves one that only carries heartbeats', () => {
   expect(routesTo(2, LINKS, [fine, fine], widths(0, 1_400))[0]?.from).toBe('10.1.0.1');
   const moves = (seen: LinkView[], ...bytes: number[]) =>
-    isChoked(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, widths(...bytes), TIMING.warntime);
+    leavesNarrowLink(2, 0, seen, { ...widths(...bytes), abandon: () => true }, TIMING.warntime);
   expect(moves([fine, fine], 0, 1_400)).toBe(true);
   expect(moves([fine, fine], 1_400, Infinity)).toBe(false);
   expect(moves([fine, fine], 0, 0)).toBe(false);
   expect(moves([fine, silent], 0, Infinity)).toBe(false);
+});
+
+test('a session leaves a narrow link only once, because it may have to return to it', () => {
+  const paths = createPathMtu(
+    () => [1_500, 1_500],
+    () => true,
+  );
+  for (let sequence = 1; sequence <= 7; sequence++) {
+    paths.sent(2, 0, sequence, 1_500);
+    paths.heard({ sender: 2, mtus: [1_500], echoes: [{ sequence }] } as never, 0);
+  }
+  const leaves = () => leavesNarrowLink(2, 0, [fine, fine], paths, TIMING.warntime);
+  expect([leaves(), leaves()]).toEqual([true, false]);
 });
 
 test('the link with the latest heartbeat comes first, and a link without any is omitted', () => {
