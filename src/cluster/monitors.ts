@@ -354,7 +354,11 @@ export function createWatches(deps: WatchesDeps): Watches {
       const isAlone = agreement.isCoordinator && state === 'member' && !deps.quorate();
       return isAlone ? agreement.activeView : undefined;
     },
-    wasLeaving: (node) => membership().peer(node)?.heartbeat?.state === 'leaving',
+    wasLeaving(node) {
+      const { state, unwritable } = membership().peer(node)?.heartbeat ?? {};
+      // The ledger does not record the departure of a node that cannot write.
+      return state === 'leaving' || (state === 'left' && unwritable === true);
+    },
     isHeard,
     readPower: (node, cancel, doubted) => readPower(agents, node, cancel, doubted, liveness.of(node.id)),
     powerOn({ id, name, fence: methods }, method, limits) {

@@ -174,6 +174,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       joining: here.filter((id) => id !== self.id),
       arriving: heard.map(({ id }) => id),
       foreign: heard.flatMap(({ id, heartbeat }) => (heartbeat?.state === 'unknown' ? id : [])),
+      unwritable: heard.flatMap(({ id, heartbeat }) => (heartbeat?.unwritable === true ? id : [])),
       contained: heard.flatMap(({ id, heartbeat }) => (heartbeat?.contained === true ? id : [])),
       unread,
       confirmedDown: deps.confirmedDown(),

@@ -22,6 +22,8 @@ export interface StartUpInput {
   readonly arriving: readonly NodeId[];
   /** The nodes in `arriving` that report a state that only a newer Picket version knows. */
   readonly foreign?: readonly NodeId[];
+  /** The nodes in `arriving` that cannot join because their disks refuse writes. See Heartbeat.unwritable. */
+  readonly unwritable?: readonly NodeId[];
   /** The peers that cannot join before a reboot. See Heartbeat.contained. */
   readonly contained?: readonly NodeId[];
   /** Nodes whose addresses send unreadable datagrams. They are alive but use a different key. */
@@ -79,9 +81,11 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
     return { kind: 'form', why: 'the missing nodes are waiting to be fenced again' };
   // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
-  const resumed = arriving ? undefined : input.resumes;
+  const canJoin = (id: NodeId): boolean => input.arriving.includes(id) && !staysOut(input, id);
+  const resumed = missing.some(canJoin) ? undefined : input.resumes;
+  const wasOut = (id: NodeId): boolean => wasGone(input, id) || staysOut(input, id);
   // Only a start-up view records confirmations.
-  if (resumed && input.confirmedDown.length === 0 && missing.every((id) => wasGone(input, id)))
+  if (resumed && input.confirmedDown.length === 0 && missing.every(wasOut))
     return resumeWithProofs(input, missing, resumed);
   const mayFence = resumed?.isTwoNode === true && input.quorate !== false;
   const usual = mayFence ? resumeTimeout(resumed, missing) : (arriving ? 2 : 1) * input.initdead;
@@ -96,7 +100,8 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
 }
 
 /**
- * Continues the view of a previous daemon, which had proof that the missing nodes had left or were fenced.
+ * Continues the view of a previous daemon, which had proof that the missing nodes had left or were fenced. For a node
+ * that cannot write, see `staysOut`.
  *
  * They cannot have started anything since. A view with this node requires a promise, which would be in `known`. A view
  * without this node, in any version and even with an empty ledger, requires that this host is fenced or confirmed down,
@@ -138,6 +143,16 @@ function withoutMissing(
 
 function resumeTimeout({ deadtime, restartHold, refusing }: Resumed, missing: readonly NodeId[]): Millis {
   return missing.some((id) => refusing.includes(id)) ? Math.max(deadtime, restartHold) : deadtime;
+}
+
+/**
+ * Whether the previous daemon would have continued without this live node. That needs no proof, because the view records
+ * the node as held or lost, and no service starts while it is either.
+ */
+function staysOut({ ledger, unwritable = [] }: StartUpInput, missing: NodeId): boolean {
+  return (
+    unwritable.includes(missing) && ['member', 'held', 'lost'].includes(nodeRecord(ledger, missing).standing)
+  );
 }
 
 /** Whether the node left or was fenced, and no later incarnation of it has been in a proposal since. */

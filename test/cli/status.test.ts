@@ -21,6 +21,16 @@ test.each(Object.keys(SITUATIONS))('%s fits a screen', async (name) => {
     expect(statusText(document, { width, palette: palette() }).split('\n').length).toBeLessThanOrEqual(50);
 });
 
+test('a held node is not called offline, because its services keep running', () => {
+  const status = SITUATIONS['taken-over']?.() ?? healthy();
+  const nodes = status.nodes.map((node) =>
+    node.name === 'node2' ? ({ ...node, standing: 'held', peer: 'up' } as const) : node,
+  );
+  const text = statusText({ ...status, nodes }, { width: 130, palette: palette() });
+  expect(text).toMatch(/no redundancy: node2 held since .*; its services keep running/);
+  expect(text).not.toContain('node2 offline');
+});
+
 test.each([
   ['two-services', 0, 'PICKET OK: 2 nodes, 2 services started'],
   ['not-fenced', 2, 'PICKET CRITICAL: node2 is lost and not fenced yet (15 services waiting); no redundancy'],

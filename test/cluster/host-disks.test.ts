@@ -151,6 +151,82 @@ describe('a read-only system disk', () => {
   });
 });
 
+describe('a node that is held because of its system disk', () => {
+  const CLUSTERS = ['two-node-drbd', 'two-node-witness', 'two-node-self', 'two-node-stop-watchdog'];
+  const restarts = CLUSTERS.flatMap((cluster) => [
+    [cluster, 'restart-daemon', ...ROLES[0]],
+    [cluster, 'kill-daemon', ...ROLES[1]],
+  ]);
+
+  test.each(restarts)('stays held in %s after %s on %s', async (cluster, restart, good, bad) => {
+    const changes = await changesIn(
+      cluster,
+      `100s disk ${bad} read-only
+      130s ${restart} ${good}
+      140s check ${good} has view ${good}
+      250s check ${good} reports ${bad} is held
+      250s disk ${bad} ok
+      275s check ${bad} is member
+      275s check no node waits
+      275s check fences: none
+      275s end`,
+    );
+    expect(changes).toEqual([]);
+  });
+
+  test('stays held if the daemons of all other nodes restart', async () => {
+    const changes = await changesIn(
+      'three-node',
+      `100s disk node2 read-only
+      130s restart-daemon node1
+      130s restart-daemon node3
+      300s check node1 reports node2 is held
+      300s check fences: none
+      300s end`,
+    );
+    expect(changes).toEqual([]);
+  });
+
+  test('is fenced by the new daemon of its peer when it loses power', async () => {
+    await changesIn(
+      'two-node-off',
+      `100s disk node2 read-only
+      130s restart-daemon node1
+      150s power-off node2
+      200s check node2 is fenced
+      200s check every service runs exactly once
+      200s repair`,
+    );
+  });
+
+  // The peer cannot know whether the node continued alone before its disk failed, and so has the newer ledger.
+  test.each([
+    ['its disk is repaired', '300s disk node2 ok'],
+    [
+      'it is shut down and confirmed down',
+      `300s leave node2
+      340s power-off node2
+      400s check node2 is off
+      400s check status of node1 shows "picket confirm-down node2"
+      400s operator node1 confirm-down node2`,
+    ],
+  ])('keeps a peer that has rebooted waiting until %s, as the status advises', async (_, remedy) => {
+    await changesIn(
+      'two-node-drbd',
+      `100s disk node2 read-only
+      130s reset node1
+      299s check node1 has no view
+      299s check service mail runs on node2
+      299s check status of node1 shows "node2 is alive, but cannot join because it cannot write to its disk"
+      299s check status of node1 shows "Run on node2: systemctl poweroff"
+      ${remedy}
+      450s check service web runs on node1
+      450s check every service runs exactly once
+      450s repair`,
+    );
+  });
+});
+
 describe('a system disk that turns read-only', () => {
   test.each(ROLES)('on %s during a migration does not leave the guest paused', async (node) => {
     await changesIn(

@@ -72,6 +72,7 @@ export function signOfLife(id: NodeId, observed: Observation): SignOfLife | unde
     const silent = peer?.silentFor ?? 0;
     const more = `; it can be treated as off after another ${Math.ceil((deadtime - silent) / 1_000)} s without one`;
     const isGone = silent > MISSED_KEEPALIVES * config.heartbeat.keepalive;
+    if (!isGone && peer?.heartbeat?.unwritable === true) return cannotWrite(name);
     const when = isGone ? `${Math.round(silent / 1_000)} s ago${more}` : 'just now';
     return {
       what: `${name} ${isGone ? 'may be' : 'is'} alive: its last heartbeat arrived ${when}`,
@@ -94,6 +95,14 @@ export function signOfLife(id: NodeId, observed: Observation): SignOfLife | unde
     what: `${name} is alive, but has ${file} than ${own}`,
     ...sameKey(from, to, observed),
     hasOtherKey: true,
+  };
+}
+
+function cannotWrite(name: string): SignOfLife {
+  const powerOff = { command: ['systemctl', 'poweroff'], on: name };
+  return {
+    what: `${name} is alive, but cannot join because it cannot write to its disk`,
+    wayOut: advise`${name} can write to its disk again. To continue without ${name}, shut it down with its services, and then follow the advice in the status. Run on ${name}: ${powerOff}`,
   };
 }
 

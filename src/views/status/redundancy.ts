@@ -11,7 +11,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { since } from '../times.ts';
 import { stateSince } from './nodes.ts';
 
-/** Returns one line if nodes are offline or no node is left to fail over to, and undefined otherwise. */
+/** Returns one line if nodes are offline or held, or no node is left to fail over to, and undefined otherwise. */
 export function redundancy(status: StatusDocument): Advice | undefined {
   const { view, nodes, at } = status;
   if (view === null || nodes.length < 2) return undefined;
@@ -23,6 +23,9 @@ export function redundancy(status: StatusDocument): Advice | undefined {
   if (missing.length === 0) return undefined;
   const states = missing.map((node) => {
     const { name, standby } = node;
+    // A held node is outside the view, but its services are running.
+    if (node.standing === 'held' && offline.includes(node))
+      return `${name} held since ${since(stateSince(node, status), at)}; its services keep running`;
     if (standby === undefined || offline.includes(node))
       return `${name} offline since ${since(offlineSince(node, status), at)}`;
     return `${name} in standby${standby.who === '' ? '' : ` (requested${by(standby.who)})`} since ${since(standby.since, at)}`;
