@@ -6,9 +6,9 @@
 import type { Node } from '#src/cluster/node.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
+import type { KeyFile } from './action.ts';
 import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
-import { type KeyFile, keysIn } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
@@ -142,10 +142,9 @@ export function createHost(deps: HostDeps): SimHost {
     deps.began();
     daemonGate = gate;
     keyRead = host.keyFile;
-    const rotated = keysIn(disk.files.get(deps.config().heartbeat.auth)?.now, deps.config());
     const parts = {
       ...deps,
-      keys: (keyRead === 'shared' && rotated) || deps.keys(self.id, keyRead),
+      keys: deps.keys(self.id, keyRead),
       dice,
       disk,
       processes,

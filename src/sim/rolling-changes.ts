@@ -29,7 +29,8 @@ export function editConfig(parts: RollingParts, node: number): boolean {
 export function rotateKey(parts: RollingParts, node: number): boolean {
   const { hosts, config } = parts.world;
   const { auth } = config.heartbeat;
-  for (const { disk } of hosts) if (!disk.files.has(auth)) disk.put(auth, sharedKeyFile());
+  if (hosts.every(({ disk }) => !disk.files.has(auth)))
+    for (const { disk } of hosts) disk.put(auth, sharedKeyFile());
   return repeat(parts, node, 'key rotate', (daemon, started) => daemon.rolling.rotateKey({ started }));
 }
 

@@ -10,6 +10,8 @@ import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { ClusterKeys } from '#src/wire/keys.ts';
+import type { KeyFile } from './action.ts';
 import { apply } from './apply-action.ts';
 import { configuredBridge, createBridges } from './bridges.ts';
 import { createTimeline } from './clock.ts';
@@ -24,7 +26,7 @@ import { meet, repair, settle } from './ending.ts';
 import { createGuests } from './guests.ts';
 import { createHost, type SimHost } from './host.ts';
 import { createIntruders } from './intruders.ts';
-import { createKeyFiles } from './key-files.ts';
+import { createKeyFiles, rotatedKeys } from './key-files.ts';
 import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
 import { createWorldLog } from './log.ts';
 import { createMemoryWorld } from './memory.ts';
@@ -145,7 +147,11 @@ export function createWorldFrom(
     bridgeOf,
     isActive: (service, node) => invariants.where(service).includes(node),
   });
-  const keys = createKeyFiles(config.name);
+  const initialKeys = createKeyFiles(config.name);
+  const keys = (node: number, file: KeyFile): ClusterKeys => {
+    const disks = hosts.map(({ disk }) => disk);
+    return (file === 'shared' && rotatedKeys(host(node).disk, disks, config)) || initialKeys(node, file);
+  };
   const sealers = createSharedSealers();
   const host = (id: number): SimHost => {
     const found = hosts.find((one) => one.id === id);
@@ -312,7 +318,7 @@ export function createWorldFrom(
     timeline,
     network,
     dice: dice.fork(),
-    keys: keys(0, 'shared'),
+    keys: initialKeys(0, 'shared'),
     address: config.quorum.witness,
     deadtime: config.heartbeat.deadtime,
     log: log.of('witness'),

@@ -37,7 +37,6 @@ describe('random scenarios', () => {
     // Picket cannot detect a false confirm-down if it has no evidence of its own.
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
-    // Keys are rotated only in the calm scenarios, because the key faults replace the key file.
     // Only written scenarios have a missing unit, a dead DRBD disk or a guest on a bridge.
     // Flapping links and watchdog faults occur only in the seeds for fast failover.
     type Never =
@@ -52,7 +51,6 @@ describe('random scenarios', () => {
       | 'confirm-blindly'
       | 'mount'
       | 'unmount'
-      | 'key-rotate'
       | 'unit'
       | 'drbd-timeout'
       | 'drbd-backing'
@@ -97,6 +95,7 @@ describe('random scenarios', () => {
       'reboot-all': true,
       drill: true,
       'config-edit': true,
+      'key-rotate': true,
       memory: true,
       kernel: true,
       'drbd-outdate': true,
@@ -112,16 +111,23 @@ describe('random scenarios', () => {
     expect(Object.keys(all).filter((kind) => (kinds.get(kind as Action['kind']) ?? 0) < 5)).toEqual([]);
   });
 
-  test.each(['standby', 'restrict', 'reboot', 'reboot-all', 'drill', 'shutdown', 'config-edit', 'memory'])(
-    'combine %s with guests, independently of a shutdown',
-    (kind) => {
-      const has = ({ plan }: Simulation, wanted: string): boolean =>
-        plan.some(({ what }) => what.kind === wanted);
-      const found = MANY.filter((one) => one.xml.includes('<simguest') && has(one, kind));
-      expect(found.length).toBeGreaterThanOrEqual(5);
-      expect(found.some((one) => !has(one, 'shutdown'))).toBe(kind !== 'shutdown');
-    },
-  );
+  test.each([
+    'standby',
+    'restrict',
+    'reboot',
+    'reboot-all',
+    'drill',
+    'shutdown',
+    'config-edit',
+    'key-rotate',
+    'memory',
+  ])('combine %s with guests, independently of a shutdown', (kind) => {
+    const has = ({ plan }: Simulation, wanted: string): boolean =>
+      plan.some(({ what }) => what.kind === wanted);
+    const found = MANY.filter((one) => one.xml.includes('<simguest') && has(one, kind));
+    expect(found.length).toBeGreaterThanOrEqual(5);
+    expect(found.some((one) => !has(one, 'shutdown'))).toBe(kind !== 'shutdown');
+  });
 
   test.each(['<method name="self"', '<simfs', '-part"'])('combine %s with guests', (text) => {
     expect(

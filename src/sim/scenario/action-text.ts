@@ -1,7 +1,6 @@
 /** Reads and writes actions as lines of a scenario: `cut node1 -> node2 on sn`. */
-import type { Action, DeviceMode, DiskMode, Manner } from '#src/sim/action.ts';
+import type { Action, DeviceMode, DiskMode, KeyFile, Manner } from '#src/sim/action.ts';
 import { ERRNOS, type InterfaceMode } from '#src/sim/interfaces.ts';
-import type { KeyFile } from '#src/sim/key-files.ts';
 import {
   choice,
   count,

@@ -20,6 +20,8 @@ const SHARES = {
   failedStop: 0.1,
   noOutdating: 0.3,
   discardedCopy: 0.33,
+  readOnlyDisks: 0.1,
+  keyRotations: 0.1,
 } as const;
 
 export type Feature = keyof typeof SHARES;

@@ -16,9 +16,11 @@ import { evidenceFault, fastCluster, hardware } from './fast-failover.ts';
 import { type Later, randomFault, soon } from './faults.ts';
 import { migrations, withGuests } from './guests.ts';
 import { hostFaults } from './hosts.ts';
+import { keyRotations } from './key-rotations.ts';
 import { withMemory } from './memory.ts';
 import { pairFaults } from './pairs.ts';
 import { partFailures, withParts } from './parts.ts';
+import { readOnlyDisks } from './read-only-disks.ts';
 import { reboots } from './reboots.ts';
 import { restricts } from './restricts.ts';
 import { shutdowns } from './shutdowns.ts';
@@ -59,6 +61,7 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   plan.push(...withdrawals(seed, cluster, length));
   plan.push(...bmcRestarts(seed, cluster, length), ...deafBmcs(seed, cluster, length));
   plan.push(...advised(seed, cluster, length), ...configEdits(seed, cluster, length));
+  plan.push(...readOnlyDisks(seed, cluster, length), ...keyRotations(seed, cluster, length));
   // The sort is stable, so simultaneous actions keep their order.
   const simulation = { xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length };
   return withMemory(withDiscardedCopy(withFailedStop(simulation, cluster.nodes)), cluster.nodes);
