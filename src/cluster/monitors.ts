@@ -253,16 +253,19 @@ export function createWatches(deps: WatchesDeps): Watches {
       !devices.knownFaults().some(({ node, device }) => node === name && device === label),
   });
   const networking = { ...deps, ledger, clock, files: ports.files, commands: ports.commands };
-  const uplinks = createUplinkWatch({ ...networking, changed: () => health.follow() });
+  const uplinks = createUplinkWatch({
+    ...networking,
+    view: () => membership().agreement.activeView,
+    changed: () => health.follow(),
+  });
   const bridges = createBridgePorts(networking);
-  const networkWarnings = (): readonly Condition[] => [...uplinks.warnings(), ...bridges.warnings()];
   const own = createOwnWarnings({
     self,
     ledger,
     epoch,
     sendReport,
     clock,
-    find: () => [...deps.ownWarnings(), ...fitness.warnings(), ...hardware.warnings(), ...networkWarnings()],
+    find: () => [...deps.ownWarnings(), ...fitness.warnings(), ...hardware.warnings(), ...bridges.warnings()],
     findMore: () => {
       const { agreement } = membership();
       return unstoredWarnings({
@@ -506,7 +509,8 @@ export function createWatches(deps: WatchesDeps): Watches {
       }),
       ...untold(restarts.warnings(), peerWarnings()),
       ...notifier.warnings(),
-      ...networkWarnings(),
+      ...uplinks.warnings(),
+      ...bridges.warnings(),
       ...fitness.warnings(),
       ...hardware.warnings(),
     ],

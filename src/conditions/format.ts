@@ -36,3 +36,8 @@ const STATE_PHRASES: Readonly<Record<string, string>> = {
 export function inState(state: string): string {
   return STATE_PHRASES[state] ?? `is ${state}`;
 }
+
+/** `br0 has no uplink (eth0 has no carrier)`. A cause that names the network itself is sufficient. */
+export function noUplink(network: string, cause: string): string {
+  return cause.split(' ').includes(network) ? cause : `${network} has no uplink (${cause})`;
+}

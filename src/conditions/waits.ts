@@ -283,11 +283,12 @@ export const WAITS = {
   },
   'drbd.suspended': {
     area: 'storage',
-    meaning: 'DRBD resources wait until their peer has outdated its copy or is fenced.',
+    meaning:
+      'DRBD resources wait until their peer reconnects or has outdated its copy, or until a node is fenced.',
     render: (
       facts: Named<'node' | 'cause' | 'end'> & Nodes & { resources: readonly string[]; isFrozen: boolean },
     ) => ({
-      summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'suspended' : 'on hold'} on ${facts.node} until ${facts.nodes.join(', ')} is fenced: ${facts.cause}`,
+      summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'suspended' : 'on hold'} on ${facts.node}: ${facts.cause}`,
       ends: [facts.end],
     }),
   },

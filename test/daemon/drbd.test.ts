@@ -87,7 +87,7 @@ test('I/O stays suspended and is shown in the status until fencing succeeds, the
   await setFenceMode(cluster.directory, 'refuses');
   await cluster.cutPower('n2');
   expect(await handler('r0', 3)).toMatchObject({ code: 1, stderr: expect.stringContaining('n2 is') });
-  const what = 'DRBD r0 is suspended on n1 until n2 is fenced';
+  const what = 'DRBD r0 is suspended on n1: n2 ';
   await n1.statusWhere('the wait', ({ waits }) => waits.some((wait) => wait.what.startsWith(what)));
   await n1.event('fence.failed', { node: 'n2' });
   expect(await acts()).toBe('');

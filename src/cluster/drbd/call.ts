@@ -156,22 +156,28 @@ export function drbdWaits(
   );
   const causeOf = ({ decision }: DrbdCall): string => decision?.why ?? 'checking';
   const groups = Map.groupBy(waiting, (call) =>
-    [call.frozen, peerOf(call), causeOf(call).replaceAll(call.note.resource, '*')].join('\n'),
+    [call.frozen, peerOf(call), `${causeOf(call)}\n${endOf(call)}`.replaceAll(call.note.resource, '*')].join(
+      '\n',
+    ),
   );
   return [...groups.values()].flatMap((group) => {
     const [call] = group;
     if (call === undefined) return [];
-    const isResuming = call.state === 'stuck' || call.state === 'pausing';
     return condition('drbd.suspended', {
       node: self,
       nodes: [peerOf(call)],
       resources: group.map(({ note }) => note.resource),
       isFrozen: call.frozen,
       cause: causeOf(call),
-      end: isResuming ? 'drbdadm resume-io succeeds' : call.decision?.ends || 'DRBD resumes I/O',
+      end: endOf(call),
       since: call.since,
     });
   });
+}
+
+function endOf({ state, decision }: DrbdCall): string {
+  if (state === 'stuck' || state === 'pausing') return 'drbdadm resume-io succeeds';
+  return (state !== 'answered' && decision?.ends) || 'DRBD resumes I/O';
 }
 
 export function warningsOfCall(

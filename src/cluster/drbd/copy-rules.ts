@@ -129,27 +129,37 @@ export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyR
   };
 }
 
+/**
+ * Whether a node that may have a copy is not a member. Only then can `picket drbd use-data` help, because it discards the
+ * newer writes of nodes that are off.
+ */
+export function isPeerMissing({ peers }: Copies): boolean {
+  const holders = peers.filter(({ record }) => record !== undefined);
+  return (holders.length > 0 ? holders : peers).some(({ memberBoot }) => memberBoot === undefined);
+}
+
 /** Why no service may start on this node's copy, or move to it from a running peer; undefined if the records permit it. */
 export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): string | undefined {
   const { resource, own, peers } = copies;
-  const remedy = (peer: string): string =>
-    action === 'move'
-      ? 'DRBD must connect first'
-      : `if ${peer} does not come back, run: picket drbd use-data ${resource} ${own.node}`;
+  const mayChoose = action === 'start' && isPeerMissing(copies);
+  const useData = `run: picket drbd use-data ${resource} ${own.node}`;
+  const remedy = (peer: string, isMissing = true): string =>
+    mayChoose && isMissing ? `if ${peer} does not come back, ${useData}` : 'DRBD must connect first';
   if (own.record?.needsComparison) {
     const [only, second] = peers.filter(({ record }) => record !== undefined || peers.length === 1);
     const peer = second === undefined ? only?.node : undefined;
     const name = peer ?? 'the peer';
     const doubt = `the local copy of DRBD ${resource} may be outdated because it has not been compared with the disk of ${name}`;
     if (action === 'move') return `${doubt}; ${remedy(name)}`;
-    return `${doubt}; ${missingDiskRemedy(resource, peer)}; if ${name} is off and stays off, run: picket drbd use-data ${resource} ${own.node}`;
+    const lastResort = mayChoose ? `; if ${name} is off and stays off, ${useData}` : '';
+    return `${doubt}; ${missingDiskRemedy(resource, peer)}${lastResort}`;
   }
   const rival = rivalOf(copies);
   if (rival !== undefined) {
     const cause = isChosen(divergenceOf(copies, rival))
       ? `an operator chose the copy on ${rival.node}`
       : `${rival.node} has used its copy alone`;
-    return `the local copy of DRBD ${resource} needs a resync because ${cause}; ${remedy(rival.node)}`;
+    return `the local copy of DRBD ${resource} needs a resync because ${cause}; ${remedy(rival.node, rival.memberBoot === undefined)}`;
   }
   if (isVerified(copies)) return undefined;
   return `the local copy of DRBD ${resource} may be outdated because its peer has not been seen since this node booted; ${remedy('the peer')}`;

@@ -25,6 +25,7 @@ import {
   type Copy,
   choose,
   isAhead,
+  isPeerMissing,
   observe,
   pendingMark,
   splitBrain,
@@ -158,8 +159,12 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     },
     unready() {
       const restricted = new Map(deps.unready());
-      for (const { service, name } of known()) {
+      for (const { service, name, replica } of known()) {
         const found = restricted.get(service);
+        // For a Consistent copy, the agent's reason against a start suggests `use-data`, and the one against a move does not.
+        const isConsistent = replica && !replica.upToDate && !replica.outdated && !replica.inconsistent;
+        if (isConsistent && found?.start && found.move && !isPeerMissing(copiesOf(name)))
+          restricted.set(service, { ...found, start: found.move });
         const start = whyStale(copiesOf(name));
         if (found === undefined || found.start !== undefined || start === undefined) continue;
         restricted.set(service, { ...found, start, move: whyStale(copiesOf(name), 'move') ?? start });

@@ -143,9 +143,11 @@ function aboutMember(
       ? decision('yield', why, repaired)
       : decision('will-yield', `${why} unless the link recovers`, repaired);
   }
+  // The peer may claim a fence too, and the healthier node wins.
+  const raced = `${reconnected}, or ${peer.name} or this node is fenced`;
   if (!graceOver || isOpen)
-    return decision('announce', `${alive}, and the link may recover${reply}`, isOpen ? outdated : ends);
-  return decision('claim', `${alive}, but the link has not recovered${reply}`, ends);
+    return decision('announce', `${alive}, and the link may recover${reply}`, isOpen ? outdated : raced);
+  return decision('claim', `${alive}, but the link has not recovered${reply}`, raced);
 }
 
 /**

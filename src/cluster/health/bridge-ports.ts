@@ -6,6 +6,7 @@
 import { bridgePorts, filtersVlans, interfaceExists, isDetached } from '#src/agents/carrier.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
+import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -111,7 +112,7 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
 
   return {
     start: () => void round(),
-    warnings: () => warnings,
+    warnings: () => warnings.filter((one) => !hasMovedAway(one, deps.ledger(), deps.self)),
     stop() {
       stopped = true;
       timer();

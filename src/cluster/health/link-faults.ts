@@ -53,9 +53,14 @@ export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
   const pairs = links.map((_, link) => pairsOn(link, input));
   const isFine = (link: number): boolean =>
     !unbound.has(link) && narrow(link, input).length === 0 && (pairs[link]?.every(({ up }) => up) ?? true);
+  // A link is treated as up until the deadtime has passed, so its state alone does not prove that it works.
+  const peers = livePeers(input);
+  const isInDoubt = (link: number): boolean =>
+    hasNoCarrier(link, input.self, input) ||
+    peers.some(({ id, state }) => state === 'late' || hasNoCarrier(link, id, input));
   return links.flatMap((name, link) => {
     if (isFine(link)) return [];
-    const others = links.filter((_, other) => other !== link && isFine(other));
+    const others = links.filter((_, other) => isFine(other) && !isInDoubt(other));
     const rest =
       others.length === 0 ? '' : `; ${others.join(', ')} ${others.length === 1 ? 'is' : 'are'} fine`;
     const why = unbound.get(link);

@@ -6,19 +6,20 @@
 import { probeUplink } from '#src/agents/carrier.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
-import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
+import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Cancel, type Files, type Millis, pause } from '#src/host/ports.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-history.ts';
 
 export interface UplinkWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit' | 'nodeName'> {
   readonly self: NodeId;
   readonly ledger: () => Ledger;
+  readonly view: () => View | undefined;
   readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
   readonly guests: Pick<GuestNetworks, 'known'>;
   readonly changed: () => void;
@@ -28,6 +29,7 @@ export interface UplinkWatch {
   start(): void;
   /** The networks that have had an uplink since this daemon started, sorted by name. */
   networks(): readonly NetworkState[];
+  /** Covers all members. The warnings are derived from the ledger, so that they change together with a guest's owner. */
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -95,9 +97,9 @@ export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
     deps.changed();
   }
 
-  function warning({ name: network, why: cause, since, services }: NetworkState): Condition {
-    const facts = { node: deps.nodeName(deps.self), network, cause, since };
-    const guests = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === deps.self);
+  function warning(node: NodeId, { name: network, why: cause, since, services }: NetworkState): Condition {
+    const facts = { node: deps.nodeName(node), network, cause, since };
+    const guests = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === node);
     if (guests.length === 0) return condition('network.down', facts);
     return condition('guest.cut-off', {
       ...facts,
@@ -106,10 +108,19 @@ export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
     });
   }
 
+  function peerWarnings(): readonly Condition[] {
+    return (deps.view()?.members ?? []).flatMap(({ id, incarnation }) => {
+      const record = healthRecord(deps.ledger(), id);
+      if (id === deps.self || record?.boot !== incarnation.boot) return [];
+      const down = record.networks?.filter(isDown) ?? [];
+      return down.map((one) => ({ ...warning(id, one), reportedBy: deps.nodeName(id) }));
+    });
+  }
+
   return {
     start: () => void round(),
     networks: () => networks,
-    warnings: () => networks.filter(isDown).map(warning),
+    warnings: () => [...networks.filter(isDown).map((one) => warning(deps.self, one)), ...peerWarnings()],
     stop() {
       stopped = true;
       timer();

@@ -1,4 +1,7 @@
 /** The state of the guests' networks on each node, which is part of the node's health record. */
+import { hasCode } from '#src/conditions/catalog.ts';
+import { noUplink } from '#src/conditions/format.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -22,7 +25,7 @@ export function isDown({ state }: Pick<NetworkState, 'state'>): boolean {
 }
 
 export function faultText({ name, why }: NetworkState): string {
-  return `${name} has no uplink (${why})`;
+  return noUplink(name, why);
 }
 
 /**
@@ -36,6 +39,11 @@ export function cutOffFromClients(ledger: Ledger, node: NodeId, service?: string
     service === undefined ? serviceEntry(ledger, id)?.owner === node : id === service;
   const found = record.networks?.find((one) => isDown(one) && one.services.some(isMeant));
   return found && faultText(found);
+}
+
+/** Whether a node's warning about a guest's bridge port is obsolete, which the node detects only at its next check. */
+export function hasMovedAway(warning: Condition, ledger: Ledger, node: NodeId): boolean {
+  return hasCode(warning, 'guest.detached') && serviceEntry(ledger, warning.service ?? '')?.owner !== node;
 }
 
 /** Returns a network that a guest would lose by moving from one node to another. */

@@ -1,5 +1,6 @@
 /** The warnings that other members have published in the ledger. */
 
+import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
 import { type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { classify, isCode } from '#src/conditions/catalog.ts';
 import { legacyStored } from '#src/conditions/legacy.ts';
@@ -24,7 +25,9 @@ export function publishedByPeers({
   );
   const names = config.nodes.map(({ name }) => name);
   return others.flatMap(({ id, name }) =>
-    warningsOf(ledger, id).map((stored) => relayed(stored, name, names)),
+    warningsOf(ledger, id)
+      .map((stored) => relayed(stored, name, names))
+      .filter((one) => !hasMovedAway(one, ledger, id)),
   );
 }
 

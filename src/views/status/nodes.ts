@@ -42,12 +42,14 @@ export function nodeSentences(status: StatusDocument, palette: Palette): readonl
     const paint = nodePaint(node, palette);
     if (isHealthy(node)) return [{ text: nameText(node) }, { text: healthy, paint }];
     const isMember = node.standing === 'member';
-    const down = node.links.filter(({ up }) => isMember && !up).map(({ name }) => `${name} DOWN`);
+    const down = node.links
+      .filter(({ up }) => isMember && !up)
+      .map(
+        (link) =>
+          `${link.name} DOWN${explained.includes(link.name) ? '' : ` (${linkReason(link, node.local)})`}`,
+      );
     const state = standingText(node, isMember ? '' : ` since ${since(node.since, status.at)}`);
-    const why = [
-      ...reasons(node),
-      ...(isMember ? linkReasons(node, explained) : unexpectedLinkFaults(node, status)),
-    ].join('; ');
+    const why = [...reasons(node), ...(isMember ? [] : unexpectedLinkFaults(node, status))].join('; ');
     const text = `${[state, ...down].join(', ')}${why === '' ? '' : `: ${why}`}`;
     return [{ text: nameText(node) }, { text, paint }];
   });
@@ -175,20 +177,15 @@ function reasons(node: NodeStatus): readonly string[] {
   return parts.filter((part) => part !== '');
 }
 
-function linkReasons(
-  { links: all, local }: NodeStatus,
-  explained: readonly string[] = [],
-): readonly string[] {
-  return byReason(
-    all.flatMap((link): readonly (readonly [string, string])[] => {
-      const { name, up, silentFor, reason } = link;
-      if (up || explained.includes(name)) return [];
-      if (local) return [[name, reason]];
-      const silent =
-        silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;
-      return [[name, isSilent(link) ? silent : `${reason}, ${silent}`]];
-    }),
-  );
+function linkReasons({ links: all, local }: NodeStatus): readonly string[] {
+  return byReason(all.filter(({ up }) => !up).map((link) => [link.name, linkReason(link, local)]));
+}
+
+function linkReason(link: NodeStatus['links'][number], isLocal: boolean): string {
+  const { silentFor, reason } = link;
+  if (isLocal) return reason;
+  const silent = silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;
+  return isSilent(link) ? silent : `${reason}, ${silent}`;
 }
 
 function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {

@@ -68,6 +68,7 @@ function newProblem(outcome: NodeReadiness, status: StatusDocument): readonly Re
 const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
   witness: ['witness.unreachable'],
   data: ['drbd.copy-unusable', 'drbd.split-brain'],
+  network: ['network.down', 'guest.cut-off'],
   host: ['service.requirement-missing', 'guest.host-unfit'],
 };
 
@@ -93,13 +94,14 @@ export function readinessImpact(status: StatusDocument): readonly string[] {
     const down = downFor(outcome, causes);
     return first === undefined || down.length === 0
       ? []
-      : [outcomeText({ ...outcome, down }, briefly(first))];
+      : [outcomeText({ ...outcome, down, causes }, briefly(first))];
   });
 }
 
 function briefly({ kind, node, text }: ReadinessCause): string | undefined {
   if (kind === 'fencing') return `${node} cannot be fenced`;
   if (kind === 'data') return `${node} has no usable copy of the data`;
+  if (kind === 'network') return `${node} has no uplink`;
   if (kind === 'host') return `${node} does not meet the requirements`;
   return kind === 'frozen' || kind === 'witness' ? text : undefined;
 }

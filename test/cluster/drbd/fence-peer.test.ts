@@ -25,7 +25,7 @@ test('a dead peer is fenced once for thirty resources, and all of them resume', 
   for (const name of names) drbd.cut(name);
   await drbd.world.run(100);
   expect(waits(drbd, 1)).toEqual([
-    expect.stringMatching(/^DRBD r0, .* and 25 more are suspended on node1 until node2 is fenced: /),
+    expect.stringMatching(/^DRBD r0, .* and 25 more are suspended on node1: /),
   ]);
   await answered(drbd, ...names.map((name) => `${name}@1 fenced`));
   expect(names.filter((name) => drbd.frozen(name, 1))).toEqual([]);
@@ -223,9 +223,7 @@ test('if the fence outlasts the handler, I/O stays suspended until it is confirm
   expect(world.now).toBeGreaterThan(HANDLER_TIMEOUT);
   await world.run(60_000);
   expect(drbd.frozen('r0', 1)).toBe(true);
-  expect(waits(drbd, 1)[0]).toContain(
-    'DRBD r0 is suspended on node1 until node2 is fenced: node2 is not fenced yet',
-  );
+  expect(waits(drbd, 1)[0]).toContain('DRBD r0 is suspended on node1: node2 is not fenced yet');
   drbd.failResume(2);
   expect(await confirmDown(world, 1, 'node2')).toMatchObject({ code: 'SUCCESS' });
   await world.until('its I/O resumes', () => !drbd.frozen('r0', 1), 60_000);

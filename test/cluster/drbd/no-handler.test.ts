@@ -33,7 +33,7 @@ test('a Primary stays suspended until there is proof, also across a restart of t
   world.host(2).powerOff();
   await world.run(60_000);
   expect(JSON.stringify(statusOf(world, 1).waits)).toContain(
-    'r0 is suspended on node1 until node2 is fenced',
+    'r0 is suspended on node1: node2 is not fenced yet',
   );
   world.host(1).killDaemon(1_000);
   await world.run(60_000);
