@@ -41,3 +41,6 @@ export function inState(state: string): string {
 export function noUplink(network: string, cause: string): string {
   return cause.split(' ').includes(network) ? cause : `${network} has no uplink (${cause})`;
 }
+
+/** The `reason` of a node's own link in the status. `picket doctor` matches it, also in the status of other versions. */
+export const NO_CARRIER = 'no carrier';

@@ -1,7 +1,7 @@
 /** `picket doctor` for the page. The checks put load on every node, so they run only on request. */
 
 import type { ControlClient } from '#src/api/client.ts';
-import { examine, wellOf } from '#src/apps/cli/doctor/command.ts';
+import { examine } from '#src/apps/cli/doctor/command.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
@@ -38,7 +38,7 @@ async function runChecks(client: ControlClient, clock: Clock): Promise<DoctorVie
         commandOf(step),
       ]),
     })),
-    well: wellOf(report),
+    well: report.well,
   };
   return mapTexts(doctorView, oneLine);
 }

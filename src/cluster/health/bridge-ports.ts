@@ -17,7 +17,7 @@ import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { GuestPort } from '#src/libvirt/guest-interfaces.ts';
 import type { UplinkWatchDeps } from './uplink-watch.ts';
 
-export interface BridgePortsDeps extends Omit<UplinkWatchDeps, 'guests' | 'changed'> {
+export interface BridgePortsDeps extends Omit<UplinkWatchDeps, 'guests' | 'view' | 'changed'> {
   readonly guests: GuestNetworks;
   readonly commands: Commands;
 }

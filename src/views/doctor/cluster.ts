@@ -14,7 +14,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { offlineReason } from '../status/nodes.ts';
 import { detailedReadinessNote, readinessProblems } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
-import { asStep, type Finding, FORGOTTEN, type Well } from './finding.ts';
+import { asStep, type Finding, FORGOTTEN, NOT_REPLICATED, type Symptom, type Well } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
 import { survivedPowerLosses } from './power-loss.ts';
@@ -123,10 +123,11 @@ function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
   if (state === undefined || state.armed === 'unknown' || (state.alone ?? legacy.isAlone(state.why)))
     return [];
   const about = { area: 'fencing', nodes: [name], steps: [picket('fence', name, '--test')] } as const;
+  const symptom = deviceSymptom(name);
   if (state.armed === 'no')
-    return [{ ...about, severity: 'error', text: `${name} cannot be fenced: ${state.why}` }];
+    return [{ ...about, symptom, severity: 'error', text: `${name} cannot be fenced: ${state.why}` }];
   if (state.armed === 'partly')
-    return [{ ...about, severity: 'error', text: `not every node can fence ${name}: ${state.why}` }];
+    return [{ ...about, symptom, severity: 'error', text: `not every node can fence ${name}: ${state.why}` }];
   if (state.proven === null)
     return [{ ...about, severity: 'warning', text: `fencing of ${name} has never been tested` }];
   return [];
@@ -134,12 +135,13 @@ function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
 
 /** These are warnings, because cluster.xml may intend the result, as with `keep_apart` on two nodes. */
 function readinessFindings(status: StatusDocument): readonly Finding[] {
-  return readinessProblems(status).map(({ text, causes: [first] }) => ({
+  return readinessProblems(status).map(({ text, causes: [first, ...others] }) => ({
     area: 'services',
     severity: 'warning',
     nodes: [],
     text: first?.fix === undefined || first.steps !== undefined ? text : `${text} (${first.fix})`,
     steps: oneLine(first?.steps ?? [], picket('status')),
+    symptom: [first, ...others].every((cause) => cause?.kind === 'data') ? NOT_REPLICATED : undefined,
   }));
 }
 
@@ -201,8 +203,27 @@ function warningFindings(warning: Condition, status: StatusDocument): readonly F
       nodes: [node],
       text: summary,
       steps: action ? [action] : oneLine(steps, fallback(area, node)),
+      symptom: symptomOf(warning, node),
     },
   ];
+}
+
+function symptomOf(warning: Condition, node: string): Symptom | undefined {
+  if (hasCode(warning, 'fence.device-failed')) return deviceSymptom(node);
+  if (hasCode(warning, 'ping.failed'))
+    return { kind: 'unreachable', from: node, effect: `${node} cannot reach a ping target` };
+  // A failed disk, which these warnings also report, has a finding of its own.
+  const isDegraded =
+    hasCode(warning, 'resource.degraded') && /(?:^|\/)drbd:[^/]*$/.test(warning.resource ?? '');
+  return isDegraded || hasCode(warning, 'drbd.copy-unusable') ? NOT_REPLICATED : undefined;
+}
+
+function deviceSymptom(node: string): Symptom {
+  return {
+    kind: 'fence-device',
+    of: node,
+    effect: `a fence device of ${node} is unreachable, so fencing ${node} may fail`,
+  };
 }
 
 /** No command restores a node's power or corrects a password file, so such a remedy becomes part of the text. */

@@ -20,7 +20,22 @@ export interface Finding {
   readonly since?: Millis;
   /** Steps that run in sequence on the same node, shown as one command line. */
   readonly steps: readonly Step[];
+  readonly symptom?: Symptom | undefined;
 }
+
+/** Marks a finding that a pulled cable may explain (cables.ts). `effect` then replaces its text and its remedy. */
+export type Symptom = { readonly effect?: string } & (
+  | { readonly kind: 'link'; readonly link: string }
+  | { readonly kind: 'port'; readonly address: string; readonly ends: readonly string[] }
+  | { readonly kind: 'replication' }
+  | { readonly kind: 'unreachable'; readonly from: string }
+  | { readonly kind: 'fence-device'; readonly of: string }
+);
+
+export const NOT_REPLICATED: Symptom = {
+  kind: 'replication',
+  effect: 'DRBD does not replicate, so its services cannot move or fail over',
+};
 
 /** An area without problems. */
 export interface Well {

@@ -25,8 +25,17 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
     ([link, [best]]): readonly Finding[] => {
       if (best === undefined) return [];
       const steps = [diagnosticStep(best.fault, best.by)];
+      const symptom = { kind: 'link', link } as const;
       return [
-        { area: 'links', severity: 'error', nodes: [], text: best.fault.text, ...began(link, all), steps },
+        {
+          area: 'links',
+          severity: 'error',
+          nodes: [],
+          text: best.fault.text,
+          ...began(link, all),
+          steps,
+          symptom,
+        },
       ];
     },
   );
@@ -34,7 +43,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
 }
 
 /** When heartbeats stopped on the link, according to the earliest report. */
-function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'since'> {
+export function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'since'> {
   const silences = all.flatMap(({ at, nodes }) =>
     nodes.flatMap(({ links, local }) =>
       links.flatMap(({ name, up, silentFor }) =>
@@ -45,12 +54,18 @@ function began(link: string, all: readonly StatusDocument[]): Pick<Finding, 'sin
   return silences.length === 0 ? {} : { since: Math.min(...silences) };
 }
 
-function diagnosticStep(fault: Condition, { nodes, node }: StatusDocument): Step {
-  const addressOf = (name: string | undefined): string =>
-    nodes
-      .find((one) => one.name === name)
-      ?.links.find((one) => one.name === fault.link)
-      ?.address.replace(/:\d+$/, '') ?? '';
+export function linkAddress(
+  { nodes }: StatusDocument,
+  node: string | undefined,
+  link: string | undefined,
+): string {
+  const links = nodes.find(({ name }) => name === node)?.links ?? [];
+  return links.find(({ name }) => name === link)?.address.replace(/:\d+$/, '') ?? '';
+}
+
+function diagnosticStep(fault: Condition, status: StatusDocument): Step {
+  const { nodes, node } = status;
+  const addressOf = (name: string | undefined): string => linkAddress(status, name, fault.link);
   const unplugged = hasCode(fault, 'link.no-carrier')
     ? nodes.find(({ name }) => name === fault.node)
     : undefined;

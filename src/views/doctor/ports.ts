@@ -7,7 +7,7 @@ import { cannotConnect, listRules, openingSteps } from '#src/conditions/firewall
 import { listed } from '#src/conditions/format.ts';
 import { isBlocked } from '#src/host/ports.ts';
 import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
-import { asStep, type Finding, type Well } from './finding.ts';
+import { asStep, type Finding, NOT_REPLICATED, type Symptom, type Well } from './finding.ts';
 
 const RANGE = MIGRATION_PORTS.join('-');
 
@@ -28,6 +28,7 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
     area: 'links',
     nodes: [to],
     steps: opening.length > 0 ? opening : [listRules(to)],
+    symptom: all.every((test) => test.address === address) ? portSymptom(first) : undefined,
   } as const;
   if (first.result === 'unconnected') {
     const text = `${userOf(first)} is waiting for a connection on both nodes, so a firewall may block ${port}/tcp from ${from} to ${to} (${address})`;
@@ -46,6 +47,13 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
   const severity = port === MIGRATION_PORTS[1] ? 'warning' : 'error';
   const range = purpose === 'migration-data' ? ` (ports ${RANGE})` : '';
   return { ...about, severity, text: `${cannotConnect(blocked)}, which ${userOf(first)} needs${range}` };
+}
+
+function portSymptom(test: PortTest): Symptom {
+  const { purpose, address, from, to } = test;
+  const user = purpose === 'sessions' ? 'picketd' : userOf(test);
+  const effect = (purpose === 'drbd' && NOT_REPLICATED.effect) || `${user} cannot use this link`;
+  return { kind: 'port', address, ends: [from, to], effect };
 }
 
 function portOf({ purpose, port }: PortTest): string {
@@ -75,5 +83,6 @@ export function witnessFindings({ node, witness }: StatusDocument): readonly Fin
   const { address, port } = witness;
   const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote if the nodes lose contact. Check that picket-witness is running and that the firewalls allow this port`;
   const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
-  return [{ area: 'quorum', severity: 'error', nodes: [node], text, steps }];
+  const symptom = { kind: 'unreachable', from: node, effect: `${node} cannot reach the witness` } as const;
+  return [{ area: 'quorum', severity: 'error', nodes: [node], text, steps, symptom }];
 }

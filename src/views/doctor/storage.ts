@@ -3,7 +3,7 @@
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import { whenRepaired } from '#src/conditions/step.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
-import { asStep, bytes, type Finding, type Well } from './finding.ts';
+import { asStep, bytes, type Finding, NOT_REPLICATED, type Well } from './finding.ts';
 
 export function drbdFindings(node: string, drbd: MemberLook['drbd']): readonly Finding[] {
   if (drbd === undefined) return [];
@@ -23,6 +23,12 @@ function findingsFor(
   const add = (severity: Finding['severity'], text: string, command: string, precondition?: string): void => {
     found.push(finding(node, severity, `DRBD ${name}: ${text}`, command, precondition));
   };
+  const addUnreplicated = (text: string): void => {
+    found.push({
+      ...finding(node, 'error', `DRBD ${name}: ${text}`, `drbdadm status ${name}`),
+      symptom: NOT_REPLICATED,
+    });
+  };
   if (suspended.length > 0) add('error', `I/O is suspended (${suspended.join(', ')})`, 'picket status');
   const resyncs = connections.flatMap(({ resyncs: all = [] }) => all);
   for (const { name: peer, state, resyncs: all = [], isClient: isPeerClient } of connections) {
@@ -36,12 +42,7 @@ function findingsFor(
         `not connected to ${isPeerClient ? 'the diskless node ' : ''}${what} (${state})`,
         `drbdadm status ${name}`,
       );
-    else
-      add(
-        'error',
-        `not connected to ${what} (${state}), so writes are not replicated`,
-        `drbdadm status ${name}`,
-      );
+    else addUnreplicated(`not connected to ${what} (${state}), so writes are not replicated`);
   }
   if (resyncs.length > 0) {
     const done = resyncs.flatMap((one) => one.done ?? []);
@@ -51,6 +52,8 @@ function findingsFor(
   const bad = isClient === true ? undefined : disks.find((state) => state !== 'UpToDate');
   if (bad === 'Diskless' || bad === 'Failed')
     add('error', `the disk state is ${bad}`, `drbdadm attach ${name}`, 'the backing device is repaired');
+  else if ((bad === 'Outdated' || bad === 'Consistent') && resyncs.length === 0)
+    addUnreplicated(`the disk state is ${bad}`);
   else if (bad !== undefined && resyncs.length === 0)
     add('error', `the disk state is ${bad}`, `drbdadm status ${name}`);
   return found;

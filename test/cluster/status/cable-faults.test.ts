@@ -1,10 +1,10 @@
 /** What the reference pair reports while a cable is pulled. */
 import { expect, onTestFinished, test } from 'vitest';
+import { palette } from '#src/apps/cli/terminal.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { AS_IN_THE_GUIDE, CABLE, NODES } from '#src/sim/pair/config.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { PLAIN } from '#src/views/columns.ts';
 import { nodeSentences } from '#src/views/status/nodes.ts';
 import { readinessImpact, readinessProblems } from '#src/views/status/readiness.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
@@ -29,7 +29,9 @@ test('suspended I/O is not said to wait for a fence while the peer outdates its 
   const suspended = () => conditions(pair, 1).find((one) => hasCode(one, 'drbd.suspended'));
   pullReplicationCable(pair);
   await pair.until('the suspension', () => suspended() !== undefined, 10_000);
-  expect(nodeSentences(statusOf(pair.world, 1), PLAIN)[0]?.[1]?.text).toBe('member, cable DOWN (no carrier)');
+  expect(nodeSentences(statusOf(pair.world, 1), palette())[0]?.[1]?.text).toBe(
+    'member, cable DOWN (no carrier)',
+  );
   expect(suspended()?.ends?.[0]?.text).toContain('has outdated its copy');
   expect(JSON.stringify(suspended())).not.toContain('fenced');
 });

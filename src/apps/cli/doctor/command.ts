@@ -8,10 +8,11 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
-import { asStep, type Finding, type Report, sorted, type Well } from '#src/views/doctor/finding.ts';
+import { asStep, type Finding, type Report, type Well } from '#src/views/doctor/finding.ts';
 import { guestFindings, healthyGuests, uplinkNotes } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
@@ -42,7 +43,6 @@ export async function doctorCommand(
 }
 
 export interface Examination {
-  /** The sorted findings. The list of healthy areas (`well`) may still include areas with errors; see wellOf. */
   readonly report: Report;
   readonly guests: GuestsResult | ControlError;
   readonly collected: DoctorResult | ControlError;
@@ -83,13 +83,18 @@ export async function examine(
     ...drillNotes(status),
     ...(guests instanceof ControlError ? [] : uplinkNotes(guests)),
   ];
-  return { report: { findings: sorted(findings), notes, well }, guests, collected };
+  // An area is not healthy if its errors are reported as the effects of a cable.
+  const report = {
+    findings: withCablesFirst(findings, status, all, ports),
+    notes,
+    well: wellOf({ findings, well }),
+  };
+  return { report, guests, collected };
 }
 
 /** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */
-function printReport(found: Report, now: Millis, json: boolean, more: object): number {
-  const { findings } = found;
-  const report = { ...found, well: wellOf(found) };
+function printReport(report: Report, now: Millis, json: boolean, more: object): number {
+  const { findings } = report;
   const ok = findings.every(({ severity }) => severity !== 'error');
   if (json) print(JSON.stringify({ ok, ...more, ...reportFields(report) }));
   else print(reportText(report, now, { palette: palette(), width: width() }));
