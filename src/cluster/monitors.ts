@@ -52,7 +52,6 @@ import { isReadinessStored, readinessKey, readinessRecord } from '#src/cluster/l
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
 import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
-import { NO_CARRIER } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -401,7 +400,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     const { unbound } = membership();
     return new Map(
       config().heartbeat.links.flatMap((_, link) => {
-        const why = unbound.get(link) ?? (carrier(link) === false ? NO_CARRIER : undefined);
+        const why = unbound.get(link) ?? (carrier(link) === false ? 'no carrier' : undefined);
         return why === undefined ? [] : [[link, why] as const];
       }),
     );

@@ -36,11 +36,3 @@ const STATE_PHRASES: Readonly<Record<string, string>> = {
 export function inState(state: string): string {
   return STATE_PHRASES[state] ?? `is ${state}`;
 }
-
-/** `br0 has no uplink (eth0 has no carrier)`. A cause that names the network itself is sufficient. */
-export function noUplink(network: string, cause: string): string {
-  return cause.split(' ').includes(network) ? cause : `${network} has no uplink (${cause})`;
-}
-
-/** The `reason` of a node's own link in the status. `picket doctor` matches it, also in the status of other versions. */
-export const NO_CARRIER = 'no carrier';

@@ -3,7 +3,7 @@ import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
-import { by, firstOf, noUplink } from './format.ts';
+import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
@@ -584,10 +584,7 @@ export const WARNINGS = {
     meaning: 'A network that guests use has no uplink on a node that runs none of them.',
     title: ({ node }) => `A guest network is down on ${node}`,
     impact: ({ node }) => `its guests cannot migrate to ${node}, and would be unreachable after a failover`,
-    render: (facts: DeadNetwork) => ({
-      cause: noUplink(facts.network, facts.cause),
-      remedies: [repairUplink(facts)],
-    }),
+    render: (facts: DeadNetwork) => ({ cause: noUplink(facts), remedies: [repairUplink(facts)] }),
   },
   'guest.cut-off': {
     severity: 'critical',
@@ -595,7 +592,7 @@ export const WARNINGS = {
     meaning: 'A network of running guests has no uplink.',
     title: ({ node }) => `Guests on ${node} are cut off from their network`,
     render: (facts: DeadNetwork & { guests: readonly string[]; migrates: boolean }) => ({
-      cause: `${noUplink(facts.network, facts.cause)}, which affects ${firstOf(facts.guests, 3)}`,
+      cause: `${noUplink(facts)}, which affects ${firstOf(facts.guests, 3)}`,
       remedies: [
         repairUplink(facts),
         facts.migrates
@@ -840,6 +837,10 @@ function pingLink({ description, node, from, to }: Route, part: string, options:
     summary: description,
     remedies: [advise`check ${part}, then test the link on ${node}: ${ping}`],
   };
+}
+
+function noUplink({ network, cause }: DeadNetwork): string {
+  return `${network} has no uplink (${cause})`;
 }
 
 function repairUplink({ node }: DeadNetwork): Advice {

@@ -194,6 +194,7 @@ export const NodeStatus = object({
       silentFor: nullable(duration('Age of the last heartbeat on this link')),
       reason: text('Why the link is not up'),
       silent: optional(onlyTrue('The link is down, and nothing is known except that no heartbeats arrive')),
+      noCarrier: optional(onlyTrue('The interface has no carrier; reported only for the local node')),
     }),
   ),
 });

@@ -35,6 +35,8 @@ export interface LinkFault {
   readonly link: string;
   /** For example, "link sn: node2 receives no heartbeats; bcn is fine". */
   readonly text: string;
+  /** The part of the text that concerns this link. */
+  readonly what: string;
   readonly trouble: LinkTrouble;
 }
 
@@ -69,7 +71,12 @@ export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
         ? [describe(pairs[link] ?? [], link, input), ...narrow(link, input)].filter(Boolean).join(', ')
         : `${input.nodeName(input.self)} is not using it yet: ${why}`;
     return [
-      { link: name, text: `link ${name}: ${what}${rest}`, trouble: troubleOn(link, pairs[link], input) },
+      {
+        link: name,
+        text: `link ${name}: ${what}${rest}`,
+        what,
+        trouble: troubleOn(link, pairs[link], input),
+      },
     ];
   });
 }

@@ -42,6 +42,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
   const faults = new Map<string, Debounced<string>>();
   /** The warning for each link whose fault has been reported. */
   const warnings = new Map<string, Condition>();
+  /** The fault in each link's last event, which is not repeated if only the state of the other links changes. */
+  const reported = new Map<string, string>();
   /** Links whose fault was reported, and which have carried no heartbeats since. */
   const unproven = new Set<string>();
   let timer: Cancel = () => {};
@@ -90,10 +92,12 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
   }
 
   function warn(fault: LinkFault): void {
-    const { link, text } = fault;
+    const { link, text, what } = fault;
+    const isReported = warnings.has(link) && reported.get(link) === what;
+    reported.set(link, what);
     warnings.set(link, conditionOf(fault));
     unproven.add(link);
-    deps.emit({ name: 'link.fault', message: text, data: { link } });
+    if (!isReported) deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
   function check(): void {

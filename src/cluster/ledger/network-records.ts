@@ -1,6 +1,5 @@
 /** The state of the guests' networks on each node, which is part of the node's health record. */
 import { hasCode } from '#src/conditions/catalog.ts';
-import { noUplink } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -25,7 +24,7 @@ export function isDown({ state }: Pick<NetworkState, 'state'>): boolean {
 }
 
 export function faultText({ name, why }: NetworkState): string {
-  return noUplink(name, why);
+  return `${name} has no uplink (${why})`;
 }
 
 /**

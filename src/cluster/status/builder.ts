@@ -241,8 +241,9 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     const address = port === config.heartbeat.port ? ip : `${ip}:${port}`;
     const silentFor = seen?.silentFor === undefined ? null : Math.round(seen.silentFor);
     const dead = input.unbound?.get(index) ?? input.deaf?.get(index);
+    const carrier = dead !== undefined && !input.unbound?.has(index) && { noCarrier: true as const };
     if (node.id === self)
-      return { name: link, address, up: dead === undefined, silentFor: null, reason: dead ?? '' };
+      return { name: link, address, up: dead === undefined, silentFor: null, reason: dead ?? '', ...carrier };
     const { up = false, reason = 'no heartbeat yet', half, deaf } = seen ?? {};
     return {
       name: link,

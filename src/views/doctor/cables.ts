@@ -3,7 +3,7 @@
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { listed, NO_CARRIER } from '#src/conditions/format.ts';
+import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { asStep, type Finding, type Symptom, sorted } from './finding.ts';
@@ -44,8 +44,8 @@ function unplugged(
   ports: PortReport | undefined,
 ): readonly Cable[] {
   const ends = all.flatMap(({ node, nodes }) =>
-    (nodes.find(({ local }) => local)?.links ?? []).flatMap(({ name, reason }) =>
-      reason === NO_CARRIER ? { link: name, node } : [],
+    (nodes.find(({ local }) => local)?.links ?? []).flatMap(({ name, noCarrier }) =>
+      noCarrier ? { link: name, node } : [],
     ),
   );
   const drbd = ports?.tests.filter(({ purpose }) => purpose === 'drbd') ?? [];
