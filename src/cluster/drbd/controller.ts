@@ -579,7 +579,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       kernelStatus.forget();
       const result = hold(call, { patience }, clock, () => freeze(call, 'impatient'));
       if (isNew) {
-        emitCallEvent(call, 'drbd.lost', `lost its connection to ${nameOf(call)} and requested fencing`);
+        emitCallEvent(
+          call,
+          'drbd.lost',
+          `lost its connection to ${nameOf(call)} and called its fence-peer handler`,
+        );
         void watchCall(drbdCallKey(note), call);
       }
       void saveNotes();
