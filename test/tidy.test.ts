@@ -127,13 +127,12 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'apps/web/page/': ['views/web/model.ts'],
 };
 
-/** A directory of src/cluster -> the siblings that it may import, in addition to `base`. The files in src/cluster itself connect them. */
+/** A directory of src/cluster -> the siblings that it may import, in addition to `base`. node.ts and `wiring` connect them. */
 const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   health: ['ledger'],
   services: ['ledger'],
   'fence-devices': ['ledger'],
   config: ['ledger', 'services'],
-  rolling: ['ledger', 'config'],
   fencing: ['ledger', 'fence-devices'],
   quorum: ['ledger', 'fencing'],
   disks: ['ledger'],
@@ -141,10 +140,12 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   status: ['ledger', 'services', 'fencing'],
   readiness: ['ledger', 'health', 'services', 'status'],
   events: ['ledger', 'services', 'config', 'fencing'],
-  coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum'],
-  commands: ['ledger', 'services', 'fencing', 'coordinator'],
+  operations: ['ledger', 'services', 'config', 'fence-devices', 'fencing', 'quorum', 'lockspaces'],
+  coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
+  commands: ['ledger', 'services', 'fencing', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
-  maintenance: ['ledger', 'services', 'fence-devices', 'coordinator', 'commands'],
+  diagnostics: ['config', 'fence-devices', 'health'],
+  calls: ['ledger', 'services', 'fencing', 'lockspaces', 'operations', 'coordinator', 'commands', 'drbd'],
 };
 
 /** Exceptions: imports that the table above would allow. */
@@ -281,7 +282,7 @@ describe('the architecture', () => {
   it('lets dependencies between the directories of src/cluster point one way', () => {
     const upward = broken((source) => {
       const [top, own = '', file] = source.path.split('/');
-      if (top !== 'cluster' || file === undefined) return [];
+      if (top !== 'cluster' || file === undefined || own === 'wiring') return [];
       const allowed = [own, 'base', ...(CLUSTER_MAY_IMPORT[own] ?? [])].map(
         (directory) => `cluster/${directory}/`,
       );

@@ -20,7 +20,7 @@ import {
 import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
-import * as maintenance from './types/maintenance.ts';
+import * as maintenance from './types/reboots.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
 import * as rolling from './types/rolling.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';

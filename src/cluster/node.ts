@@ -9,12 +9,12 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { CommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import { createForwardedCommands, type ForwardedCommands } from '#src/cluster/commands/forwarded.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import type { ReportExchange } from '#src/cluster/diagnostics/report-exchange.ts';
 import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 import { createEventDiff, type EventDiff } from '#src/cluster/events/ledger-events.ts';
 import { viewEvent } from '#src/cluster/events/peer-events.ts';
 import type { GuestManager } from '#src/cluster/guests/manager.ts';
 import type { StateDisk } from '#src/cluster/health/state-disk.ts';
-import type { ReportExchange } from '#src/cluster/report/exchange.ts';
 import { explainService } from '#src/cluster/status/explain.ts';
 import { answerWhy } from '#src/cluster/status/why.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -24,14 +24,14 @@ import type { MergeInput } from '#src/membership/agreement.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
-import type { Departure } from './departure.ts';
-import { runForwarded } from './forwarded.ts';
-import { type Merged, mergeReports } from './merge-reports.ts';
-import type { NodeDoctor } from './node-doctor.ts';
-import { nodeStatus } from './node-status.ts';
-import type { NodeParts } from './parts.ts';
-import { coordinate } from './start-coordinator.ts';
-import { wireParts } from './wiring.ts';
+import { runForwarded } from './calls/forwarded.ts';
+import type { NodeDoctor } from './diagnostics/doctor.ts';
+import type { Departure } from './operations/departure.ts';
+import { coordinate } from './wiring/coordinator.ts';
+import { type Merged, mergeReports } from './wiring/merge.ts';
+import { wireParts } from './wiring/node-parts.ts';
+import type { NodeParts } from './wiring/parts.ts';
+import { nodeStatus } from './wiring/status.ts';
 
 export class Node implements ClusterControl {
   readonly #parts: NodeParts;
@@ -191,9 +191,9 @@ export class Node implements ClusterControl {
   readonly fenceTest: ClusterControl['fenceTest'] = (command) => this.#parts.watches.tests.run(command);
   readonly confirmDown: ClusterControl['confirmDown'] = (command) =>
     this.#parts.operators.confirmDown(command);
-  readonly reload: ClusterControl['reload'] = (wait) => this.#parts.maintenance.reload(wait);
-  readonly restart: ClusterControl['restart'] = () => this.#parts.maintenance.restart();
-  readonly startObjection = (): Promise<string | undefined> => this.#parts.maintenance.startObjection();
+  readonly reload: ClusterControl['reload'] = (wait) => this.#parts.daemon.reload(wait);
+  readonly restart: ClusterControl['restart'] = () => this.#parts.daemon.restart();
+  readonly startObjection = (): Promise<string | undefined> => this.#parts.daemon.startObjection();
 
   get reboots(): ClusterControl['reboots'] {
     return this.#parts.reboots;

@@ -35,7 +35,7 @@ export interface MembershipDelegate
   votePromised?(): boolean;
   /** Whether the active view has quorum, which a new view needs in order to record lost nodes. Default: true. */
   quorate?(): boolean;
-  /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/life-sign.ts. */
+  /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/fencing/life-sign.ts. */
   resumes?(): boolean;
   /** Handles requests other than agreement messages. Must not reject. */
   handle(from: Member, request: Request): Promise<Reply>;

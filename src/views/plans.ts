@@ -1,5 +1,5 @@
 /** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
-import type { NodePlan, PlanResult } from '#src/api/types/maintenance.ts';
+import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
 import { oneLine } from '#src/config/harmless.ts';
 

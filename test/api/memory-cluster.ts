@@ -20,7 +20,7 @@ import type {
 } from '#src/api/types/commands.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
-import type { PlanResult } from '#src/api/types/maintenance.ts';
+import type { PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
 

@@ -1,6 +1,6 @@
 /** A node is recorded as left, which exempts it from fencing, only when nothing can be running on it. */
 import { describe, expect, test } from 'vitest';
-import { createDeparture } from '#src/cluster/departure.ts';
+import { createDeparture } from '#src/cluster/operations/departure.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';

@@ -1,6 +1,6 @@
 /** A daemon that restarts within one boot continues as its predecessor, if no node can have continued without it. */
 import { expect, test } from 'vitest';
-import { createLifeSign, type LifeSign } from '#src/cluster/life-sign.ts';
+import { createLifeSign, type LifeSign } from '#src/cluster/fencing/life-sign.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 

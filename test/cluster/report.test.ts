@@ -6,7 +6,7 @@ import {
   PIECE_BYTES,
   type ReportExchange,
   type ReportExchangeDeps,
-} from '#src/cluster/report/exchange.ts';
+} from '#src/cluster/diagnostics/report-exchange.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const SPAN = { from: 1, to: 2 };

@@ -3,7 +3,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parse } from '#src/apps/daemon/config-reader.ts';
 import { keysAtStart, readKeys } from '#src/apps/daemon/settings.ts';
-import { createMaintenance, type MaintenanceDeps } from '#src/cluster/reload.ts';
+import { createDaemonControl, type DaemonControlDeps } from '#src/cluster/config/daemon-control.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;
@@ -47,7 +47,7 @@ test.each([
     leaving: () => false,
     configManager: { localConfig: { current: configuration } },
   };
-  const maintenance = createMaintenance(deps as unknown as MaintenanceDeps);
+  const maintenance = createDaemonControl(deps as unknown as DaemonControlDeps);
   expect(await maintenance.restart()).toEqual({ ok, message: expect.stringContaining(message) });
   expect(restart).toHaveBeenCalledTimes(ok ? 1 : 0);
   // A node that is cut off already must be able to restart with the cluster's key.

@@ -32,7 +32,7 @@
  * | CONFIRM           | cluster/fencing/controller.ts confirmDown |
  * | VOUCH, VOUCHED    | cluster/commands/node-commands.ts confirmAtStartUp, seen; its validity in a merge |
  * | forget            | membership/ledger-store.ts load: the file is missing or corrupt |
- * | LEAVE, STAY, LEFT | cluster/departure.ts, coordinator.ts recordLeft |
+ * | LEAVE, STAY, LEFT | cluster/operations/departure.ts, coordinator.ts recordLeft |
  * | daemon_begins     | agents of the old daemon exit before the new one probes: resources/node/orphans.ts |
  *
  * Each -D switch disables one safety measure. README.md lists the switches, the bounds, and what is not modeled.

@@ -8,7 +8,7 @@ import * as commands from '#src/api/types/commands.ts';
 import * as doctor from '#src/api/types/doctor.ts';
 import * as fencing from '#src/api/types/fencing-status.ts';
 import * as guests from '#src/api/types/guest-commands.ts';
-import * as maintenance from '#src/api/types/maintenance.ts';
+import * as maintenance from '#src/api/types/reboots.ts';
 import * as readiness from '#src/api/types/readiness.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
 import * as rolling from '#src/api/types/rolling.ts';

@@ -297,7 +297,7 @@ export const FENCING: readonly Sabotage[] = [
     rules: ['S8'],
     patches: [
       {
-        file: 'cluster/life-sign.ts',
+        file: 'cluster/fencing/life-sign.ts',
         find: 'away >= 0 && away < silence()',
         replace: 'away >= 0 && away < 1e9 + silence()',
       },
@@ -363,7 +363,7 @@ export const FENCING: readonly Sabotage[] = [
         replace: "\n  return { kind: 'form', why: 'initdead is over' };",
       },
       {
-        file: 'cluster/merge-reports.ts',
+        file: 'cluster/wiring/merge.ts',
         find: 'confirmedDown: confirmed,',
         replace: `confirmedDown: new Map(
         config.nodes
@@ -395,7 +395,7 @@ export const FENCING: readonly Sabotage[] = [
  what: 'A node is fenced for a failed stop although it has the only current copy of a disk.',
  rules: ['S7'],
  patches: [{
- file: 'cluster/services/stop-failures.ts', find: 'if (!readiness.isNeeded(service)) return false;', replace: 'if (node > 0) return false;' }],
+ file: 'cluster/operations/reset/stop-failures.ts', find: 'if (!readiness.isNeeded(service)) return false;', replace: 'if (node > 0) return false;' }],
  seeds: 0,
  scenario: 'failed-stop-is-fenced' },
   {
@@ -403,7 +403,7 @@ export const FENCING: readonly Sabotage[] = [
  what: 'A node is fenced for a failed stop before its other services have moved.',
  rules: ['S7'],
  patches: [{
- file: 'cluster/services/reboot-coordinator.ts', find: 'return runs || ', replace: 'return runs && ' }],
+ file: 'cluster/operations/reboot/coordinator.ts', find: 'return runs || ', replace: 'return runs && ' }],
  seeds: 0,
  scenario: 'failed-stop-is-fenced' },
 ];

@@ -78,7 +78,7 @@ export const LOCKS: readonly Sabotage[] = [
     rules: ['S2'],
     patches: [
       {
-        file: 'cluster/departure.ts',
+        file: 'cluster/operations/departure.ts',
         find: ' || deps.lockspaces().has(node)',
         replace: '',
       },

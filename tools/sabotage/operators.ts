@@ -78,17 +78,17 @@ export const OPERATORS: readonly Sabotage[] = [
     rules: ['S8'],
     patches: [
       {
-        file: 'cluster/services/reboot-coordinator.ts',
+        file: 'cluster/operations/reboot/coordinator.ts',
         find: 'const left = drain.left(node);',
         replace: 'const left = { ...drain.left(node), moving: [], stays: [] };',
       },
       {
-        file: 'cluster/services/reboot-executor.ts',
+        file: 'cluster/operations/reboot/executor.ts',
         find: 'return here === undefined ? undefined',
         replace: 'return here !== null ? undefined',
       },
       {
-        file: 'cluster/departure.ts',
+        file: 'cluster/operations/departure.ts',
         find: 'if (hasLeft()) {',
         replace: 'if (Math.min(1, 2) === 1) return undefined;\n      if (hasLeft()) {',
       },

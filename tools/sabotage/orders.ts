@@ -64,7 +64,7 @@ export const ORDERS: readonly Sabotage[] = [
     rules: ['S1', 'S2'],
     patches: [
       {
-        file: 'cluster/departure.ts',
+        file: 'cluster/operations/departure.ts',
         find: 'coordinator.services.mayRunOn(node) || ',
         replace: '',
       },

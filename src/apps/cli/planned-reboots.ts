@@ -2,7 +2,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { PlanResult, RollingRebootCommand } from '#src/api/types/maintenance.ts';
+import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';

@@ -1,4 +1,4 @@
-/** Requests between the coordinator and the members of a view. Implemented in src/cluster/cluster-rpc.ts. */
+/** Requests between the coordinator and the members of a view. Implemented in src/cluster/calls/transport.ts. */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';

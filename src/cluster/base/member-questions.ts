@@ -29,9 +29,9 @@ export const YIELD_QUESTION = 'drbd-yield';
 export const REPLICATION_QUESTION = 'drbd-state';
 /** Asks a member to perform a lockspace operation; see lockspaces/orders.ts. */
 export const LOCKSPACES_QUESTION = 'lockspaces';
-/** Asks for the health of the member and its host; see node-doctor.ts. */
+/** Asks for the health of the member and its host; see diagnostics/doctor.ts. */
 export const DOCTOR_QUESTION = 'doctor';
-/** Asks a member to check the fence devices now; see node-doctor.ts. */
+/** Asks a member to check the fence devices now; see diagnostics/doctor.ts. */
 export const DEVICES_QUESTION = 'check-devices';
 /** Asks a member to perform a step of a port test; see health/port-tests.ts. */
 export const PORTS_QUESTION = 'ports';

@@ -20,9 +20,14 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import { afterStandby, begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { createRebootCommands, type RebootCommands, type RebootCommandsDeps } from './reboot-commands.ts';
+import {
+  createRebootCommands,
+  type RebootCommands,
+  type RebootCommandsDeps,
+} from '../operations/reboot/commands.ts';
 
 export interface DirectiveCommandsDeps extends RebootCommandsDeps {
+  readonly coordinator: () => Coordinator | undefined;
   readonly loops: () => Pick<LoopGuard, 'invite'>;
 }
 
@@ -34,7 +39,7 @@ export interface DirectiveCommands {
   readonly reboots: RebootCommands;
 }
 
-/** Any directive except a reboot, which reboot-commands.ts handles. */
+/** Any directive except a reboot, which operations/reboot/commands.ts handles. */
 type DirectiveCommand = RestrictCommand & { readonly verb: Exclude<RestrictCommand['verb'], 'reboot'> };
 
 export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveCommands {

@@ -1,16 +1,11 @@
 /** This node's duties as coordinator of one view: fence lost nodes, then run the services. Discarded with the view. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
-import {
-  createFenceController,
-  type FenceController,
-  type FenceControllerDeps,
-} from '#src/cluster/fencing/controller.ts';
+import { createFenceController, type FenceControllerDeps } from '#src/cluster/fencing/controller.ts';
 import type { EvidenceWatch } from '#src/cluster/fencing/evidence-watch.ts';
 import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
@@ -19,10 +14,10 @@ import { createRaceController, type RaceController } from '#src/cluster/fencing/
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
-import { createClusterReadiness } from '#src/cluster/health/cluster-readiness.ts';
+import { createClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
 import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
-import { createDirectives, type Directives } from '#src/cluster/ledger/directives.ts';
+import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
 import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts';
 import { healthKey } from '#src/cluster/ledger/health-records.ts';
@@ -30,26 +25,27 @@ import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
-import { readinessKey } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisitesKey } from '#src/cluster/ledger/prerequisite-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
 import { fenceId } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { readWarnings, warningsKey } from '#src/cluster/ledger/warning-records.ts';
 import { publishedTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { QuorumController } from '#src/cluster/quorum/controller.ts';
-import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
-import { createDrain, type Drain } from '#src/cluster/services/drain.ts';
-import type { Perform } from '#src/cluster/services/migration-runner.ts';
-import { createRebootCoordinator, type RebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
-import { createReturns, type Returns } from '#src/cluster/services/returns.ts';
+import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
+import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
+import { createStopFailures } from '#src/cluster/operations/reset/stop-failures.ts';
 import {
   createShutdownCoordinator,
   SHUTTING_DOWN,
   type ShutdownCoordinator,
-} from '#src/cluster/services/shutdown-coordinator.ts';
-import type { ShutdownDeadline } from '#src/cluster/services/shutdown-deadline.ts';
+} from '#src/cluster/operations/shutdown/coordinator.ts';
+import type { ShutdownDeadline } from '#src/cluster/operations/shutdown/deadline.ts';
+import type { QuorumController } from '#src/cluster/quorum/controller.ts';
+import { createServiceController } from '#src/cluster/services/controller.ts';
+import { createDrain } from '#src/cluster/services/drain.ts';
+import type { Perform } from '#src/cluster/services/migration-runner.ts';
+import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
-import { createStopFailures } from '#src/cluster/services/stop-failures.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
@@ -108,29 +104,13 @@ export interface CoordinatorDeps
   readonly changed: () => void;
 }
 
-export interface Coordinator {
-  readonly view: View;
-  readonly fences: FenceController;
-  readonly services: ServiceController;
+export interface Coordinator extends CoordinatorParts {
   /** Sends a service command to a member; see ClusterRpc.order. */
   readonly perform: CoordinatorDeps['perform'];
   /** Stores a fact that a member publishes about itself (ledger/publisher.ts). Returns false for an unknown key. */
   published(node: NodeId, key: string, text: string): boolean;
-  readonly directives: Directives;
-  readonly drain: Drain;
-  readonly returns: Returns;
-  readonly rebooting: RebootCoordinator;
-  readonly shutdown: ShutdownCoordinator;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
-  /** Prepares the result of a stored directive for the operator; see partition-warning.ts. */
-  annotate(result: CommandResult): CommandResult;
-  quorum(): QuorumVerdict;
-  /** Why this view cannot currently decide about lost nodes and their services; undefined if it can. */
-  decisionsBlocked(): string | undefined;
-  startsBlocked(): string | undefined;
-  /** Records that a leaving member has left and owns nothing. Resolves with whether that was committed. */
-  recordLeft(node: NodeId): Promise<boolean>;
   /** Stops this view's work. Resolves when all of its fence agents have exited. */
   stop(): Promise<void>;
 }
@@ -241,7 +221,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed: () => services.evaluate(),
   });
 
-  const readiness = createClusterReadiness({
+  const prerequisites = createClusterPrerequisites({
     view,
     ledger,
     agents: deps.agents,
@@ -296,9 +276,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     // For an absent node, the absence is the only relevant reason.
     behind: (node) =>
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),
-    almostReady: (node) => health.unfencesNow(node) || readiness.isAwaited(node) || shutdown.isResuming(),
-    unready: readiness.unready,
-    needsPrerequisites: readiness.isNeeded,
+    almostReady: (node) => health.unfencesNow(node) || prerequisites.isAwaited(node) || shutdown.isResuming(),
+    unready: prerequisites.unready,
+    needsPrerequisites: prerequisites.isNeeded,
     heldBack: deps.configuration.heldBack,
     isChanging: deps.configuration.isChanging,
     maintenance: () => directives.maintenance() !== undefined,
@@ -330,7 +310,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     witnessed,
     isShuttingDown: () => shutdown.current() !== undefined,
     services,
-    unready: readiness.unready,
+    unready: prerequisites.unready,
     movesBlocked,
     refresh: (): void => stopFailures.check(),
     directives,
@@ -343,7 +323,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     ...deps,
     services,
     directives,
-    readiness,
+    prerequisites,
     rebooting,
     startsBlocked,
     recheck: rebooting.check,
@@ -360,7 +340,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
    * accepts only a node with a connected, current copy, which also keeps the guest from returning before the resync.
    */
   function diskLoss(service: ServiceConfig, from: NodeId): string | undefined {
-    const { copy } = readiness.unready(from, service);
+    const { copy } = prerequisites.unready(from, service);
     return copy?.fault === 'diskless' ? `DRBD ${copy.resource} has no local disk` : undefined;
   }
 
@@ -477,7 +457,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       if (key === healthKey(node)) health.onReport(node, text);
       else if (key === devicesKey(node)) store(key, readDevices(text));
       else if (key === watchdogKey(node)) store(key, publishedTerms(text));
-      else if (key === readinessKey(node)) readiness.onReport(node, text);
+      else if (key === prerequisitesKey(node)) prerequisites.onReport(node, text);
       else if (key === memoryKey(node)) memory.onReport(node, text);
       else if (key === drbdKey(node)) store(key, readCopyRecords(text));
       else if (key === warningsKey(node)) store(key, readWarnings(text));
@@ -514,7 +494,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       again();
       services.stop();
       health.stop();
-      readiness.stop();
+      prerequisites.stop();
       memory.stop();
       drain.stop();
       returns.stop();

@@ -2,7 +2,7 @@
  * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
  * so every node derives the same warnings from the ledger.
  */
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -35,7 +35,7 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
   function find() {
     const members = view()?.members ?? [];
     return members.flatMap(({ id, incarnation }) => {
-      const record = readinessRecordOf(ledger(), id);
+      const record = prerequisiteRecordOf(ledger(), id);
       if (record?.boot !== incarnation.boot) return [];
       return Object.entries(record.services).flatMap(([service, { copy, move: cause }]) =>
         copy === undefined || cause === undefined

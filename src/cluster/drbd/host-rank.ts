@@ -4,7 +4,7 @@ import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthFinding, healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
@@ -38,7 +38,7 @@ export function canTakeOver(facts: RankFacts, node: NodeId, owner: NodeId): bool
   const { config, ledger } = facts;
   if (inMaintenance(ledger) || directive(ledger, LOCK) || standbyDirective(ledger, node)) return false;
   const services = servicesOn(owner, config, ledger).filter(({ instanceOf }) => instanceOf === undefined);
-  const copies = readinessRecordOf(ledger, node)?.services;
+  const copies = prerequisiteRecordOf(ledger, node)?.services;
   const canStart = (service: ServiceConfig): boolean =>
     mayRunOn(service, config, node) &&
     serviceEntry(ledger, service.id)?.frozen !== true &&

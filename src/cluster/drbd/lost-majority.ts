@@ -3,7 +3,7 @@
  * link is the likely fault, so it must not have those nodes fenced. It cannot stop its services while their I/O is
  * suspended, so it yields by having itself fenced.
  */
-import { readinessRecordOf, unreadyBy } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
@@ -28,7 +28,7 @@ export function decideLostMajority(facts: MajorityFacts): DrbdDecision | undefin
   if (2 * lost.length <= copies) return undefined;
   const reports = lost.flatMap(({ peer }) => {
     const boot = view?.members.find(({ id }) => id === peer.id)?.incarnation.boot;
-    return services.map((service) => unreadyBy(readinessRecordOf(ledger, peer.id), boot, service));
+    return services.map((service) => unreadyBy(prerequisiteRecordOf(ledger, peer.id), boot, service));
   });
   const areUsable = reports.length > 0 && reports.every(({ start }) => start === undefined);
   // Copies that have lost each other too cannot be promoted, so only this node can continue.

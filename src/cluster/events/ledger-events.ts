@@ -27,7 +27,7 @@ import { reasonOf } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
-import { maintenanceEvents } from './maintenance-events.ts';
+import { plannedRebootEvents } from './planned-reboot-events.ts';
 
 export interface EventDiff {
   /**
@@ -97,7 +97,7 @@ export function ledgerEvents(
       if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
-      return maintenanceEvents(key, before, after, nodeName);
+      return plannedRebootEvents(key, before, after, nodeName);
     });
 }
 

@@ -1,7 +1,7 @@
 /**
  * What each node lacks in order to take over a service, such as a unit, a file or a bridge. The findings are kept in the
  * ledger (`fitness:ID`), so that every node can report them. They are advisory: placement still tries such a node,
- * because a finding can be wrong. DRBD copies, which do restrict placement, are in readiness-records.ts.
+ * because a finding can be wrong. DRBD copies, which do restrict placement, are in prerequisite-records.ts.
  */
 import type { Step } from '#src/conditions/step.ts';
 import { parseJson } from '#src/host/json.ts';

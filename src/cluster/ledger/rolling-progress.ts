@@ -8,8 +8,8 @@ import type { Ledger } from '#src/membership/types.ts';
 import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { standbyDirective } from './directive-records.ts';
-import type { RollingRebootRecord } from './maintenance-records.ts';
-import { readinessRecordOf } from './readiness-records.ts';
+import type { RollingRebootRecord } from './planned-reboot-records.ts';
+import { prerequisiteRecordOf } from './prerequisite-records.ts';
 import { lastReboot } from './reboot-records.ts';
 import { serviceEntry } from './records.ts';
 
@@ -86,7 +86,7 @@ function serviceObstacle({ nodes }: ClusterConfig, ledger: Ledger, id: string): 
 export function unsyncedCopy({ nodes, services }: ClusterConfig, ledger: Ledger): string | undefined {
   const replicated = services.filter((service) => startOrder(service).some(({ type }) => type === 'drbd'));
   for (const { id, name } of replicated.length === 0 ? [] : nodes) {
-    const record = readinessRecordOf(ledger, id);
+    const record = prerequisiteRecordOf(ledger, id);
     if (record === undefined) continue;
     if (record.boot !== nodeRecord(ledger, id).incarnation?.boot)
       return `${name} has not checked its disks yet`;

@@ -3,7 +3,7 @@
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { hasPrerequisites } from '#src/cluster/health/cluster-readiness.ts';
+import { hasPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import {
@@ -15,7 +15,7 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { mentions } from '#src/conditions/format.ts';
@@ -124,7 +124,7 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
   const { boot } = incarnation;
   const node = nameOfNode(config.nodes, id);
   const health = healthRecord(ledger, id);
-  const recorded = readinessRecordOf(ledger, id);
+  const recorded = prerequisiteRecordOf(ledger, id);
   const disks = recorded?.boot === boot ? recorded.services : undefined;
   const findings = fitnessOf(ledger, id, boot);
   const unavailable = standby() ?? unfencing();

@@ -44,7 +44,7 @@ const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {
   disable: 'disabled',
 };
 
-/** See shutdown-coordinator.ts. */
+/** See operations/shutdown/coordinator.ts. */
 export interface ShutdownRules {
   /** Records the stops that are due. Returns false if no shutdown is in progress. */
   advance(): boolean;

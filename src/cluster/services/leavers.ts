@@ -1,7 +1,7 @@
 /** The waits of leaving nodes, as every member shows them: services that cannot move or are still moving. */
 
 import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -29,7 +29,7 @@ export interface Stuck {
 export function indispensable(node: NodeId, ledger: Ledger, { services, nodes }: Known): readonly Stuck[] {
   const name = nameOfNode(nodes, node);
   const mayStop = standbyDirective(ledger, node)?.stop === true;
-  const unready = readinessRecordOf(ledger, node)?.services;
+  const unready = prerequisiteRecordOf(ledger, node)?.services;
   return services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);
     const { leave: why, move } = unready?.[id] ?? {};

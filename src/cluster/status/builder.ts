@@ -45,7 +45,12 @@ import {
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
-import { drillField, finishingDrillField, rollingRebootField, rollingRebootWaits } from './maintenance.ts';
+import {
+  drillField,
+  finishingDrillField,
+  rollingRebootField,
+  rollingRebootWaits,
+} from './planned-reboots.ts';
 import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';

@@ -4,7 +4,7 @@ import type { ExplainResult } from '#src/api/types/commands.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -82,7 +82,7 @@ function findingsOn(ledger: Ledger, node: NodeId, service: string): readonly str
 
 function storageField(ledger: Ledger, node: NodeId, service: string): { readonly storageReady?: boolean } {
   const { standing, incarnation } = nodeRecord(ledger, node);
-  const record = readinessRecordOf(ledger, node);
+  const record = prerequisiteRecordOf(ledger, node);
   if (standing !== 'member' || record === undefined || record.boot !== incarnation?.boot) return {};
   return { storageReady: record.services[service]?.start === undefined };
 }

@@ -2,7 +2,7 @@
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
-import { readinessRecordOf } from '#src/cluster/ledger/readiness-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -25,7 +25,7 @@ export function returnWaits({ config, ledger }: DirectiveStatusInput): readonly 
     const failure = entry.notTo?.findLast(({ node }) => node === home.id);
     const cause =
       (entry.frozen ? 'it is frozen' : directiveReason(ledger)) ||
-      (readinessRecordOf(ledger, home.id)?.services[service]?.move ??
+      (prerequisiteRecordOf(ledger, home.id)?.services[service]?.move ??
         (failure && `the last migration failed (${failure.why})`));
     return condition('return.pending', { ...facts, cause });
   });

@@ -1,7 +1,7 @@
 /** A host requests its own reset, and only a coordinator that supports resets may accept the request. */
 import { expect, test } from 'vitest';
 import { result } from '#src/cluster/base/result.ts';
-import { createRebootCommands, type RebootCommandsDeps } from '#src/cluster/commands/reboot-commands.ts';
+import { createRebootCommands, type RebootCommandsDeps } from '#src/cluster/operations/reboot/commands.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';

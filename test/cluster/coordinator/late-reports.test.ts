@@ -1,6 +1,6 @@
 /** A member's report is valid only in the view in which it was sent, because it may be outdated in any other. */
 import { expect, test } from 'vitest';
-import { createClusterRpc } from '#src/cluster/cluster-rpc.ts';
+import { createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';

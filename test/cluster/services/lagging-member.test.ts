@@ -1,6 +1,6 @@
 /** A member that is still storing an unrelated ledger change must execute the coordinator's commands. */
 import { expect, it } from 'vitest';
-import { type ClusterRpcDeps, createClusterRpc } from '#src/cluster/cluster-rpc.ts';
+import { type ClusterRpcDeps, createClusterRpc } from '#src/cluster/calls/transport.ts';
 import { createOrderExecutor, type OrderExecutorDeps } from '#src/cluster/services/order-executor.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { Member } from '#src/membership/types.ts';

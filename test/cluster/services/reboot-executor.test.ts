@@ -1,7 +1,7 @@
 /** The final checks that a node makes before it leaves to reboot, so that it does not take down running services. */
 import { describe, expect, test } from 'vitest';
 import type { DirectiveRecord, Reboot } from '#src/cluster/ledger/directive-records.ts';
-import { createRebootExecutor, type RebootExecutorDeps } from '#src/cluster/services/reboot-executor.ts';
+import { createRebootExecutor, type RebootExecutorDeps } from '#src/cluster/operations/reboot/executor.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { incarnation, ledgerOf, record, view } from '#test/membership/support/samples.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
+import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
 import { createDrain, type DrainDeps } from '#src/cluster/services/drain.ts';
-import { createRebootCoordinator } from '#src/cluster/services/reboot-coordinator.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';

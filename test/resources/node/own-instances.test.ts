@@ -1,6 +1,6 @@
 /** Commands for the instances of other nodes return without a probe. All others are forwarded unchanged. */
 import { expect, test } from 'vitest';
-import { withoutOthersInstances } from '#src/cluster/node-services.ts';
+import { withoutOthersInstances } from '#src/cluster/wiring/local-services.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 
 test('a probe for an outgoing guest forwards the migration target', async () => {

@@ -1,0 +1,122 @@
+/**
+ * `picket drill`, on the coordinator. A drill is a reboot directive whose drained node is fenced like any other node
+ * (reset/executor.ts). This module checks the preconditions, aborts a drill that fails, and records the result.
+ */
+import type { DrillCommand, PlanResult } from '#src/api/types/reboots.ts';
+import type { DrillStatus } from '#src/api/types/status.ts';
+import { result } from '#src/cluster/base/result.ts';
+import { failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import { type DrillRecord, drillKey, openDrill } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
+import { type FenceRecord, fenceEpoch, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { duration } from '#src/config/elapsed-time.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { whyNoDrill } from '#src/fencing/drillable.ts';
+
+import type { NodeId } from '#src/membership/types.ts';
+import { nodePlan, rollingObjection, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
+import type { RebootContext } from './plan-context.ts';
+
+export async function beginDrill(
+  context: RebootContext,
+  node: NodeConfig,
+  { who = '', dryRun, allowRestart, stay = false, timeout = STEP_TIMEOUT_MS }: DrillCommand,
+): Promise<PlanResult> {
+  const { id, name } = node;
+  const nodes = [nodePlan(context, id)];
+  const refuse = (why: string): PlanResult => ({
+    ...result('FAIL', `Cannot drill ${name}: ${why}`),
+    nodes,
+    warnings: [],
+  });
+  const objection = (): string | undefined =>
+    whyNoDrill(node) ??
+    rollingObjection(context) ??
+    strictObjection(context, id) ??
+    (allowRestart === true ? undefined : restartObjection(nodePlan(context, id).restart));
+  const before = objection();
+  if (before !== undefined) return refuse(before);
+  const { code, message, paths } = await context.testFencing({ node: name, who });
+  if (code !== 'SUCCESS') {
+    const path = paths.find(({ ok }) => !ok);
+    const cause = path === undefined ? message : `${path.device} from ${path.from}: ${path.result}`;
+    return refuse(`the fence test failed (${cause}). For details, run: picket fence ${name} --test`);
+  }
+  // The test takes a while.
+  const after = objection();
+  const target = context.coordinator.view.members.find((member) => member.id === id)?.incarnation;
+  if (after !== undefined || target === undefined) return refuse(after ?? 'it is not a member');
+  const unverified = [...Map.groupBy(paths, ({ device }) => device)].flatMap(([device, tests]) =>
+    tests.some(({ belongs }) => belongs === 'yes') ? [] : device,
+  );
+  const warnings = [
+    `${name} loses power without a shutdown, along with everything on it that Picket does not manage.`,
+    ...unverified.map(
+      (device) =>
+        `Cannot verify that ${device} belongs to ${name}. If its address or outlet is wrong, another host loses power.`,
+    ),
+  ];
+  if (dryRun === true)
+    return { ...result('SUCCESS', `Would drain ${name}, and power it off and on`), nodes, warnings };
+  const begun = await context.reboot({
+    step: 'begin',
+    node: name,
+    target,
+    who,
+    stop: false,
+    stay,
+    patience: timeout,
+    drill: true,
+  });
+  const accepted = result('SUCCESS', `${name} will be powered off once it has no services`);
+  return { ...(begun.code === 'SUCCESS' ? accepted : begun), nodes, warnings };
+}
+
+function restartObjection(services: readonly string[]): string | undefined {
+  if (services.length === 0) return undefined;
+  return `${services.join(', ')} cannot migrate live. To accept a restart on another node, add --allow-restart`;
+}
+
+export async function advanceDrill(context: RebootContext, node: NodeId): Promise<void> {
+  const ledger = context.ledger();
+  const view = openDrill(ledger, node);
+  const { on, since = 0, reboot } = lastReboot(ledger, node) ?? {};
+  if (view === undefined || reboot === undefined) return;
+  const fences = fenceRecords(ledger).flatMap(({ id, record }) =>
+    record.node === node && fenceEpoch(id) > view.number ? record : [],
+  );
+  if (reboot.failed !== undefined || !on) {
+    const outcome = reboot.failed === undefined ? judge(fences, since) : { failed: reboot.failed };
+    const record: DrillRecord = { view, at: context.clock.wall(), ...outcome };
+    return void (await context.store(drillKey(node), record));
+  }
+  const isLate = context.elapsed(`drill ${view.number}`) >= reboot.patience;
+  const why =
+    fenceFailure(fences.at(-1)) ??
+    (isLate ? `it did not rejoin within ${duration(reboot.patience)}; check its console` : undefined);
+  const { directives } = context.coordinator;
+  const pending = directives.reboot(node);
+  // This also withdraws the fence request, so that a node that is still running can rejoin.
+  if (why !== undefined && isRebootPending(pending))
+    await directives.update(rebootKey(node), failing(pending, why)).committed;
+}
+
+function fenceFailure(fence: FenceRecord | undefined): string | undefined {
+  if (fence?.state === 'retrying') return `the power-off failed (${fence.lastError})`;
+  if (fence?.powerOnError !== undefined) return `the power-on failed (${fence.powerOnError})`;
+  const isByOtherMeans =
+    fence?.state === 'fenced' && (fence.method === 'self' || fence.method === 'operator');
+  return isByOtherMeans ? NOT_PROVEN : undefined;
+}
+
+const NOT_PROVEN = 'no fence device confirmed that it powered off the running node';
+
+/** Judges a drill whose node has rejoined after a boot. `rejoined` is in wall-clock ms. */
+function judge(fences: readonly FenceRecord[], rejoined: number): Omit<DrillStatus, 'at'> {
+  const fence = fences.find(({ state }) => state === 'fenced');
+  const failure = fences.find(({ attempts }) => attempts > 0);
+  if (failure !== undefined) return { failed: `a power-off attempt failed (${failure.lastError})` };
+  if (fence?.wasOn !== true || fence.offMs === undefined) return { failed: NOT_PROVEN };
+  const bootMs = Math.max(0, Math.round(rejoined - (fence.ended ?? rejoined)));
+  return { failed: fenceFailure(fence) ?? null, method: fence.method, offMs: fence.offMs, bootMs };
+}

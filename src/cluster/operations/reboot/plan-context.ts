@@ -1,0 +1,20 @@
+/** What rolling reboots and drills need from the node. */
+import type { Readiness } from '#src/api/types/readiness.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
+import type { RebootCommands } from '#src/cluster/operations/reboot/commands.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import type { CoordinatorParts } from '../coordinator-parts.ts';
+
+export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
+  readonly coordinator: CoordinatorParts;
+  /** The ledger that all members have stored. */
+  readonly ledger: () => Ledger;
+  /** Resolves with whether all members have stored the record in this coordinator's view. */
+  readonly store: (key: string, value: unknown) => Promise<boolean>;
+  readonly readiness: () => Readiness | undefined;
+  readonly reboot: RebootCommands['handleAsCoordinator'];
+  readonly testFencing: FenceTests['run'];
+  /** The time since this function was first called with that step in this view. */
+  readonly elapsed: (step: string) => number;
+}

@@ -1,0 +1,95 @@
+/** Predicts on the coordinator what taking a node down would do to its services, and finds the reasons to refuse it. */
+import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
+import { result } from '#src/cluster/base/result.ts';
+import { isRebootPending } from '#src/cluster/ledger/directive-records.ts';
+import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
+import { needsCleanup } from '#src/cluster/services/clean-up.ts';
+import { remains } from '#src/cluster/services/directive-messages.ts';
+import { inState } from '#src/conditions/format.ts';
+import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { RebootContext } from './plan-context.ts';
+
+/** Servers with a lot of memory can take ten minutes to boot. */
+export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
+
+export function planReboot(context: RebootContext, { id, name }: NodeConfig, stop: boolean): PlanResult {
+  const objection = rebootObjection(context, id, stop);
+  return {
+    ...(objection === undefined
+      ? result('SUCCESS', `Would reboot ${name}`)
+      : result('FAIL', `Cannot reboot ${name}: ${objection}`)),
+    nodes: [nodePlan(context, id)],
+    warnings: targetFaults(context, id),
+  };
+}
+
+export function nodePlan({ coordinator, nodeName }: RebootContext, node: NodeId): NodePlan {
+  const { services, drain } = coordinator;
+  const { index } = services;
+  const stranded = drain.preview(node, false).map(({ service }) => service);
+  const isLive = (service: ServiceConfig): boolean =>
+    // A dependent is stopped when its dependency moves, and a group can be relocated as a whole.
+    !(service.dependMode === 'hard' && service.depend.some((id) => index.find(id) !== undefined)) &&
+    [service, ...index.together(service)].every((one) => services.migratable(one).can);
+  const groups = Object.groupBy(index.on(node), (service) => {
+    if (service.only === node || stranded.includes(service.id)) return 'stop';
+    return isLive(service) ? 'migrate' : 'restart';
+  });
+  const ids = (group: keyof typeof groups): readonly string[] => groups[group]?.map(({ id }) => id) ?? [];
+  return { node: nodeName(node), migrate: ids('migrate'), restart: ids('restart'), stop: ids('stop') };
+}
+
+/** Why `picket reboot` would refuse the node. */
+function rebootObjection(
+  { coordinator, nodeName }: RebootContext,
+  node: NodeId,
+  stop: boolean,
+): string | undefined {
+  const { view, rebooting, drain } = coordinator;
+  if (!view.members.some(({ id }) => id === node)) return `${nodeName(node)} is not a member`;
+  const stays = drain.preview(node, stop);
+  if (stays.length > 0) return remains({ moving: [], stays });
+  return rebooting.objection(node, stop) ?? (stop ? undefined : rebooting.soleCopy(node));
+}
+
+/** The faults that placement does not detect in advance, so that the drain would fail halfway. */
+function targetFaults({ readiness, nodeName }: RebootContext, node: NodeId): readonly string[] {
+  const { causes = [] } = readiness()?.nodes.find((one) => one.node === nodeName(node)) ?? {};
+  return causes
+    .filter(({ kind }) => kind === 'memory' || kind === 'host')
+    .map(
+      ({ services, text, fix }) =>
+        `${services.join(', ')} cannot move: ${text}${fix === undefined ? '' : ` (${fix})`}`,
+    );
+}
+
+/** Why the node must not be taken down for a rolling reboot or a drill, which require a healthy cluster. */
+export function strictObjection(context: RebootContext, node: NodeId): string | undefined {
+  const { config, ledger, coordinator } = context;
+  const { view, directives, services } = coordinator;
+  for (const { id, name } of config().nodes) {
+    if (!view.members.some((member) => member.id === id)) return `${name} is offline; see picket why ${name}`;
+    if (isRebootPending(directives.reboot(id)))
+      return `a reboot or drill of ${name} is in progress; see picket status`;
+  }
+  for (const { id } of services.index.services) {
+    const entry = services.entry(id);
+    if (entry !== undefined && needsCleanup(entry))
+      return `${id} ${inState(entry.state)}; see picket why ${id}`;
+  }
+  return (
+    coordinator.startsBlocked() ??
+    unsyncedCopy(config(), ledger()) ??
+    rebootObjection(context, node, false) ??
+    targetFaults(context, node)[0]
+  );
+}
+
+export function rollingObjection({ ledger }: RebootContext): string | undefined {
+  return rollingReboot(ledger())?.state === 'running'
+    ? 'a rolling reboot is in progress. To cancel it, run: picket reboot --cancel'
+    : undefined;
+}

@@ -1,0 +1,142 @@
+/** Routes reboot plans, rolling reboots and drills to the coordinator, and keeps them advancing there. */
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { viewChanged } from '#src/cluster/services/directive-messages.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { CoordinatorParts } from '../coordinator-parts.ts';
+import { advanceDrill, beginDrill } from './drill.ts';
+import { planReboot } from './plan.ts';
+import type { RebootContext } from './plan-context.ts';
+import { advanceRollingReboot, beginRollingReboot, cancelRollingReboot } from './rolling-reboot.ts';
+
+export interface PlannedRebootsDeps
+  extends NodeContext,
+    Pick<RebootContext, 'readiness' | 'reboot' | 'testFencing'> {
+  readonly self: NodeId;
+  readonly coordinator: () => CoordinatorParts | undefined;
+}
+
+export interface PlannedReboots extends HandlersOf<'reboots'> {
+  /** Must be called after each ledger change, and when this node becomes the coordinator. */
+  follow(): void;
+}
+
+type Work = (context: RebootContext) => Promise<CommandResult>;
+
+export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
+  const { clock, config, membership } = deps;
+  const ledger = (): Ledger => committedLedger(membership().agreement);
+  let supervised: CoordinatorParts | undefined;
+  let queue: Promise<unknown> = Promise.resolve();
+
+  /** Commands and steps read a record before they replace it, so they must not overlap. */
+  function inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = queue.then(work);
+    queue = done.catch(() => undefined);
+    return done;
+  }
+
+  function contextOf(coordinator: CoordinatorParts): RebootContext {
+    const isCurrent = (): boolean => deps.coordinator() === coordinator;
+    const steps = new Map<string, Millis>();
+    return {
+      ...deps,
+      coordinator,
+      ledger,
+      store: async (key, value) => isCurrent() && membership().agreement.replicate(new Map([[key, value]])),
+      reboot: async (step) => (isCurrent() ? deps.reboot(step) : viewChanged()),
+      elapsed(step) {
+        const since = steps.get(step) ?? clock.now();
+        steps.set(step, since);
+        return clock.now() - since;
+      },
+    };
+  }
+
+  async function onCoordinator(name: string, command: object, work: Work): Promise<CommandResult> {
+    const coordinator = deps.coordinator();
+    return coordinator === undefined
+      ? deps.rpc().forward(name, command)
+      : inTurn(() => work(contextOf(coordinator)));
+  }
+
+  async function planned(name: string, command: object, work: Work): Promise<PlanResult> {
+    const old = nodesWithout('planned-reboots', config().nodes, membership());
+    const outcome =
+      old.length > 0
+        ? result(
+            'INVAL',
+            `This command requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`,
+          )
+        : await onCoordinator(name, command, work);
+    return { nodes: [], warnings: [], ...outcome };
+  }
+
+  function forNode(
+    name: string,
+    work: (context: RebootContext, node: NodeConfig) => PlanResult | Promise<PlanResult>,
+  ): Work {
+    return async (context) => {
+      const node = config().nodes.find((one) => one.name === name);
+      return node === undefined
+        ? result('NODE', `there is no node ${name} in cluster.xml`)
+        : work(context, node);
+    };
+  }
+
+  function isActive(): boolean {
+    return (
+      rollingReboot(ledger())?.state === 'running' ||
+      config().nodes.some(({ id }) => openDrill(ledger(), id) !== undefined)
+    );
+  }
+
+  async function supervise(coordinator: CoordinatorParts): Promise<void> {
+    const context = contextOf(coordinator);
+    supervised = coordinator;
+    while (deps.coordinator() === coordinator && isActive()) {
+      await inTurn(async () => {
+        if (deps.coordinator() !== coordinator || coordinator.decisionsBlocked() !== undefined) return;
+        await Promise.all([
+          advanceRollingReboot(context),
+          ...config().nodes.map(({ id }) => advanceDrill(context, id)),
+        ]);
+      });
+      await deps.nextChange();
+    }
+    if (supervised === coordinator) supervised = undefined;
+  }
+
+  return {
+    plan: (command) =>
+      planned(
+        'reboot-plan',
+        command,
+        forNode(command.node, (context, node) => planReboot(context, node, command.stop === true)),
+      ),
+    drill: (command) =>
+      planned(
+        'drill',
+        command,
+        forNode(command.node, (context, node) => beginDrill(context, node, command)),
+      ),
+    all({ last = deps.self, ...command }: RollingRebootCommand & { readonly last?: NodeId }) {
+      return planned('rolling-reboot', { ...command, last }, (context) =>
+        beginRollingReboot(context, command, last),
+      );
+    },
+    cancel: () => onCoordinator('rolling-reboot-cancel', {}, cancelRollingReboot),
+    follow() {
+      const coordinator = deps.coordinator();
+      if (coordinator !== undefined && coordinator !== supervised && isActive()) void supervise(coordinator);
+    },
+  };
+}

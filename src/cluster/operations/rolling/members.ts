@@ -1,0 +1,141 @@
+/**
+ * Requests to the members during a change that proceeds one node at a time. No node stores the progress of such a
+ * change. Each step is derived from the members' current state, so that any node can continue after an interruption.
+ */
+import type { StepResult } from '#src/api/types/rolling.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { directive, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
+import { listed } from '#src/conditions/format.ts';
+import { HostError, type Millis } from '#src/host/ports.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
+
+export interface RollingDeps extends NodeContext {
+  readonly node: NodeDeps;
+}
+
+type Message<Request> = { readonly subject: string } | { readonly request: Request };
+
+/** Released versions reply with an empty object. */
+interface MemberReply<State> {
+  readonly state?: State;
+  readonly obstacle?: StepResult;
+}
+
+export interface Participant<Request, State> {
+  /** `subject` is the argument of `survey`. */
+  state(subject: string): Promise<State>;
+  /** Returns the obstacle if the request was not executed. May reject with HostError. */
+  execute(request: Request): Promise<StepResult | undefined>;
+}
+
+export type MemberState<State> = State & { readonly id: NodeId; readonly name: string };
+
+export interface Survey<State> {
+  /** Sorted by ID. All operators use this order, so concurrent changes collide on the first node. */
+  readonly members: readonly MemberState<State>[];
+  /** Why some nodes cannot take part, with the remedies. */
+  readonly absences: readonly string[];
+}
+
+export interface Members<Request, State> {
+  /** Handles a message to this node. */
+  answer(message: Message<Request>): Promise<MemberReply<State>>;
+  survey(subject?: string): Promise<Survey<State> | StepResult>;
+  /** Sends the request to one node after the other, and returns the first obstacle. */
+  send(to: readonly { readonly id: NodeId }[], request: Request): Promise<StepResult | undefined>;
+}
+
+const REPLY_MS: Millis = 30_000;
+
+export function step(
+  state: StepResult['state'],
+  message: string,
+  problems: readonly string[] = [],
+): StepResult {
+  return { state, message, problems };
+}
+
+export function createMembers<Request, State>(
+  deps: RollingDeps,
+  topic: string,
+  participant: Participant<Request, State>,
+): Members<Request, State> {
+  const { self } = deps.node;
+  let last: Promise<unknown> = Promise.resolve();
+
+  async function handle(message: Message<Request>): Promise<MemberReply<State>> {
+    if (deps.membership().state === 'restarting')
+      return { obstacle: step('waiting', `waiting for picketd on ${self.name}`) };
+    try {
+      if ('subject' in message) return { state: await participant.state(message.subject) };
+      const obstacle = await participant.execute(message.request);
+      return obstacle === undefined ? {} : { obstacle };
+    } catch (error) {
+      if (!(error instanceof HostError)) throw error;
+      return { obstacle: step('refused', `${self.name}: ${error.message}`) };
+    }
+  }
+
+  /** Requests are serialized, because each one reads a file before it replaces it. */
+  function answer(message: Message<Request>): Promise<MemberReply<State>> {
+    const reply = last.then(() => handle(message));
+    last = reply.catch(() => undefined);
+    return reply;
+  }
+
+  async function ask(id: NodeId, message: Message<Request>): Promise<MemberReply<State>> {
+    if (id === self.id) return answer(message);
+    const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
+    const reply = member && (await deps.rpc().configure(member, topic, message, REPLY_MS));
+    if (reply !== undefined && !(reply instanceof Error)) return reply as MemberReply<State>;
+    return { obstacle: step('waiting', `waiting for picketd on ${deps.nodeName(id)}`) };
+  }
+
+  /** A daemon restart would abort these operations, and a witness restart could cost quorum while a node is down. */
+  function plannedAbsences({ members }: View): readonly string[] {
+    const { ledger } = deps.membership().agreement;
+    if (shutdownOf(ledger, members) !== undefined) return ['the cluster is shutting down; see picket status'];
+    if (rollingReboot(ledger)?.state === 'running')
+      return ['a rolling reboot is in progress. Wait for it, or run: picket reboot --cancel'];
+    return members
+      .filter(({ id }) => isRebootPending(directive(ledger, rebootKey(id))))
+      .map(({ id }) => `a reboot or drill of ${deps.nodeName(id)} is in progress; see picket status`);
+  }
+
+  return {
+    answer,
+    async survey(subject = '') {
+      const view = deps.membership().agreement.activeView;
+      if (view === undefined) return step('waiting', `waiting for ${self.name} to join the cluster`);
+      const members: MemberState<State>[] = [];
+      const absences = [...plannedAbsences(view)];
+      for (const { id, name } of deps.config().nodes.toSorted((a, b) => a.id - b.id)) {
+        if (!view.members.some((member) => member.id === id)) {
+          absences.push(
+            `${name} is offline. Start Picket on it, or remove it with: picket node remove ${name}`,
+          );
+          continue;
+        }
+        const { state, obstacle } = await ask(id, { subject });
+        if (obstacle !== undefined) return obstacle;
+        if (state === undefined) absences.push(`${name} runs an older version of Picket. Upgrade it first`);
+        else members.push({ ...state, id, name });
+      }
+      return { members, absences };
+    },
+    async send(to, request) {
+      for (const { id } of to) {
+        const { obstacle } = await ask(id, { request });
+        if (obstacle !== undefined) return obstacle;
+      }
+      return undefined;
+    },
+  };
+}
+
+export function namesOf(members: readonly { readonly name: string }[]): string {
+  return listed(members.map(({ name }) => name));
+}

@@ -1,0 +1,96 @@
+/** A node's local services: the engine in src/resources, configured with this node's names and directories. */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import { createLocalServices } from '#src/resources/node/local-services.ts';
+import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
+import { establishedState } from '#src/resources/rules/service-record.ts';
+
+export function wireLocalServices(
+  { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
+  configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
+  { membership, config: activeConfig }: NodeContext,
+  hooks: Required<
+    Pick<
+      LocalDeps,
+      | 'reported'
+      | 'mayRestartResources'
+      | 'forbidsPrerequisites'
+      | 'prerequisitesChanged'
+      | 'needsReset'
+      | 'isEvacuating'
+      | 'force'
+      | 'hasDeadline'
+      | 'forcedOff'
+      | 'isOutdated'
+    >
+  >,
+): LocalServices {
+  const ledger = (): Ledger => membership().agreement.ledger;
+  const local = createLocalServices({
+    registry: redactingAgents(agents, configManager),
+    ports,
+    log,
+    services: config.services,
+    configId: configManager.localConfig.current.digest,
+    earlier: configManager.earlier,
+    nodeName: self.name,
+    clusterName: config.name,
+    runDirectory,
+    journalDirectory: runDirectory,
+    bootId: incarnation.boot,
+    maxParallel: () => configManager.localConfig.config.maxParallel,
+    migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
+    migrationEnded: (service) => serviceEntry(ledger(), service)?.migration === undefined,
+    isUnmanaged: (service) => isUnmanaged(ledger(), service),
+    coordinatorResumes: () =>
+      (membership().agreement.activeView?.members ?? []).every(
+        ({ id }) => id === self.id || hasAbility(membership().peer(id), 'controls-guests'),
+      ),
+    runsElsewhere(service) {
+      const { owner = 0 } = serviceEntry(ledger(), service) ?? {};
+      // Without a view, the stored ledger's information about other nodes may be outdated.
+      return owner !== 0 && owner !== self.id && membership().agreement.activeView !== undefined;
+    },
+    recordedHere(service) {
+      const entry = serviceEntry(ledger(), service);
+      const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === incarnation.boot;
+      return isSameBoot && entry?.owner === self.id ? establishedState(entry) : undefined;
+    },
+    ...hooks,
+  });
+  return withoutOthersInstances(local, (id) => {
+    const only = activeConfig().services.find((service) => service.id === id)?.only;
+    return only !== undefined && only !== self.id;
+  });
+}
+
+/**
+ * Handles commands for other nodes' instances (`instances="all"`) by reporting them as stopped here, without a probe.
+ * `isElsewhere` returns whether the service can run only on another node.
+ */
+export function withoutOthersInstances(
+  local: LocalServices,
+  isElsewhere: (service: string) => boolean,
+): LocalServices {
+  const stopped = { state: 'stopped', reason: '' } as const;
+  const reason = 'this instance belongs to another node';
+  const refused = { ok: false, reason, dropped: false } as const;
+  return {
+    ...local,
+    start: async (id) => (isElsewhere(id) ? refused : local.start(id)),
+    stop: async (id) => (isElsewhere(id) ? { ok: true } : local.stop(id)),
+    probeAsOrdered: async (id) => (isElsewhere(id) ? stopped : local.probeAsOrdered(id)),
+    locate: async (id, target) => (isElsewhere(id) ? stopped : local.locate(id, target)),
+    probe: async (id) => (isElsewhere(id) ? stopped : local.probe(id)),
+    findStrays: async (id) => (isElsewhere(id) ? [] : local.findStrays(id)),
+    localState: (id) => (isElsewhere(id) ? 'stopped' : local.localState(id)),
+  };
+}

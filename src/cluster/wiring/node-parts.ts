@@ -1,0 +1,433 @@
+/** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import {
+  CUT_OFF_QUESTION,
+  DEVICES_QUESTION,
+  DISKS_QUESTION,
+  DOCTOR_QUESTION,
+  LOCKSPACES_QUESTION,
+  type MemberQuestion,
+  OUTDATE_QUESTION,
+  PORTS_QUESTION,
+  REPLICATION_QUESTION,
+  REPORT_QUESTION,
+  USE_DATA_QUESTION,
+  YIELD_QUESTION,
+} from '#src/cluster/base/member-questions.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
+import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
+import { createConfigManager } from '#src/cluster/config/manager.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { createReportExchange } from '#src/cluster/diagnostics/report-exchange.ts';
+import { createDiskManager } from '#src/cluster/disks/manager.ts';
+import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
+import { localEvent } from '#src/cluster/events/local-events.ts';
+import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
+import { createContainment } from '#src/cluster/fencing/containment.ts';
+import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import { createRefutation } from '#src/cluster/fencing/refutation.ts';
+import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
+import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
+import { createGuestManager } from '#src/cluster/guests/manager.ts';
+import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
+import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
+import { createShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
+import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
+import { createReadinessWatch } from '#src/cluster/readiness/watch.ts';
+import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
+import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { bmcTimerReader, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
+import { Membership } from '#src/membership/membership.ts';
+import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
+import type { Member, NodeId } from '#src/membership/types.ts';
+import type { LocalEvent } from '#src/resources/node/local-types.ts';
+import { createChanges } from '../base/changes.ts';
+import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
+import { createDaemonControl } from '../config/daemon-control.ts';
+import { createNodeDoctor } from '../diagnostics/doctor.ts';
+import { createReplication } from '../drbd/replication.ts';
+import { whyBarred } from '../fencing/barred-peers.ts';
+import type { PortRequest } from '../health/port-tests.ts';
+import { createLockspaceManager } from '../lockspaces/manager.ts';
+import { createDeparture } from '../operations/departure.ts';
+import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
+import { createRollingChanges } from '../operations/rolling/changes.ts';
+import { createStrayGuard } from '../services/stray-guard.ts';
+import { wireDrbd } from './drbd.ts';
+import { wireLocalServices } from './local-services.ts';
+import { createWatches } from './monitors.ts';
+import type { NodeParts } from './parts.ts';
+
+export interface NodeHooks {
+  readonly membership: Required<
+    Pick<
+      MembershipDelegate,
+      'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerAnnouncementChanged'
+    >
+  >;
+  readonly coordinator: () => Coordinator | undefined;
+  readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
+  readonly forwarded: ClusterRpcDeps['command'];
+  readonly leave: NodeParts['departure']['leaveWhenPossible'];
+  readonly status: () => StatusDocument;
+  readonly warn: (about: string, warning: Condition | undefined) => void;
+  readonly warnings: () => Iterable<Condition>;
+}
+
+export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
+  const { incarnation, log, runDirectory } = node;
+  const { id } = node.self;
+  const self: Member = { id, incarnation };
+  const ports = { ...node.ports, log };
+  const { clock } = ports;
+  const changes = createChanges(clock);
+  const config = (): ClusterConfig => configManager.managed;
+  const context: NodeContext = {
+    clock,
+    log,
+    config,
+    membership: () => membership,
+    rpc: () => rpc,
+    nodeName: (nodeId) => nameOfNode(config().nodes, nodeId),
+    emit: (event) => node.events.emit(event),
+    nextChange: () => changes.next(config().heartbeat.keepalive),
+  };
+  const shared = {
+    ...context,
+    node,
+    coordinator: hooks.coordinator,
+    leaving: (): boolean => departure.leaving,
+    lockspaces: (): NodeParts['lockspaces'] => lockspaces,
+    operators: (): NodeParts['operators'] => operators,
+    orderExecutor: (): NodeParts['orderExecutor'] => orderExecutor,
+    hosts: (): NodeParts['watches']['hosts'] => watches.hosts,
+  };
+
+  const disks: NodeParts['disks'] = createDiskManager({
+    ...shared,
+    definitionOf: (guest) => guests.definitionOf(guest),
+    store: (users) => guests.storeDiskUsers(users),
+    doubt: () => orderExecutor.doubts(),
+  });
+  const configManager = createConfigManager({
+    ...shared,
+    use: hooks.configChanged,
+    diskObjections: disks.objections,
+  });
+  const agents = guardDrbd(disks.guard(guardGuests(node, () => guests.lifecycle)), () => drbd);
+  const local = wireLocalServices({ ...node, agents }, configManager, context, {
+    reported,
+    mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
+    forbidsPrerequisites: (): string | undefined =>
+      departure.forbidsPrerequisites() ?? quorum.forbidsPrerequisites(),
+    force: () => shutdown.deadline.force(),
+    hasDeadline: () => shutdown.deadline.remaining() < Infinity,
+    isOutdated: (service): boolean => containment.covers(service),
+    forcedOff: (service, reason) => orderExecutor.forcedOff(service, reason),
+    prerequisitesChanged: () => watches.prerequisitesChanged(),
+    needsReset: (why) => directives.reboots.needsReset(why),
+    isEvacuating: (): boolean =>
+      departure.leaving || standbyDirective(membership.agreement.ledger, id) !== undefined,
+  });
+  const membership: Membership = new Membership({
+    self,
+    config: membershipConfig(node.config, id),
+    keys: node.keys,
+    ...(node.makeSealer && { makeSealer: node.makeSealer }),
+    ...(node.readHeartbeat && { readHeartbeat: node.readHeartbeat }),
+    store: node.store,
+    initial: node.initial,
+    ports: node.ports,
+    log,
+    delegate: {
+      ...hooks.membership,
+      ...quorumDelegate(() => quorum),
+      report: () => fences.afterAgents(() => orderExecutor.report()),
+      resumes: () => watches.lifeSign.since() !== undefined,
+      handle: (from, request) => rpc.handle(from, request),
+      toLeave: () => departure.postponed,
+      awaitsFence: () => drbd.waits().length > 0,
+      disksDown: () => departure.disksDown,
+      doubting: () => local.dropQueued(),
+      unanswered: isUnanswered,
+      recordedOff: (peer) => refutation.recordedOff(peer),
+      heard: (heartbeat) => refutation.heard(heartbeat),
+      barred: (peer, as) =>
+        whyBarred(peer, operators, hooks.coordinator()?.fences, membership, watches.loops, refutation, as) ??
+        (isUnanswered(peer) ? 'waiting for its watchdog to reset it' : undefined),
+    },
+  });
+  const rpc = createClusterRpc({
+    ...shared,
+    self,
+    answer,
+    command: hooks.forwarded,
+    configure: (from, request) =>
+      rolling.answer(request.step, request.argument) ?? configManager.answer(from, request),
+    fence: (from, order) => fences.answer(from, order),
+    progressed: (key, text) => migrations.onReport(key, text),
+    onGuestReport: (key, text) => guests.onReport(key, text),
+    onLockspacesReport: () => lockspaces.onReport(),
+    deadtime: () => config().heartbeat.deadtime,
+  });
+  const { forward, spread, sendReport } = rpc;
+  const migrations = createRunningMigrations({ spread, clock });
+  const fenceTimes = createFenceTimes(
+    () => config().nodes,
+    () => committedLedger(membership.agreement),
+    () => membership.agreement,
+    clock,
+  );
+  const containment = createContainment({ ...shared, local });
+  const refutation = createRefutation({
+    ...context,
+    self,
+    offFor: fenceTimes.offFor,
+    firstFenceOf: fenceTimes.firstOf,
+    mayAct: () => quorum.mayAct(),
+    containment,
+  });
+  const fences = fenceAgentRunsOf({ ...shared, liveness: (nodeId) => watches.liveness(nodeId) });
+  const orderExecutor = createOrderExecutor({
+    ...context,
+    self: id,
+    boot: incarnation.boot,
+    local,
+    sendReport,
+    agreement: () => membership.agreement,
+    services: () => config().services.map((service) => service.id),
+    target: (nodeId) => migrationTarget(config(), nodeId, membership.peer(nodeId)),
+    confirmed: () => membership.stallCheck.confirmed(),
+    restarting: () => membership.state === 'restarting',
+    forbidsStart: () =>
+      quorum.forbidsStart() ?? configManager.localConfig.behind() ?? watches.unfence.forbidsStart(),
+    heldBack: (service) => configManager.heldBack(service),
+  });
+  const quorum = createQuorumController({
+    ...shared,
+    self,
+    keys: node.keys,
+    local,
+    ports,
+    runDirectory,
+    sendReport,
+  });
+  const daemon = createDaemonControl({
+    ...shared,
+    configManager,
+    use: (keys) => {
+      membership.useKeys(keys);
+      quorum.useKeys(keys);
+    },
+  });
+  const rolling = createRollingChanges({
+    ...shared,
+    ...daemon,
+    configManager,
+    witnessKey: quorum.witnessKey,
+  });
+  const operators = createNodeCommands({ ...shared, self: id, forward, ports, fenceTimes });
+  const directives = createDirectiveCommands({
+    ...shared,
+    self,
+    forward,
+    reboot: node.reboot,
+    loops: () => watches.loops,
+  });
+  const drbd = wireDrbd({
+    ...shared,
+    prerequisites: local.prerequisites,
+    forward,
+    fenceTimes,
+    quorum: () => quorum,
+    watches: () => watches,
+    changeWithin: changes.next,
+  });
+  const lockspaces = createLockspaceManager({
+    ...shared,
+    changed: changes.wake,
+    recordLeavers: () => departure.recordLeavers(),
+  });
+  const guests = createGuestManager({
+    ...shared,
+    configManager: () => configManager,
+    disks,
+    tests: () => watches.tests,
+    warn: hooks.warn,
+    checked: (guest, findings) => watches.guestChecked(guest, findings),
+  });
+  const strays = createStrayGuard(node, local, configManager, membership, rpc);
+  const doctor = createNodeDoctor({
+    ...shared,
+    status: hooks.status,
+    configManager,
+    findStrays: strays.scan,
+    refreshDevices: (limit) => watches.refreshDevices(limit),
+  });
+  const replication = createReplication({ ...shared, self: id }, node.drbd);
+  const report = createReportExchange(shared);
+  const departure = createDeparture({
+    ...shared,
+    self: id,
+    local,
+    quorum,
+    recalled: () => directives.reboots.recalled(),
+    isShuttingDown: (): boolean => shutdown.current() !== undefined,
+  });
+  const shutdown: NodeParts['shutdown'] = createShutdownExecutor({
+    ...shared,
+    self,
+    local,
+    leave: hooks.leave,
+    evaluate: () => hooks.coordinator()?.services.evaluate(),
+  });
+  const watches = createWatches({
+    ...shared,
+    self: id,
+    boot: incarnation.boot,
+    copies: drbd.copies,
+    guests: guests.networks,
+    catalog: node.catalog,
+    checkRequirements: node.checkRequirements,
+    dmiDirectory: node.dmiDirectory,
+    readBmcTimer: node.readBmcTimer ?? bmcTimerReader(ports),
+    events: node.events,
+    runDirectory,
+    strays,
+    ports,
+    redact: configManager.redact,
+    conditions: () => hooks.status().conditions ?? [],
+    ownWarnings: () => [
+      ...hooks.warnings(),
+      ...configManager.warnings(),
+      ...local.warnings().filter(isSharedResourceWarning),
+    ],
+    quorate: () => quorum.now().quorate,
+    mayAct: () => quorum.mayAct(),
+    hasWitnessVote() {
+      const witness = quorum.witness();
+      return witness?.reachable === true && witness.ours;
+    },
+  });
+  const readiness = createReadinessWatch({
+    ...context,
+    self: id,
+    agents: node.agents,
+    events: node.events,
+    devices: watches.devices,
+    reachesWitness: () => quorum.witness()?.reachable !== false,
+    leaving: () => [...departure.leavers(), ...departure.wouldLeave()],
+  });
+  const reboots = createPlannedReboots({
+    ...shared,
+    self: id,
+    readiness: readiness.current,
+    reboot: directives.reboots.handleAsCoordinator,
+    testFencing: watches.tests.run,
+  });
+
+  function isUnanswered(peer: Member): boolean {
+    return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
+  }
+
+  function reported(event: LocalEvent): void {
+    if (event.type === 'migrating') migrations.progress(event.service, event);
+    else context.emit(localEvent(event, node.self.name));
+    if (event.type === 'failed') orderExecutor.failed(event.service, event.resource, event.reason);
+    if (event.type === 'part') orderExecutor.partsChanged();
+    // The target may have begun to leave before the migration started.
+    if (event.type === 'migrating') departure.abortMigrations();
+  }
+
+  /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
+  async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
+    if (question === USE_DATA_QUESTION) return drbd.decided(argument);
+    if (question === OUTDATE_QUESTION) return drbd.outdate(argument);
+    if (question === CUT_OFF_QUESTION) return { sign: await drbd.cutOff() };
+    if (question === YIELD_QUESTION) return drbd.yielded(argument);
+    if (question === REPLICATION_QUESTION) return replication.answer();
+    if (question === DISKS_QUESTION) return disks.answer(argument);
+    if (question === REPORT_QUESTION) return report.answer(argument);
+    // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
+    if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
+    if (question === DOCTOR_QUESTION) return doctor.answer();
+    if (question === DEVICES_QUESTION) return doctor.answerDevices();
+    if (question === PORTS_QUESTION) return doctor.answerPorts(argument as PortRequest);
+    return guests.answer(question, argument);
+  }
+
+  return {
+    ...context,
+    node,
+    changes,
+    configManager,
+    local,
+    membership,
+    rpc,
+    migrations,
+    fenceTimes,
+    refutation,
+    containment,
+    fences,
+    orderExecutor,
+    quorum,
+    daemon,
+    rolling,
+    operators,
+    reboots,
+    directives,
+    drbd,
+    lockspaces,
+    guests,
+    disks,
+    doctor,
+    replication,
+    report,
+    departure,
+    shutdown,
+    shutdownCommands: createShutdownCommands({ ...shared, local, executor: shutdown }),
+    watches,
+    readiness,
+  };
+}
+
+function membershipConfig(config: ClusterConfig, self: NodeId): MembershipConfig {
+  const { keepalive, warntime, deadtime, initdead, restartHold, fastDeath, links } = config.heartbeat;
+  const own = config.nodes.find((node) => node.id === self);
+  if (own === undefined) throw new Error(`node ${self} is not in cluster.xml`);
+  return {
+    cluster: config.name,
+    nodeName: (id) => nameOfNode(config.nodes, id),
+    keepalive,
+    warntime,
+    deadtime,
+    initdead,
+    restartHold,
+    fastDeath,
+    ...(config.heartbeat.fastFailover && { unfedLimit: unfedLimit(config.heartbeat) }),
+    links: links.map((name, index) => {
+      const address = (node: (typeof config.nodes)[number]): { host: string; port: number } => {
+        const found = node.addresses[index];
+        if (found === undefined) throw new Error(`node ${node.name} has no address on link ${name}`);
+        return { host: found.ip, port: found.port };
+      };
+      const peers = config.nodes
+        .filter((node) => node.id !== self)
+        .map((node) => [node.id, address(node)] as const);
+      return { name, local: address(own), peers: new Map(peers) };
+    }),
+    votes: votesOf(config),
+    startupFencing: config.quorum.startupFencing,
+    configVersion: config.version,
+  };
+}

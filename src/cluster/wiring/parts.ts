@@ -1,0 +1,66 @@
+/** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
+
+import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
+import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { LocalServices } from '#src/resources/node/local-types.ts';
+import type { Changes } from '../base/changes.ts';
+import type { ClusterRpc } from '../base/cluster-rpc.ts';
+import type { NodeContext } from '../base/context.ts';
+import type { NodeDeps } from '../base/node-deps.ts';
+import type { DirectiveCommands } from '../commands/directive-commands.ts';
+import type { NodeCommands } from '../commands/node-commands.ts';
+import type { DaemonControl } from '../config/daemon-control.ts';
+import type { ConfigManager } from '../config/manager.ts';
+import type { NodeDoctor } from '../diagnostics/doctor.ts';
+import type { ReportExchange } from '../diagnostics/report-exchange.ts';
+import type { DiskManager } from '../disks/manager.ts';
+import type { DrbdController } from '../drbd/controller.ts';
+import type { Replication } from '../drbd/replication.ts';
+import type { FenceAgentRuns } from '../fencing/agent-runs.ts';
+import type { Containment } from '../fencing/containment.ts';
+import type { FenceTimes } from '../fencing/fence-times.ts';
+import type { Refutation } from '../fencing/refutation.ts';
+import type { GuestManager } from '../guests/manager.ts';
+import type { LockspaceManager } from '../lockspaces/manager.ts';
+import type { Departure } from '../operations/departure.ts';
+import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
+import type { RollingChanges } from '../operations/rolling/changes.ts';
+import type { QuorumController } from '../quorum/controller.ts';
+import type { ReadinessWatch } from '../readiness/watch.ts';
+import type { OrderExecutor } from '../services/order-executor.ts';
+import type { RunningMigrations } from '../services/running-migrations.ts';
+import type { Watches } from './monitors.ts';
+
+export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
+  readonly node: NodeDeps;
+  readonly changes: Changes;
+  readonly configManager: ConfigManager;
+  readonly local: LocalServices;
+  readonly membership: Membership;
+  readonly rpc: ClusterRpc;
+  readonly migrations: RunningMigrations;
+  readonly fenceTimes: FenceTimes;
+  readonly refutation: Refutation;
+  readonly containment: Containment;
+  readonly fences: FenceAgentRuns;
+  readonly orderExecutor: OrderExecutor;
+  readonly quorum: QuorumController;
+  readonly daemon: DaemonControl;
+  readonly rolling: RollingChanges;
+  readonly operators: NodeCommands;
+  readonly directives: DirectiveCommands;
+  readonly reboots: PlannedReboots;
+  readonly drbd: DrbdController;
+  readonly lockspaces: LockspaceManager;
+  readonly disks: DiskManager;
+  readonly guests: GuestManager;
+  readonly doctor: NodeDoctor;
+  readonly replication: Replication;
+  readonly report: ReportExchange;
+  readonly departure: Departure;
+  readonly shutdown: ShutdownExecutor;
+  readonly shutdownCommands: ShutdownCommands;
+  readonly watches: Watches;
+  readonly readiness: ReadinessWatch;
+}
