@@ -395,7 +395,7 @@ export const FENCING: readonly Sabotage[] = [
  what: 'A node is fenced for a failed stop although it has the only current copy of a disk.',
  rules: ['S7'],
  patches: [{
- file: 'cluster/operations/reset/stop-failures.ts', find: 'if (!readiness.isNeeded(service)) return false;', replace: 'if (node > 0) return false;' }],
+ file: 'cluster/operations/reset/stop-failures.ts', find: 'if (!prerequisites.isNeeded(service)) return false;', replace: 'if (node > 0) return false;' }],
  seeds: 0,
  scenario: 'failed-stop-is-fenced' },
   {
