@@ -7,7 +7,7 @@ import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type DrbdCallState, nextDrbdState } from './call-machine.ts';
+import { type DrbdCallEvent, type DrbdCallState, nextDrbdState } from './call-machine.ts';
 import type { DrbdDecision } from './decision.ts';
 import { type LastFence, lastFence } from './facts.ts';
 import type { DrbdNote } from './notes.ts';
@@ -111,6 +111,13 @@ export function forgetPeerCopy(call: DrbdCall): void {
   call.reply = undefined;
 }
 
+/** Returns whether the event changed the call's state. */
+export function step(call: DrbdCall, event: DrbdCallEvent): boolean {
+  const before = call.state;
+  call.state = nextDrbdState(before, event);
+  return call.state !== before;
+}
+
 /** Calls for the same resource and peer share a key. */
 export function drbdCallKey({ resource, names, address, peerId }: DrbdNote): string {
   return [resource, peerId ?? '', ...names, address].join(' ');
@@ -128,7 +135,7 @@ export function hold(
     call.resumeTries = 0;
   }
   forgetPeerCopy(call);
-  call.state = nextDrbdState(call.state, 'asked');
+  step(call, 'asked');
   call.impatient();
   call.impatient = clock.after(patience, impatient);
   const { promise, resolve } = Promise.withResolvers<DrbdFencePeerResult>();

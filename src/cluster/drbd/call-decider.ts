@@ -1,0 +1,127 @@
+import type { NodeConfig } from '#src/config/model.ts';
+import type { DrbdResource } from '#src/host/ports.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
+import { type DrbdCall, noteFences } from './call.ts';
+import type { CopyTracker } from './copy-tracker.ts';
+import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData } from './decision.ts';
+import { type DrbdFactsDeps, drbdFacts, isLiveMember } from './facts.ts';
+import type { LivePeer } from './live-peer.ts';
+import { decideLostMajority } from './lost-majority.ts';
+import type { OpenCalls } from './open-calls.ts';
+import { connectionTo } from './peer.ts';
+import { whyNotResume } from './resume.ts';
+
+export interface CallDeciderDeps extends DrbdFactsDeps {
+  readonly calls: OpenCalls;
+  readonly livePeer: LivePeer;
+  readonly copies: CopyTracker;
+  readonly known: () => readonly { readonly name: string; readonly service: string }[];
+}
+
+export function createCallDecider(
+  deps: CallDeciderDeps,
+): (call: DrbdCall, drbd: DrbdFacts['drbd']) => DrbdDecision {
+  const { calls, clock, config, copies, livePeer, membership } = deps;
+
+  function decideAlone(
+    call: DrbdCall,
+    drbd: DrbdResource | { readonly problem: string } | undefined,
+  ): DrbdDecision {
+    const peer = calls.peerOf(call.note);
+    if (!('problem' in peer)) {
+      if (hasReconnected(call, peer, drbd)) {
+        call.askedAt = clock.now();
+        calls.discardFindings(call, peer);
+      }
+      noteFences(call, membership().agreement, peer.id);
+      call.liveSince = isLiveMember(deps, peer.id) ? (call.liveSince ?? clock.now()) : undefined;
+      const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
+      return decideDrbd(drbdFacts(deps, { ...call, peer, copy }, drbd));
+    }
+    const { resource } = call.note;
+    const isBack =
+      drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
+    if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
+    return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /**
+   * Whether the peer has been connected since the call began. A call outlasts a connection if another peer keeps the I/O
+   * suspended, and the handler may report the next loss late or never. The earlier fence is no proof for that loss.
+   */
+  function hasReconnected(call: DrbdCall, peer: NodeConfig, drbd: DrbdFacts['drbd']): boolean {
+    if (call.state === 'held') return false;
+    const isSeen = drbd !== undefined && !('problem' in drbd);
+    if (isSeen && connectionTo(drbd, call.note)?.state === 'Connected') return true;
+    const mayBeUnreported = call.isMissed || (isSeen && drbd.connections.length > 1);
+    return mayBeUnreported && (deps.connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt;
+  }
+
+  /** Replaces a claim if this node has lost most of the copies, or is yielding because of another resource. */
+  function decideClaim(call: DrbdCall, claim: DrbdDecision, drbd: DrbdResource): DrbdDecision {
+    const lost = calls.of(drbd.name).flatMap((one) => {
+      const peer = calls.peerOf(one.note);
+      const decision = decideAlone(one, drbd);
+      if ('problem' in peer || !isClaim(decision) || connectionTo(drbd, one.note)?.isClient === true)
+        return [];
+      return [{ peer, graceOver: decision.kind === 'claim' }];
+    });
+    const { agreement } = membership();
+    const own = decideLostMajority({
+      drbd,
+      lost: [...new Map(lost.map((one) => [one.peer.id, one])).values()],
+      services: deps.known().flatMap(({ name, service }) => (name === drbd.name ? [service] : [])),
+      config: config(),
+      ledger: committedLedger(agreement),
+      view: agreement.activeView,
+    });
+    if (own !== undefined) return own;
+    const yielding = calls
+      .all()
+      .find(
+        ({ note, state, decision }) =>
+          note.resource !== call.note.resource &&
+          state !== 'over' &&
+          (decision?.kind === 'will-yield' || decision?.kind === 'yield'),
+      );
+    if (yielding === undefined) return claim;
+    const why = `this node yields because of ${yielding.note.resource}, so it does not have a peer fenced`;
+    return { kind: 'wait', why, ends: `${drbd.name} is connected again, or this node is fenced` };
+  }
+
+  /** Checks the other peers before `resume-io`. Unlike a handler's answer, that command applies to all lost peers. */
+  function decideResume(proven: DrbdDecision, drbd: DrbdResource): DrbdDecision {
+    const off = calls
+      .all()
+      .filter((call) => call.note.resource === drbd.name && isSettled(decideAlone(call, drbd)))
+      .map(({ note }) => connectionTo(drbd, note));
+    const why = whyNotResume(drbd, off);
+    if (why !== undefined)
+      return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
+    if (copies.prepareResume(drbd)) return proven;
+    const ends =
+      'all members have recorded that this copy continues (upgrade the coordinator if it runs an earlier release)';
+    return { kind: 'wait', why: proven.why, ends };
+  }
+
+  return (call, drbd) => {
+    const decision = decideAlone(call, drbd);
+    if (drbd === undefined || 'problem' in drbd) return decision;
+    if (isClaim(decision)) return decideClaim(call, decision, drbd);
+    const mayResume = call.frozen && call.state === 'frozen' && isSettled(decision);
+    return mayResume ? decideResume(decision, drbd) : decision;
+  };
+}
+
+/** With more than two copies, the peer's copy may still be in use through another node. */
+function mayOutdate(drbd: DrbdFacts['drbd']): drbd is DrbdResource {
+  return drbd !== undefined && !('problem' in drbd) && drbd.connections.length <= 1 && hasAllData(drbd);
+}
+
+function isSettled({ kind }: DrbdDecision): boolean {
+  return kind === 'fenced' || kind === 'outdated';
+}
+
+function isClaim({ kind }: DrbdDecision): boolean {
+  return kind === 'announce' || kind === 'claim';
+}

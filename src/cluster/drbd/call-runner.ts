@@ -1,0 +1,234 @@
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
+import { answer, type DrbdCall, forgetPeerCopy, step } from './call.ts';
+import { type CallDeciderDeps, createCallDecider } from './call-decider.ts';
+import type { DrbdClaiming } from './claim-requests.ts';
+import { type DrbdDecision, isFrozen } from './decision.ts';
+import { drbdProof, POWER_FRESH_MS, proofKey } from './facts.ts';
+import type { DrbdStatusCache } from './kernel-status.ts';
+import type { DrbdNotes } from './notes.ts';
+import type { OffNowDeps } from './off-now.ts';
+
+export interface CallRunnerDeps
+  extends CallDeciderDeps,
+    Pick<OffNowDeps, 'powerOff'>,
+    Pick<NodeContext, 'log'> {
+  readonly drbd: Drbd | undefined;
+  readonly notes: DrbdNotes;
+  readonly kernelStatus: DrbdStatusCache;
+  readonly claiming: DrbdClaiming;
+  /** Whether a fence device reports that the node is on. Unlike `hasPower`, this ignores replies to ping. */
+  readonly readsOn: (node: NodeConfig) => Promise<boolean>;
+  /** Resolves at the next ledger change, or after `longest` ms. */
+  readonly nextChange: (longest: Millis) => Promise<void>;
+  readonly cancel: AbortSignal;
+}
+
+export interface CallRunner {
+  watch(call: DrbdCall): Promise<void>;
+  /** Answers the waiting handlers that the I/O must stay suspended. */
+  freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void;
+}
+
+/** Intervals between checks of a call while a handler is waiting, and afterward. */
+const HELD_INTERVAL_MS: Millis = 1_000;
+const FROZEN_INTERVAL_MS: Millis = 3_000;
+/** Time limit for DRBD to resume I/O after an answer. After that, the answer is treated as lost. */
+const THAW_MS: Millis = 10_000;
+/**
+ * After a daemon restart, how long to wait for a handler to reconnect. If it does, the handler passes the answer to
+ * DRBD, and `resume-io` is not needed.
+ */
+const ASKED_AGAIN_MS: Millis = 5_000;
+/** How long a handler that was called for a promotion is kept waiting. The start is retried afterward. */
+const PROMOTION_HOLD_MS: Millis = 8_000;
+const NEGOTIATING: ReadonlySet<DrbdDecision['kind']> = new Set([
+  'outdate',
+  'announce',
+  'claim',
+  'will-yield',
+  'yield',
+]);
+const RESUME_TRIES = 5;
+const RESUME_PAUSE_MS: Millis = 3_000;
+
+export function createCallRunner(deps: CallRunnerDeps): CallRunner {
+  const { calls, cancel, claiming, clock, copies, kernelStatus, livePeer, membership, notes } = deps;
+  const decide = createCallDecider(deps);
+
+  async function watch(call: DrbdCall): Promise<void> {
+    const isDone = (): boolean => cancel.aborted || call.state === 'over';
+    while (!isDone()) {
+      await evaluate(call).catch((error: unknown) =>
+        deps.log.error({ error: String(error) }, 'cannot evaluate a DRBD fence-peer call'),
+      );
+      if (isDone()) break;
+      const { promise: poked, resolve } = Promise.withResolvers<void>();
+      call.poke = resolve;
+      await Promise.race([
+        poked,
+        deps.nextChange(call.state === 'held' ? HELD_INTERVAL_MS : FROZEN_INTERVAL_MS),
+      ]);
+    }
+    if (call.state === 'over') calls.remove(call);
+    if (cancel.aborted) return;
+    if (calls.of(call.note.resource).length === 0) copies.endAlone(call.note.resource);
+    withdrawUnneededClaim(call);
+    void calls.save();
+  }
+
+  function withdrawUnneededClaim({ note }: DrbdCall): void {
+    const peer = calls.peerOf(note);
+    if ('problem' in peer) return;
+    const isWaiting = (other: DrbdCall): boolean =>
+      other.state !== 'over' && calls.peerOf(other.note) === peer;
+    if (!calls.all().some(isWaiting)) claiming.withdraw(peer.id);
+  }
+
+  async function evaluate(call: DrbdCall): Promise<void> {
+    const drbd = await kernelStatus.of(call.note.resource);
+    if (cancel.aborted) return;
+    // The cluster may have changed while this node was stalled, so no decision is made until its view is confirmed.
+    const doubt = membership().stallCheck.confirmed();
+    if (doubt !== undefined) return doubt;
+    const isSeen = drbd !== undefined && !('problem' in drbd);
+    if (isSeen) call.frozen = isFrozen(drbd);
+    if (isSeen && !call.frozen) copies.resumed(drbd);
+    call.decision = decide(call, drbd);
+    // Before a promotion, the kernel calls the handler four times before it gives up, and cannot be interrupted.
+    const isUsed = isSeen ? drbd.role === 'Primary' : call.frozen;
+    if (call.state === 'held' && !isUsed && clock.now() - call.askedAt > PROMOTION_HOLD_MS)
+      return freeze(call, 'impatient');
+    if (call.state !== 'held' && (drbd === undefined || (isSeen && !call.frozen)))
+      return void step(call, 'thawed');
+    switch (call.state) {
+      case 'held':
+      case 'frozen':
+        if (isSeen) negotiate(call, call.decision, drbd);
+        return act(call, call.decision);
+      case 'answered': {
+        const isOver = clock.now() - call.answeredAt >= THAW_MS && call.decision.kind !== 'connected';
+        if (isOver) step(call, 'still-frozen');
+        return;
+      }
+      case 'pausing':
+        if (clock.now() - call.answeredAt >= RESUME_PAUSE_MS) step(call, 'again');
+        return;
+      case 'resuming':
+      case 'stuck':
+      case 'over':
+    }
+  }
+
+  function negotiate(call: DrbdCall, { kind }: DrbdDecision, drbd: DrbdResource): void {
+    const peer = calls.peerOf(call.note);
+    if (NEGOTIATING.has(kind) && !('problem' in peer))
+      livePeer.negotiate(call, peer, drbd.role === 'Primary');
+  }
+
+  async function act(call: DrbdCall, decision: DrbdDecision): Promise<void> {
+    const peer = calls.peerOf(call.note);
+    const target = 'problem' in peer ? undefined : peer;
+    switch (decision.kind) {
+      case 'fenced':
+        return target === undefined ? undefined : fenced(call, target);
+      case 'outdated':
+        return release(call, 'outdated');
+      case 'connected':
+        if (call.state !== 'held') return;
+        step(call, 'settle');
+        answer(call, clock, 'connected');
+        return calls.emit(
+          call,
+          'drbd.connected',
+          `is connected to ${calls.nameOf(call)} again; no fencing was needed`,
+        );
+      case 'refuse':
+        return freeze(call, 'refuse');
+      case 'wait':
+      case 'outdate':
+      case 'will-yield':
+        return;
+      case 'yield': {
+        const detail = claiming.yield();
+        if (detail !== '') call.decision = { ...decision, why: `${decision.why}; ${detail}` };
+        return;
+      }
+      case 'look':
+        if (target !== undefined) void readPower(call, target);
+        return;
+      case 'renew':
+        if (target !== undefined) claiming.renew(target);
+        return;
+      case 'announce':
+      case 'claim': {
+        if (target === undefined) return;
+        const detail = claiming.claim(target, decision.kind === 'claim');
+        if (detail !== '' && decision.kind === 'claim')
+          call.decision = { ...decision, why: `${decision.why}; ${detail}` };
+      }
+    }
+  }
+
+  /** Lets DRBD continue. The proof is reread synchronously, so that nothing can change before the answer is sent. */
+  async function fenced(call: DrbdCall, peer: NodeConfig): Promise<void> {
+    const proof = drbdProof(deps, { ...call, peer });
+    if (proof !== undefined) {
+      call.proof = proof.id;
+      notes.markReported(proofKey(call.note.resource, peer.id), proof.id);
+    }
+    return release(call, 'fenced');
+  }
+
+  async function release(call: DrbdCall, outcome: 'fenced' | 'outdated'): Promise<void> {
+    const detail = call.decision?.why ?? '';
+    const isHeld = call.state === 'held';
+    if (!isHeld && call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
+    if (!step(call, 'settle')) return;
+    forgetPeerCopy(call);
+    if (isHeld) {
+      answer(call, clock, outcome);
+      void calls.save();
+      return calls.emit(call, `drbd.${outcome}`, `is allowed to continue because ${detail}`);
+    }
+    call.resumeTries += 1;
+    const problem = (await deps.drbd?.resumeIo(call.note.resource))?.reason;
+    kernelStatus.forget();
+    call.answeredAt = clock.now();
+    if (problem === undefined) {
+      step(call, 'done');
+      if (call.isMissed) void calls.save();
+      return calls.emit(call, 'drbd.resumed', `has resumed I/O because ${detail}`);
+    }
+    call.resumeProblem = problem;
+    step(call, call.resumeTries < RESUME_TRIES ? 'failed' : 'give-up');
+    calls.emit(call, 'drbd.resume-failed', `could not resume I/O although ${detail} (${problem})`);
+  }
+
+  function freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void {
+    if (call.state !== 'held') return;
+    step(call, event);
+    answer(call, clock, 'frozen');
+    void calls.save();
+    const why = call.decision?.why ?? 'not decided yet';
+    if (call.lastFrozenReason === why) return;
+    call.lastFrozenReason = why;
+    calls.emit(call, 'drbd.frozen', `is not allowed to continue: ${why}`);
+  }
+
+  async function readPower(call: DrbdCall, peer: NodeConfig): Promise<void> {
+    if (call.readingPower || (call.power !== undefined && clock.now() - call.power.at < POWER_FRESH_MS))
+      return;
+    call.readingPower = true;
+    const off = await deps.powerOff(peer, cancel);
+    const isFenced = nodeRecord(committedLedger(membership().agreement), peer.id).standing === 'fenced';
+    const isOn = off === undefined && isFenced && (await deps.readsOn(peer));
+    call.readingPower = false;
+    call.power = { at: clock.now(), off, isOn };
+    call.poke();
+  }
+
+  return { watch, freeze };
+}
