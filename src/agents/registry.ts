@@ -6,7 +6,7 @@ import { detectingReadOnly } from './mapped/read-only.ts';
 import { createOcfAgent } from './ocf.ts';
 import { createProcessAgent } from './process.ts';
 import { createExistingTypes } from './rgmanager-types.ts';
-import { provingAddresses } from './served-address.ts';
+import { verifyingAddresses } from './served-address.ts';
 import { createSystemdAgent } from './systemd.ts';
 import { createVmAgent } from './vm/vm.ts';
 
@@ -17,7 +17,7 @@ export function createRegistry(all: readonly Agent[]): AgentRegistry {
   return { find: (type) => byName.get(type), types: all.map((agent) => agent.type) };
 }
 
-const ocf = detectingReadOnly(provingAddresses(createOcfAgent()));
+const ocf = detectingReadOnly(verifyingAddresses(createOcfAgent()));
 
 export const agents: AgentRegistry = createRegistry([
   createProcessAgent(),

@@ -23,7 +23,7 @@ interface Place extends InterfaceAddress {
 /** Who owns an address. `host` means that the address existed before the start, so the start did not change it. */
 type Owner = 'service' | 'host';
 
-export function provingAddresses(ocf: Agent): Agent {
+export function verifyingAddresses(ocf: Agent): Agent {
   return {
     ...ocf,
     start: async (operation) => {

@@ -2,7 +2,7 @@
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import { parseFlag } from './attribute-values.ts';
 import type { Attributes } from './attributes.ts';
-import { complaint } from './grammar/fits.ts';
+import { valueError } from './grammar/fits.ts';
 import { primaryOf, valueRuleOf } from './grammar/resource-rules.ts';
 import { META_ATTRIBUTES } from './grammar/services.ts';
 import { inherited, type Surroundings } from './inheritance.ts';
@@ -67,7 +67,7 @@ function validate(attributes: Attributes, spec: AttributeSpec, value: string): v
     if (isSet) attributes.error(name, `${name} is not supported: ${refused.reason}`, refused.hint);
     return;
   }
-  const found = value === '' ? undefined : complaint(valueRuleOf(spec), value);
+  const found = value === '' ? undefined : valueError(valueRuleOf(spec), value);
   const shown = spec.secret ? '' : `, not "${value}"`;
   if (found !== undefined) attributes.wrong(name, `${name} must be ${found.what}${shown}`, found.hint);
 }

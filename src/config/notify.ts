@@ -1,6 +1,6 @@
 /** `<notify>`: programs and URLs that receive events. */
 
-import { EVENT_NAMES } from '#src/conditions/events/catalog.ts';
+import { EVENT_ALIASES, EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { expectNoChildren } from './children.ts';
@@ -29,7 +29,8 @@ export function readNotify(elements: readonly XmlElement[], problems: Problems):
 }
 
 function readEvents(attributes: Attributes): readonly string[] {
-  const events = attributes.required('events')?.split(/[\s,]+/) ?? [];
+  const given = attributes.required('events')?.split(/[\s,]+/) ?? [];
+  const events = given.map((event) => EVENT_ALIASES.get(event) ?? event);
   const wrong = events.find((event) => !PATTERN.test(event));
   if (wrong !== undefined) {
     attributes.error(

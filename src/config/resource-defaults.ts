@@ -2,7 +2,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { expectNoChildren } from './children.ts';
-import { complaint } from './grammar/fits.ts';
+import { valueError } from './grammar/fits.ts';
 import { guestRule, primaryOf, resourceRule } from './grammar/resource-rules.ts';
 import { type ElementRule, element as rule } from './grammar/rules.ts';
 import { META_ATTRIBUTES, SERVICE } from './grammar/services.ts';
@@ -70,7 +70,7 @@ function isGood(
     problems.structural({ at: nameAt, path: element.path }, message, suggestion(name, names));
     return false;
   }
-  const wrong = value.trim() === '' ? undefined : complaint(found.value, value.trim());
+  const wrong = value.trim() === '' ? undefined : valueError(found.value, value.trim());
   if (wrong === undefined) return true;
   const message = `${label}: ${name} must be ${wrong.what}, not "${value}"`;
   problems.structural({ at, path: element.path }, message, wrong.hint);

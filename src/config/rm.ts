@@ -11,7 +11,7 @@ import { expectNoChildren, readChildren, together } from './children.ts';
 import { RM_DEFAULTS, SERVICE_DEFAULTS } from './defaults.ts';
 import { readDomains } from './domains.ts';
 import { readFailback } from './failback.ts';
-import { complaint } from './grammar/fits.ts';
+import { valueError } from './grammar/fits.ts';
 import { FACTOR } from './grammar/rules.ts';
 import { expandInstances } from './instances.ts';
 import type { ClusterConfig, HealthCheck, NodeConfig } from './model.ts';
@@ -49,7 +49,7 @@ export function readRm(
   const statusPollInterval = attributes.duration('status_poll_interval', 0) || RM_DEFAULTS.statusPollInterval;
   const maxParallel = attributes.integer('max_parallel', RM_DEFAULTS.maxParallel);
   const overcommit = attributes.text('overcommit');
-  const invalid = overcommit === undefined ? undefined : complaint(FACTOR, overcommit);
+  const invalid = overcommit === undefined ? undefined : valueError(FACTOR, overcommit);
   if (invalid !== undefined)
     attributes.wrong(
       'overcommit',

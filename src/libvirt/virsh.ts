@@ -82,9 +82,9 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
       const { code, stdout, stderr, refusal, reading } = outcome;
       if (code === 0) return { kind: 'done', stdout, ...(reading ?? readingOf(verb, stdout)) };
       // A comparison that finds a difference fails without an error.
-      const args = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
-      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${args}`);
-      return { kind: 'refused', code: refusal, stderr, message: args };
+      const message = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
+      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${message}`);
+      return { kind: 'refused', code: refusal, stderr, message };
     }
     case 'signalled':
       return silent(`virsh was killed by ${outcome.signal}`, { late: true });
@@ -98,6 +98,6 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
   }
 }
 
-function silent(args: string, { missing = false, late = false } = {}): Answer {
-  return { kind: 'silent', message: args, missing, late };
+function silent(message: string, { missing = false, late = false } = {}): Answer {
+  return { kind: 'silent', message, missing, late };
 }

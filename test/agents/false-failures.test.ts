@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Agent, Operation } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { createExistingTypes } from '#src/agents/rgmanager-types.ts';
-import { provingAddresses } from '#src/agents/served-address.ts';
+import { verifyingAddresses } from '#src/agents/served-address.ts';
 import { createSystemdAgent } from '#src/agents/systemd.ts';
 import type { Commands } from '#src/host/ports.ts';
 import { scriptLibvirt } from './vm/scripted-libvirt.ts';
@@ -39,7 +39,7 @@ function hostWith(type: string, attributes: Record<string, string>) {
   };
   const ports = { ...base.ports, files, commands: { ...base.ports.commands, run } };
   const operation = { ...base, resource: { type, name: 'shop', attributes }, ports, timeout: 20_000 };
-  const all = [createSystemdAgent(), ...createExistingTypes(provingAddresses(createOcfAgent()))];
+  const all = [createSystemdAgent(), ...createExistingTypes(verifyingAddresses(createOcfAgent()))];
   const agent = all.find((one) => one.type === type) as Agent;
   return {
     programs,

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Agent, MonitorResult, Operation, OperationResult } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
-import { provingAddresses } from '#src/agents/served-address.ts';
+import { verifyingAddresses } from '#src/agents/served-address.ts';
 import type { Commands } from '#src/host/ports.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
@@ -72,7 +72,7 @@ function host(
     attributes,
     ports: { ...ports, commands: { ...ports.commands, run } },
   });
-  return { agent: provingAddresses(ocf), operation, standing };
+  return { agent: verifyingAddresses(ocf), operation, standing };
 }
 
 const eth = (ifname: string, prefixlen = 24): Standing => ({ ifname, local: '10.0.0.5', prefixlen });

@@ -32,6 +32,7 @@ test('picket web prints a link that opens the page, even after a restart, until 
   const { stdout, stderr } = await runCli('picket', ['web', '--look', '--hours', '2'], { socket });
   const { origin, hash } = new URL(stdout.trim());
   expect(stderr).toContain('read-only');
+  expect((await runCli('picket', ['web', '--read-only'], { socket })).stderr).toContain('read-only');
   const enter = async (at: string): Promise<number> => {
     const headers = { 'content-type': 'application/json', origin: at };
     const body = JSON.stringify({ token: hash.slice(1) });

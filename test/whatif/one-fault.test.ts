@@ -11,7 +11,7 @@ import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
 import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
 import { read, serviceOf } from './support.ts';
 
-const SWITCH = ['cut link lan', 'mend link lan of node1 at 100s', 'mend link lan of node2 at 130s'];
+const SWITCH = ['cut link lan', 'repair link lan of node1 at 100s', 'repair link lan of node2 at 130s'];
 
 /** The events for each fault on node1. `picket simulate` has none for a fault that is listed with an empty array. */
 const EVENTS: Readonly<Record<string, readonly string[]>> = {

@@ -1,5 +1,5 @@
 /** The tables of docs/events.md. */
-import { EVENTS } from '#src/conditions/events/catalog.ts';
+import { EVENT_ALIASES, EVENTS } from '#src/conditions/events/catalog.ts';
 import { ABOUT, DATA } from '#src/conditions/events/fields.ts';
 import { code, table } from './markdown.ts';
 
@@ -20,5 +20,7 @@ export function eventTables(): string {
     ...Object.entries(ABOUT).map(([name, meaning]) => [`\`${name}\``, meaning]),
     ...Object.entries(DATA).map(([name, meaning]) => [`\`data.${name}\``, meaning]),
   ];
-  return `${sections.join('\n')}\n## Fields\n\n${table(['field', 'meaning'], fields)}`;
+  const aliases = table(['alias', 'event'], [...EVENT_ALIASES].map((names) => names.map((name) => `\`${name}\``)));
+  const note = '`<notify events="...">` also accepts these names. The notification carries the name of the event.';
+  return `${sections.join('\n')}\n## Aliases\n\n${note}\n\n${aliases}\n## Fields\n\n${table(['field', 'meaning'], fields)}`;
 }

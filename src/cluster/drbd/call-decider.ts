@@ -1,3 +1,4 @@
+/** Decides what a call of DRBD's fence-peer handler needs next, in view of the other open calls. */
 import type { NodeConfig } from '#src/config/model.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';

@@ -1,3 +1,4 @@
+/** Executes the decisions about a call of DRBD's fence-peer handler, until the I/O is no longer suspended. */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Drbd, DrbdResource, Millis } from '#src/host/ports.ts';

@@ -1,3 +1,4 @@
+/** The open calls of DRBD's fence-peer handler. They are saved, so that the next daemon can continue them. */
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';

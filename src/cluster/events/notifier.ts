@@ -283,6 +283,7 @@ function environmentOf({
 }: Notification): Readonly<Record<string, string>> {
   const variables = {
     PICKET_CLUSTER: cluster,
+    PICKET_SENDER: sender,
     PICKET_TELLER: sender,
     PICKET_EVENT: event.name,
     PICKET_NODE: event.node ?? '',

@@ -455,4 +455,17 @@ export const EVENTS: ReadonlyMap<string, EventRule> = new Map(
   ),
 );
 
+/** Further names that `<notify events>` accepts. The events keep their released names. */
+export const EVENT_ALIASES: ReadonlyMap<string, EventName> = new Map([
+  ['config.applied', 'config.in-force'],
+  ['fence.admitting', 'fence.letting-in'],
+  ['fence.canceled', 'fence.called-off'],
+  ['fence.command-sent', 'fence.shot'],
+  ['node.admitted', 'node.let-in'],
+  ['node.excluded', 'node.stays-out'],
+  ['resource.healthy', 'resource.well'],
+  ['service.complete', 'service.whole'],
+  ['watchdog.expiring', 'watchdog.starving'],
+]);
+
 export const EVENT_NAMES: readonly string[] = [...EVENTS.keys()];

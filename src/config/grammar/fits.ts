@@ -4,14 +4,14 @@ import { durationHelp, parseDuration } from '../duration.ts';
 import { didYouMean } from '../suggest.ts';
 import type { ValueRule } from './rules.ts';
 
-export interface Complaint {
+export interface ValueError {
   /** Completes "must be", for example `an integer`. */
   readonly what: string;
   readonly hint?: string | undefined;
 }
 
 /** Returns the problem with the trimmed `value`, or undefined if it is valid. Duration ranges are not checked. */
-export function complaint(rule: ValueRule, value: string): Complaint | undefined {
+export function valueError(rule: ValueRule, value: string): ValueError | undefined {
   switch (rule.kind) {
     case 'text':
       return undefined;
@@ -26,7 +26,7 @@ export function complaint(rule: ValueRule, value: string): Complaint | undefined
     case 'factor':
       return PATTERNS.factor.test(value) ? undefined : { what: 'a number from 1.0 to 9.99' };
     case 'integer':
-      return integerComplaint(rule, value);
+      return integerError(rule, value);
     case 'choice': {
       if ([...rule.choices, ...(rule.formerly ?? [])].includes(value.toLowerCase())) return undefined;
       return { what: oneOf(rule.choices), hint: didYouMean(value, rule.choices) };
@@ -35,17 +35,17 @@ export function complaint(rule: ValueRule, value: string): Complaint | undefined
       if (parseDuration(value, rule.style) !== undefined) return undefined;
       return { what: 'a duration', hint: durationHelp(value, rule.style) };
     case 'either': {
-      const all = rule.rules.map((each) => complaint(each, value));
+      const all = rule.rules.map((each) => valueError(each, value));
       if (all.some((each) => each === undefined)) return undefined;
       return { what: all.map((each) => each?.what ?? '').join(', or ') };
     }
   }
 }
 
-function integerComplaint(
+function integerError(
   { min, max }: Extract<ValueRule, { kind: 'integer' }>,
   value: string,
-): Complaint | undefined {
+): ValueError | undefined {
   if (isWhole(value) && Number(value) >= min && Number(value) <= max) return undefined;
   return { what: Number.isFinite(max) ? `an integer from ${min} to ${max}` : 'an integer' };
 }

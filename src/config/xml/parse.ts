@@ -6,9 +6,9 @@ import { SaxesParser } from 'saxes';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems, type Place, type Problems, sortProblems } from '#src/config/problems.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
-import { findSyntaxErrors } from '#src/config/xml/slips/find-syntax-errors.ts';
-import { MAX_SYNTAX_ERRORS, type Slips, unhidden } from '#src/config/xml/slips/notes.ts';
-import { ODD_BLANKS } from '#src/config/xml/slips/odd-characters.ts';
+import { findSyntaxErrors } from '#src/config/xml/syntax-errors/find-syntax-errors.ts';
+import { MAX_SYNTAX_ERRORS, type SyntaxErrors, unhidden } from '#src/config/xml/syntax-errors/notes.ts';
+import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlElement } from './element.ts';
 import { createLocator, type Position } from './positions.ts';
 import { createTagStack, type TagStack } from './tags.ts';
@@ -35,7 +35,7 @@ interface SyntaxError {
   readonly garbage: boolean;
 }
 
-/** Parser errors that are ignored here, because tags.ts and slips/ report them with better messages. */
+/** Parser errors that are ignored here, because tags.ts and syntax-errors/ report them with better messages. */
 const ELSEWHERE =
   /^(unexpected close tag|unmatched closing tag|unclosed tag|duplicate attribute|unquoted attribute value|documents may contain only one root)/;
 
@@ -53,7 +53,7 @@ export function parseXml(text: string, file: string): XmlResult {
   }
   const given = text.startsWith('\uFEFF') ? text.slice(1) : text;
   const locate = createLocator(given);
-  const read = (slips?: Slips): Parsed => parse(given, locate, createProblems(file), slips);
+  const read = (errors?: SyntaxErrors): Parsed => parse(given, locate, createProblems(file), errors);
   const first = read();
   if (first.good)
     return { root: first.tags.root(), problems: sortProblems([...problems.list, ...first.list]) };
@@ -86,29 +86,29 @@ interface Parsed {
 class StopParsing extends Error {}
 
 /**
- * Without `slips`, parsing stops at the first error. With `slips` (the result of findSyntaxErrors), those errors are
+ * Without `errors`, parsing stops at the first error. With `errors` (the result of findSyntaxErrors), those errors are
  * reported and the repaired text is parsed.
  */
 function parse(
   given: string,
   locate: (index: number) => Position,
   problems: Problems,
-  slips?: Slips,
+  errors?: SyntaxErrors,
 ): Parsed {
-  const text = slips === undefined ? given : slips.text.slice(0, slips.end);
+  const text = errors === undefined ? given : errors.text.slice(0, errors.end);
   const tags = createTagStack(text, locate, problems);
   const parser = new SaxesParser({ position: false });
   const lines = new Set<number>();
   const complain = (): void => {
-    if (slips === undefined || tags.lost() || problems.list.length > MAX_SYNTAX_ERRORS)
+    if (errors === undefined || tags.lost() || problems.list.length > MAX_SYNTAX_ERRORS)
       throw new StopParsing();
   };
   let reported = 0;
   const reportUpTo = (before: number): void => {
     for (;;) {
-      const slip = slips?.found[reported];
-      if (slip === undefined || slip.index >= before) return;
-      problems.error({ at: locate(slip.index), path: tags.path() }, slip.message, slip.hint);
+      const fault = errors?.found[reported];
+      if (fault === undefined || fault.index >= before) return;
+      problems.error({ at: locate(fault.index), path: tags.path() }, fault.message, fault.hint);
       reported += 1;
     }
   };
@@ -118,7 +118,7 @@ function parse(
     tags.begin(tag.name, start);
   });
   parser.on('attribute', ({ name, value }) => {
-    tags.attribute(name, slips === undefined ? value : unhidden(value), parser.position);
+    tags.attribute(name, errors === undefined ? value : unhidden(value), parser.position);
   });
   parser.on('opentag', () => {
     tags.open();
@@ -155,7 +155,7 @@ function parse(
   try {
     parser.write(text);
     reportUpTo(Infinity);
-    if (slips?.end === undefined) {
+    if (errors?.end === undefined) {
       parser.close();
       tags.end();
     } else tags.spoil();
@@ -163,7 +163,7 @@ function parse(
     if (!(error instanceof StopParsing)) throw error;
     tags.spoil();
   }
-  return { tags, list: problems.list, good: slips === undefined && !tags.broken() };
+  return { tags, list: problems.list, good: errors === undefined && !tags.broken() };
 }
 
 /**

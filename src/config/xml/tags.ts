@@ -5,7 +5,7 @@
 
 import type { Place, Problems } from '#src/config/problems.ts';
 import { nearest } from '#src/config/suggest.ts';
-import { pastedInto } from '#src/config/xml/slips/odd-characters.ts';
+import { pastedInto } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlAttribute, XmlElement } from './element.ts';
 import type { Position } from './positions.ts';
 

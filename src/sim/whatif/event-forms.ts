@@ -41,7 +41,7 @@ const command =
   });
 
 const cable =
-  (kind: 'cut' | 'mend') =>
+  (kind: 'cut' | 'repair') =>
   ({ node, link }: Found): Happening => ({
     kind,
     ...(node !== undefined && { node }),
@@ -63,18 +63,21 @@ export const FORMS: readonly Form[] = [
   { syntax: 'NODE crashes', make: onNode('crash') },
   { syntax: 'NODE dies', also: true, make: onNode('crash') },
   { syntax: 'NODE hangs', make: onNode('hang') },
-  { syntax: 'NODE goes on', make: onNode('wake') },
+  { syntax: 'NODE resumes', make: onNode('wake') },
+  { syntax: 'NODE goes on', also: true, make: onNode('wake') },
   { syntax: 'picketd of NODE dies', make: onNode('daemon-dies') },
-  { syntax: 'picketd of NODE dies for good', make: onNode('daemon-ends') },
+  { syntax: 'picketd of NODE dies permanently', make: onNode('daemon-ends') },
+  { syntax: 'picketd of NODE dies for good', also: true, make: onNode('daemon-ends') },
   { syntax: 'stop picketd of NODE', make: onNode('leave') },
   { syntax: 'start picketd of NODE', make: onNode('daemon-starts') },
   { syntax: 'cut link LINK', make: cable('cut') },
   { syntax: 'cut link LINK of NODE', make: cable('cut') },
   { syntax: 'cut all links', make: cable('cut') },
   { syntax: 'cut all links of NODE', make: cable('cut') },
-  { syntax: 'mend link LINK', make: cable('mend') },
-  { syntax: 'mend link LINK of NODE', make: cable('mend') },
-  { syntax: 'mend all links', make: cable('mend') },
+  ...['link LINK', 'link LINK of NODE', 'all links'].flatMap((links): readonly Form[] => [
+    { syntax: `repair ${links}`, make: cable('repair') },
+    { syntax: `mend ${links}`, also: true, make: cable('repair') },
+  ]),
   { syntax: 'restart network of NODE', make: onNode('network-restarts') },
   { syntax: 'data disk of NODE fails', make: onNode('data-disk-fails') },
   { syntax: 'data disk of NODE works', make: onNode('data-disk-works') },

@@ -11,7 +11,7 @@ export type Happening =
   /** `daemon-dies`: systemd restarts picketd. `daemon-ends`: it stays down. `leave`: `systemctl stop picket`. */
   | { readonly kind: 'daemon-dies' | 'daemon-ends' | 'daemon-starts' | 'leave'; readonly node: number }
   /** Affects the node's cable, or the link's switch if `node` is absent. Affects all links if `link` is absent. */
-  | { readonly kind: 'cut' | 'mend'; readonly link?: number; readonly node?: number }
+  | { readonly kind: 'cut' | 'repair'; readonly link?: number; readonly node?: number }
   /** `data-disk`: the disk under all DRBD devices of the host. `system-disk`: the disk with Picket's state. */
   | { readonly kind: 'data-disk-fails' | 'data-disk-works'; readonly node: number }
   | {

@@ -54,9 +54,9 @@ export function happen(
       void host().leaveWhenPossible();
       break;
     case 'cut':
-    case 'mend':
+    case 'repair':
       for (const link of what.link === undefined ? config.heartbeat.links.keys() : [what.link])
-        surroundings.setLink(link, what.node, what.kind === 'mend');
+        surroundings.setLink(link, what.node, what.kind === 'repair');
       failCutOff(cluster);
       break;
     case 'network-restarts':

@@ -126,7 +126,7 @@ test('a program gets the event on its standard input and in its environment, and
   events.emit(LOST, 'cluster');
   const [line = ''] = await fileHas(`${directory}/in`, 1);
   expect(JSON.parse(line)).toMatchObject({ cluster: 'sim', sender: 'node1', dropped: 0, event: LOST });
-  const env = await fileHas(`${directory}/env`, 13);
+  const env = await fileHas(`${directory}/env`, 14);
   expect(env.filter((one) => !one.startsWith('PICKET_TIME=') && !one.startsWith('PATH='))).toEqual([
     'LC_ALL=C',
     'PICKET_CLUSTER=sim',
@@ -136,6 +136,7 @@ test('a program gets the event on its standard input and in its environment, and
     'PICKET_FAILOVER=8-2',
     'PICKET_MESSAGE=node2 is lost: vanished',
     'PICKET_NODE=node2',
+    'PICKET_SENDER=node1',
     'PICKET_SERVICE=',
     'PICKET_SEVERITY=warning',
     'PICKET_TELLER=node1',

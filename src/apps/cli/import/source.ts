@@ -2,7 +2,7 @@
 import type { GivenAddress } from '#src/config/import/addresses.ts';
 import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import { decodeText } from '#src/config/xml/decode.ts';
-import { ODD_BLANKS } from '#src/config/xml/slips/odd-characters.ts';
+import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { Files } from '#src/host/ports.ts';
 import { CliError } from '../run.ts';
 

@@ -13,6 +13,7 @@ import { print, printError } from '../terminal.ts';
 import { user } from '../user.ts';
 
 export interface WebOptions {
+  readonly readOnly?: boolean;
   readonly look?: boolean;
   readonly hours: string;
   readonly revoke?: boolean;
@@ -45,7 +46,7 @@ export async function webCommand(options: WebOptions): Promise<number> {
   const hours = Number(options.hours);
   if (!(hours > 0 && hours <= MOST_HOURS))
     throw new CliError(`invalid --hours ${options.hours}: specify a number from 1 to ${MOST_HOURS}`, 2);
-  const right = options.look === true ? 'look' : 'command';
+  const right = (options.readOnly ?? options.look) === true ? 'look' : 'command';
   const wanted: LinkRequest = { right, length: hours * HOUR, who: user() };
   const running = await askForLink(socket, wanted);
   if (running !== undefined && options.listen !== undefined)

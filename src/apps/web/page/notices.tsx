@@ -10,7 +10,7 @@ export function NoLink({ reason }: { readonly reason: string }): VNode {
       <p>{reason}</p>
       <pre>picket web</pre>
       <p>
-        For read-only access, run <code>picket web --look</code>
+        For read-only access, run <code>picket web --read-only</code>
       </p>
     </main>
   );

@@ -46,7 +46,7 @@ function readQuoted(notes: Notes, at: number, quote: string, name: string): numb
   if (/^[\w:.-]+\s*=\s*["']/.test(text.slice(close + 1, close + 1 + LONGEST_NAME))) return close + 1;
   AFTER.lastIndex = close + 2;
   if (text[close + 1] === quote && AFTER.test(text)) {
-    notes.slip(close + 1, `extra quote after the value of ${name}`, 'remove it');
+    notes.error(close + 1, `extra quote after the value of ${name}`, 'remove it');
     notes.patch(close + 1, ' ');
     return close + 2;
   }
@@ -82,14 +82,14 @@ function readUnclosed(
   }
   const index = at + 1 + odd.index;
   const fragment = oddCharacter(odd[0])?.description ?? '';
-  notes.slip(index, `the value of ${name} ends with ${fragment}`, `replace it with a plain ${quote}`);
+  notes.error(index, `the value of ${name} ends with ${fragment}`, `replace it with a plain ${quote}`);
   notes.patch(index, quote);
   checkValue(notes, at + 1, value.slice(0, odd.index), name);
   return index + 1;
 }
 
 function readOddlyQuoted(notes: Notes, at: number, fragment: string, name: string): number | undefined {
-  notes.slip(at, `the value of ${name} starts with ${fragment}`, 'enclose the value in plain " quotes');
+  notes.error(at, `the value of ${name} starts with ${fragment}`, 'enclose the value in plain " quotes');
   ANY_END.lastIndex = at + 1;
   const end = ANY_END.exec(notes.text)?.index;
   const value = notes.text.slice(at + 1, end);
@@ -110,7 +110,7 @@ function readUnquoted(notes: Notes, at: number, name: string): number | undefine
   const value = /^[^\s<>]*/.exec(fragment)?.[0] ?? '';
   const end =
     at + (/\/$/.test(value) && notes.text[at + value.length] === '>' ? value.length - 1 : value.length);
-  notes.slip(at, `the value of ${name} must be in quotes`, 'write name="value"');
+  notes.error(at, `the value of ${name} must be in quotes`, 'write name="value"');
   checkEntities(notes, at, value, `in the value of ${name}`);
   const before = notes.text.slice(Math.max(0, at - LONGEST_NAME), at);
   // The parser would treat the / as part of the value.
@@ -121,7 +121,7 @@ function readUnquoted(notes: Notes, at: number, name: string): number | undefine
 function checkValue(notes: Notes, from: number, value: string, name: string): void {
   checkEntities(notes, from, value, `in the value of ${name}`);
   for (const { index } of value.matchAll(/</g)) {
-    notes.slip(from + index, `unescaped < in the value of ${name}`, 'replace it with &lt;');
+    notes.error(from + index, `unescaped < in the value of ${name}`, 'replace it with &lt;');
     notes.patch(from + index, hidden('<'));
   }
 }
@@ -134,8 +134,8 @@ export function checkEntities(notes: Notes, from: number, value: string, where: 
     if (KNOWN_ENTITY.test(value)) continue;
     HALF_ENTITY.lastIndex = index;
     const half = HALF_ENTITY.exec(value)?.[0];
-    if (half === undefined) notes.slip(from + index, `unescaped & ${where}`, ENTITY_HINT);
-    else notes.slip(from + index, `missing ; after ${half} ${where}`, `write ${half};`);
+    if (half === undefined) notes.error(from + index, `unescaped & ${where}`, ENTITY_HINT);
+    else notes.error(from + index, `missing ; after ${half} ${where}`, `write ${half};`);
     notes.patch(from + index, hidden('&'));
   }
 }

@@ -15,7 +15,7 @@ export function readComment(notes: Notes, at: number): number | undefined {
   // A nested comment leaves an extra `-->` behind, whereas an unterminated comment does not.
   const isNested = next !== -1 && end !== -1 && hasEndBeforeNext(text, end + 3);
   if (isNested) {
-    notes.slip(
+    notes.error(
       at + 4 + next,
       `nested comment inside the comment that starts on line ${notes.lineOf(at)}`,
       'comments cannot be nested; remove the inner one',
@@ -32,7 +32,7 @@ export function readComment(notes: Notes, at: number): number | undefined {
   }
   const dashes = /--|-$/.exec(inside);
   if (dashes === null) return end + 3;
-  notes.slip(
+  notes.error(
     at + 4 + dashes.index,
     'a comment contains "--"',
     'XML allows a double dash only at the end of a comment; use - or = instead',

@@ -41,7 +41,7 @@ export function skipBlanks(notes: Notes, from: number): number {
     at += BLANKS.exec(notes.text)?.[0].length ?? 0;
     const odd = oddCharacter(notes.text[at]);
     if (odd?.plain !== ' ') return at;
-    notes.slip(at, `a tag contains ${odd.description}`, 'replace it with a plain space');
+    notes.error(at, `a tag contains ${odd.description}`, 'replace it with a plain space');
     notes.patch(at, ' ');
     at += 1;
   }
@@ -52,13 +52,13 @@ function afterSlash(notes: Notes, at: number): number | undefined {
   if (text[at + 1] === '>') return at + 1;
   const end = skipBlanks(notes, at + 1);
   if (text[end] === '>' && !/[\r\n]/.test(text.slice(at, end))) {
-    notes.slip(at, 'unexpected space between / and >', 'write />');
+    notes.error(at, 'unexpected space between / and >', 'write />');
     notes.patch(at, ' ');
     notes.patch(end - 1, '/');
     return end;
   }
   if (text[end] === '<') return notes.stop(at, 'missing > after /', 'write />');
-  notes.slip(at, 'unexpected / in the middle of a tag', 'put /> at the end of the tag, and quote all values');
+  notes.error(at, 'unexpected / in the middle of a tag', 'put /> at the end of the tag, and quote all values');
   notes.patch(at, ' ');
   return at + 1;
 }
@@ -76,17 +76,17 @@ function readAttribute(notes: Notes, at: number, tag: string, isSure: boolean): 
     return readValue(notes, value, shown);
   }
   if (text[after] !== '"' && text[after] !== "'") {
-    notes.slip(at, `an attribute of <${tag}> has no value`, `write it as name="value"; ${BEFORE}`);
+    notes.error(at, `an attribute of <${tag}> has no value`, `write it as name="value"; ${BEFORE}`);
     notes.blank(at, at + name.length);
     return after;
   }
   if (name.endsWith(':')) {
     const colon = at + name.length - 1;
-    notes.slip(colon, 'expected = instead of :', 'write name="value"');
+    notes.error(colon, 'expected = instead of :', 'write name="value"');
     notes.patch(colon, '=');
     return readValue(notes, after, shown.replace(/:$/, ''));
   }
-  notes.slip(after, `missing = before this quote in <${tag}>`, `write name="value"; ${BEFORE}`);
+  notes.error(after, `missing = before this quote in <${tag}>`, `write name="value"; ${BEFORE}`);
   if (after === at + name.length) return notes.giveUp(after);
   notes.patch(after - 1, '=');
   // Do not show the name, because it may be the rest of a value.
@@ -98,7 +98,7 @@ function straighten(notes: Notes, at: number, name: string): void {
   for (const [index, character] of [...name].entries()) {
     const odd = oddCharacter(character);
     if (odd === undefined) continue;
-    notes.slip(at + index, `an attribute name contains ${odd.description}`, `replace it with ${odd.plain}`);
+    notes.error(at + index, `an attribute name contains ${odd.description}`, `replace it with ${odd.plain}`);
     notes.patch(at + index, odd.plain);
   }
 }
@@ -107,7 +107,7 @@ function straighten(notes: Notes, at: number, name: string): void {
 function readUnexpected(notes: Notes, at: number): number | undefined {
   const character = notes.text[at] ?? '';
   if (character === ',' || character === ';') {
-    notes.slip(at, `unexpected "${character}" between attributes`, 'remove it');
+    notes.error(at, `unexpected "${character}" between attributes`, 'remove it');
     notes.patch(at, ' ');
     return at + 1;
   }

@@ -4,7 +4,7 @@
  * parser rejected, and takes linear time.
  */
 import { readComment } from './comment.ts';
-import { createNotes, hidden, MAX_SYNTAX_ERRORS, type Notes, type Slips } from './notes.ts';
+import { createNotes, hidden, MAX_SYNTAX_ERRORS, type Notes, type SyntaxErrors } from './notes.ts';
 import { ODD_BLANKS, ODD_DASHES } from './odd-characters.ts';
 import { readStartTag } from './start-tag.ts';
 import { checkEntities } from './value.ts';
@@ -21,7 +21,7 @@ const CONFLICT = '<<<<<<<';
 const DASHES = new RegExp(`<[ !]*[-${ODD_DASHES}]`, 'y');
 
 /** With `paired`, every tag is assumed to have its end tag, so stray text is not reported as a tag without its `<`. */
-export function findSyntaxErrors(text: string, paired: boolean, lineOf: (index: number) => number): Slips {
+export function findSyntaxErrors(text: string, paired: boolean, lineOf: (index: number) => number): SyntaxErrors {
   const { notes, result } = createNotes(text, lineOf);
   let at: number | undefined = 0;
   while (at !== undefined) {
@@ -59,8 +59,8 @@ function readInstruction(notes: Notes, at: number): number | undefined {
   const only = 'use <?xml version="1.0" encoding="UTF-8"?>, or omit it';
   if (at > 0) {
     const hint = /^\s*<\?xml\s/i.test(text) ? 'remove this one' : 'remove everything before it';
-    notes.slip(at, '<?xml ...?> must be at the very start of the file', hint);
-  } else if (!DECLARATION.test(all)) notes.slip(at, 'malformed <?xml ...?> declaration', only);
+    notes.error(at, '<?xml ...?> must be at the very start of the file', hint);
+  } else if (!DECLARATION.test(all)) notes.error(at, 'malformed <?xml ...?> declaration', only);
   else return end;
   notes.blank(at, end);
   return end;
@@ -74,14 +74,14 @@ function readEndTag(notes: Notes, at: number): number | undefined {
   if (close !== '>') return notes.stop(at, `missing > after </${name}`, `write </${name}>`);
   const end = at + all.length;
   if (blanks !== '') {
-    notes.slip(at, `unexpected space between </ and ${name}`, `write </${name}>`);
+    notes.error(at, `unexpected space between </ and ${name}`, `write </${name}>`);
     notes.blank(at, at + blanks.length);
     notes.patch(at + blanks.length, '<');
     notes.patch(at + blanks.length + 1, '/');
   }
   const rest = at + 2 + blanks.length + name.length;
   if (/[^ \t\r\n]/.test(text.slice(rest, end - 1)))
-    notes.slip(rest, `unexpected text after the name in an end tag`, `write </${name}>`);
+    notes.error(rest, `unexpected text after the name in an end tag`, `write </${name}>`);
   notes.blank(rest, end - 1);
   return end;
 }
@@ -92,7 +92,7 @@ function readStrayBracket(notes: Notes, at: number): number | undefined {
   if (text.startsWith(CONFLICT, at))
     return notes.stop(at, 'unresolved merge conflict', 'keep one side of the conflict');
   if (text[at + 1] === '\\') {
-    notes.slip(at + 1, 'unexpected \\ after <', 'write an end tag as </name>');
+    notes.error(at + 1, 'unexpected \\ after <', 'write an end tag as </name>');
     notes.patch(at + 1, '/');
     return text.indexOf('>', at) + 1 || notes.giveUp(at);
   }
@@ -106,13 +106,13 @@ function readStrayBracket(notes: Notes, at: number): number | undefined {
     return notes.stop(at, 'malformed start of a comment', 'write <!-- with two plain dashes');
   const blanks = new RegExp(`^<([ \\t${ODD_BLANKS}]+)/?[A-Za-z_]`).exec(text.slice(at, at + 100))?.[1];
   if (blanks !== undefined) {
-    notes.slip(at, 'unexpected space after <', 'put the name directly after <');
+    notes.error(at, 'unexpected space after <', 'put the name directly after <');
     // Move the `<` next to the name for the parser, and read the tag again from there.
     notes.blank(at, at + blanks.length);
     notes.patch(at + blanks.length, '<');
     return readShifted(notes, at + blanks.length);
   }
-  notes.slip(at, 'unexpected < that does not start a tag', 'replace it with &lt;, or remove it');
+  notes.error(at, 'unexpected < that does not start a tag', 'replace it with &lt;, or remove it');
   notes.patch(at, hidden('<'));
   return at + 1;
 }
@@ -141,7 +141,7 @@ function readText(notes: Notes, from: number, to: number, paired: boolean): void
   checkEntities(notes, from, content, 'between tags');
   const cdata = content.indexOf(']]>');
   if (cdata !== -1) {
-    notes.slip(from + cdata, 'unexpected ]]>', 'remove it, or add the matching <![CDATA[');
+    notes.error(from + cdata, 'unexpected ]]>', 'remove it, or add the matching <![CDATA[');
     notes.patch(from + cdata, ' ');
   }
   const tag = TAG.exec(content.slice(0, LONGEST));
@@ -150,7 +150,7 @@ function readText(notes: Notes, from: number, to: number, paired: boolean): void
   const at = from + tag.index;
   // A self-closing tag is ignored with a warning like any other text, because the file is valid without it.
   if (paired || ends === '/') return;
-  notes.slip(at, `missing < before ${slash}${name}`, `write <${slash}${name}`);
+  notes.error(at, `missing < before ${slash}${name}`, `write <${slash}${name}`);
   if (/[ \t]/.test(notes.text[at - 1] ?? '')) notes.patch(at - 1, '<');
   else notes.giveUp(at);
 }

@@ -3,16 +3,16 @@
 /** The maximum number of syntax errors to report. */
 export const MAX_SYNTAX_ERRORS = 20_000;
 
-export interface Slip {
+export interface SyntaxFault {
   /** Index of the character to point at. */
   readonly index: number;
   readonly message: string;
   readonly hint: string | undefined;
 }
 
-export interface Slips {
+export interface SyntaxErrors {
   /** Syntax errors in text order. */
-  readonly found: readonly Slip[];
+  readonly found: readonly SyntaxFault[];
   /** The repaired text. It has the same length as the input, with the offending characters replaced. */
   readonly text: string;
   /** The index from which the text cannot be parsed. */
@@ -25,7 +25,7 @@ export interface Slips {
  */
 export interface Notes {
   readonly text: string;
-  slip(index: number, message: string, hint?: string): void;
+  error(index: number, message: string, hint?: string): void;
   /** Replaces the character at `index` in the repaired text. */
   patch(index: number, character: string): void;
   /** Replaces the range with spaces in the repaired text. */
@@ -58,15 +58,15 @@ export function unhidden(value: string): string {
 export function createNotes(
   text: string,
   lineOf: (index: number) => number,
-): { readonly notes: Notes; readonly result: () => Slips } {
-  const found: Slip[] = [];
+): { readonly notes: Notes; readonly result: () => SyntaxErrors } {
+  const found: SyntaxFault[] = [];
   const patches = new Map<number, string>();
   let end: number | undefined;
   const notes: Notes = {
     text,
     lineOf,
     count: () => found.length,
-    slip(index, message, hint) {
+    error(index, message, hint) {
       if (found.length <= MAX_SYNTAX_ERRORS) found.push({ index, message, hint });
     },
     patch: (index, character) => void patches.set(index, character),
@@ -75,7 +75,7 @@ export function createNotes(
         if (!/[\r\n]/.test(text[index] ?? '')) patches.set(index, ' ');
     },
     stop(index, message, hint) {
-      notes.slip(index, message, hint);
+      notes.error(index, message, hint);
       return notes.giveUp(index);
     },
     giveUp(index) {
