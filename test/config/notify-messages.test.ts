@@ -58,5 +58,5 @@ test('an alias selects the event with its released name', () => {
   const notify = '<notify program="/bin/page" events="config.applied fence.command-sent fence.shot"/>';
   const { config, problems } = load(SAMPLE.replace(CMAN, `${CMAN}${notify}`));
   expect(problems.filter(({ path }) => path.includes('notify'))).toEqual([]);
-  expect(config?.notify[0]?.events).toEqual(['config.in-force', 'fence.shot', 'fence.shot']);
+  expect(config?.notify?.[0]?.events).toEqual(['config.in-force', 'fence.shot', 'fence.shot']);
 });

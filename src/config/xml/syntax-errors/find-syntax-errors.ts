@@ -21,7 +21,11 @@ const CONFLICT = '<<<<<<<';
 const DASHES = new RegExp(`<[ !]*[-${ODD_DASHES}]`, 'y');
 
 /** With `paired`, every tag is assumed to have its end tag, so stray text is not reported as a tag without its `<`. */
-export function findSyntaxErrors(text: string, paired: boolean, lineOf: (index: number) => number): SyntaxErrors {
+export function findSyntaxErrors(
+  text: string,
+  paired: boolean,
+  lineOf: (index: number) => number,
+): SyntaxErrors {
   const { notes, result } = createNotes(text, lineOf);
   let at: number | undefined = 0;
   while (at !== undefined) {

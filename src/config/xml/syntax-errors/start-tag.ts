@@ -58,7 +58,11 @@ function afterSlash(notes: Notes, at: number): number | undefined {
     return end;
   }
   if (text[end] === '<') return notes.stop(at, 'missing > after /', 'write />');
-  notes.error(at, 'unexpected / in the middle of a tag', 'put /> at the end of the tag, and quote all values');
+  notes.error(
+    at,
+    'unexpected / in the middle of a tag',
+    'put /> at the end of the tag, and quote all values',
+  );
   notes.patch(at, ' ');
   return at + 1;
 }
