@@ -49,7 +49,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/disks/',
     'preflight/guests/',
     'preflight/host-facts.ts',
-    'preflight/paths-here.ts',
+    'preflight/paths.ts',
     'preflight/service-fitness.ts',
     'membership/',
     'fencing/',

@@ -9,9 +9,9 @@ import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { checkFenceDelay } from '#src/fencing/delay-check.ts';
+import { collectRequirements } from './collect-requirements.ts';
 import { resourcePlaces } from './places.ts';
-import type { Wanted } from './wanted.ts';
-import { wantedHere } from './wanted-here.ts';
+import type { Requirement } from './requirements.ts';
 
 export interface HostQuestions {
   /** The file name to use in problem reports. */
@@ -20,7 +20,7 @@ export interface HostQuestions {
   /** This host's node name. If the host is not a node, this is undefined and only fencing is checked. */
   readonly node: string | undefined;
   readonly uses: readonly DeviceUse[];
-  readonly wanted: readonly Wanted[];
+  readonly wanted: readonly Requirement[];
   readonly services: readonly ServiceConfig[];
   /** Positions of the resources' addresses in the file, by resource ID. */
   readonly addresses: ReadonlyMap<string, Place>;
@@ -60,7 +60,7 @@ export function questionsOf(
     secrets,
     node: self.name,
     services: config.services,
-    wanted: wantedHere({ cluster, config, uses }, agents, self.id),
+    wanted: collectRequirements({ cluster, config, uses }, agents, self.id),
     addresses: new Map(resources.map(({ id }) => [id, placeOf(id, 'address', 'ip', 'ipv6addr')])),
   };
 }

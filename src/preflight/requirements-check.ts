@@ -5,14 +5,14 @@ import { originOf } from '#src/agents/ocf.ts';
 import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import { ANSWER_WITHIN, type AskPorts, ask, askAsRoot, askDistribution } from './ask-host.ts';
-import { drbdFindings } from './drbd/drbd-here.ts';
 import { readLvmSettings } from './drbd/lvm-settings.ts';
+import { drbdFindings } from './drbd/resource-check.ts';
 import { lockFindings, readGroups } from './lockspaces/group-check.ts';
-import { lockspaceFindings } from './lockspaces/lockspaces-here.ts';
-import { createGuess, inspectPaths, listDirectories, type Observation } from './paths-here.ts';
-import { unitFindings } from './units-here.ts';
-import type { Finding, Thing, Wanted } from './wanted.ts';
-import { xenFindings } from './xen-here.ts';
+import { lockspaceFindings } from './lockspaces/lockspace-check.ts';
+import { createGuess, inspectPaths, listDirectories, type Observation } from './paths.ts';
+import type { HostItem, Requirement, UnmetRequirement } from './requirements.ts';
+import { unitFindings } from './units.ts';
+import { xenFindings } from './xen.ts';
 
 const INTERFACES = '/sys/class/net';
 const GUESTS = '/etc/libvirt/qemu';
@@ -23,8 +23,8 @@ const NO_WATCHDOG =
 /** Runs all checks concurrently. A check that times out reports nothing, except for storage. Never rejects. */
 export async function checkHostRequirements(
   ports: AskPorts,
-  wanted: readonly Wanted[],
-): Promise<readonly Finding[]> {
+  wanted: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const found = await Promise.all([
     pathFindings(ports, wanted),
     unitFindings(ports, wanted),
@@ -40,10 +40,10 @@ export async function checkHostRequirements(
 /** Adds a warning if a storage check timed out, because an empty result would be taken as proof that all is well. */
 async function orUnchecked(
   { commands }: AskPorts,
-  all: readonly Wanted[],
+  all: readonly Requirement[],
   kind: 'drbd' | 'lockspace',
-  find: (ports: AskPorts, all: readonly Wanted[]) => Promise<readonly Finding[]>,
-): Promise<readonly Finding[]> {
+  find: (ports: AskPorts, all: readonly Requirement[]) => Promise<readonly UnmetRequirement[]>,
+): Promise<readonly UnmetRequirement[]> {
   let isLate = false;
   const run: typeof commands.run = async (...call) => {
     const outcome = await commands.run(...call);
@@ -61,12 +61,15 @@ async function orUnchecked(
  * Findings with the same key are reported once, at the first position that has the requirement. OCF agents and the
  * cluster's own requirements are reported once per file.
  */
-function keyOf({ wanted, message }: Finding): string {
+function keyOf({ wanted, message }: UnmetRequirement): string {
   const isCommon = wanted.kind === 'agent' || wanted.service === undefined;
   return isCommon ? message : `${message} ${JSON.stringify(wanted.place)}`;
 }
 
-async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+async function pathFindings(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const wanted = all.flatMap((one) => {
     const path = pathOf(one);
     return path === undefined ? [] : [{ one, path }];
@@ -103,7 +106,7 @@ async function pathFindings(ports: AskPorts, all: readonly Wanted[]): Promise<re
 }
 
 /** Returns the path whose existence proves that the requirement is met, if there is one. */
-export function pathOf(wanted: Thing): string | undefined {
+export function pathOf(wanted: HostItem): string | undefined {
   switch (wanted.kind) {
     case 'interface':
       return `${INTERFACES}/${wanted.name}`;
@@ -124,7 +127,10 @@ export function pathOf(wanted: Thing): string | undefined {
   }
 }
 
-async function missingAddresses(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+async function missingAddresses(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const wanted = all.flatMap((one) => (one.kind === 'address' ? [{ one, ip: one.ip }] : []));
   const output = wanted.length === 0 ? '' : await ask(ports, 'ip', ['-json', 'address', 'show']);
   const here = parseInterfaces(output ?? '').flatMap(({ addresses }) => addresses.map(({ ip }) => ip));
@@ -141,7 +147,7 @@ async function missingAddresses(ports: AskPorts, all: readonly Wanted[]): Promis
 }
 
 /** Reports a path that exists but is unusable. */
-function unfit(wanted: Wanted, path: string, { is }: Observation): readonly Finding[] {
+function unfit(wanted: Requirement, path: string, { is }: Observation): readonly UnmetRequirement[] {
   const isProgram = wanted.kind === 'program' || wanted.kind === 'agent';
   if (isProgram && is === 'directory') return [{ wanted, message: `${path} is a directory, not a program` }];
   if (isProgram && is !== 'program')
@@ -159,13 +165,13 @@ interface HintFacts {
 }
 
 function missing(
-  wanted: Wanted,
+  wanted: Requirement,
   path: string,
   { elsewhere }: Observation,
   { names, near, distribution }: HintFacts,
-): readonly Finding[] {
+): readonly UnmetRequirement[] {
   const guess = near && `did you mean "${path.startsWith('/') ? `${directoryOf(path)}/` : ''}${near}"?`;
-  const lacks = (what: string, hint: string | undefined): readonly Finding[] => [
+  const lacks = (what: string, hint: string | undefined): readonly UnmetRequirement[] => [
     { wanted, message: `this host has no ${what}`, hint },
   ];
   switch (wanted.kind) {
@@ -203,7 +209,7 @@ function missing(
   }
 }
 
-function remedy({ kind, service, place }: Wanted, path: string): string {
+function remedy({ kind, service, place }: Requirement, path: string): string {
   const provide = kind === 'directory' ? 'create it' : 'install it';
   const [, script] = /^\/etc\/(?:rc\.d\/)?init\.d\/([\w@.-]+)$/.exec(path) ?? [];
   if (script !== undefined)
@@ -232,7 +238,10 @@ export async function volumeGroups(ports: AskPorts): Promise<ReturnType<typeof r
  * Checks that the required volume groups exist on this host, active or not, and use the right lock type. Foreign and
  * shared groups are treated as present, because this host may activate them. Never rejects.
  */
-async function groupFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+async function groupFindings(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const wanted = all.flatMap((one) => (one.kind === 'group' ? [{ one, name: one.name }] : []));
   const here = wanted.length === 0 ? undefined : await volumeGroups(ports);
   if (here === undefined) return [];

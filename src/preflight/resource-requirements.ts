@@ -10,11 +10,11 @@ import { hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { XEN_URI } from '#src/libvirt/host-uri.ts';
 import { firstProgram } from './command-line.ts';
-import type { Thing } from './wanted.ts';
+import type { HostItem } from './requirements.ts';
 
 /** A requirement of a resource, and the attributes that may specify it, the most likely first. */
 export interface ResourceWant {
-  readonly thing: Thing;
+  readonly thing: HostItem;
   readonly attributes: readonly string[];
 }
 
@@ -53,7 +53,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
 
 /** OCF agent parameters that refer to something on the host. */
 const PARAMETERS: Readonly<
-  Record<string, Readonly<Record<string, (value: string, all: Attributes) => Thing | undefined>>>
+  Record<string, Readonly<Record<string, (value: string, all: Attributes) => HostItem | undefined>>>
 > = {
   Filesystem: {
     device: blockDevice,
@@ -124,13 +124,13 @@ function withoutPrefix(attributes: Attributes): Attributes {
 }
 
 /** Returns the device of a file system, except for network file systems and names that only mount can resolve. */
-function blockDevice(value: string, { fstype, options }: Attributes): Thing | undefined {
+function blockDevice(value: string, { fstype, options }: Attributes): HostItem | undefined {
   if (/^(?:nfs4?|cifs|smb3?|ceph|glusterfs)$/.test(fstype ?? '')) return undefined;
   if (value.startsWith('/dev/')) return { kind: 'device', path: value };
   return absolute(/(?:^|,)r?bind(?:,|$)/.test(options ?? '') ? 'directory' : 'file', value);
 }
 
-function absolute(kind: 'program' | 'file' | 'directory', value: string): Thing | undefined {
+function absolute(kind: 'program' | 'file' | 'directory', value: string): HostItem | undefined {
   return value.startsWith('/') ? { kind, path: value } : undefined;
 }
 

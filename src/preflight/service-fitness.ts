@@ -11,25 +11,25 @@ import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Commands } from '#src/host/ports.ts';
-import { type Account, inspectAccounts, isAccount } from './accounts-here.ts';
+import { type Account, inspectAccounts, isAccount } from './accounts.ts';
 import { type AskPorts, askDistribution } from './ask-host.ts';
-import type { Provided } from './guests/fits-here.ts';
-import { inspectNetworks, type Network, networkOf } from './networks-here.ts';
-import { inspectPaths, type Observation } from './paths-here.ts';
+import { broughtBy } from './collect-requirements.ts';
+import type { Provided } from './guests/fit-check.ts';
+import { inspectNetworks, type Network, networkOf } from './networks.ts';
+import { inspectPaths, type Observation } from './paths.ts';
+import type { HostItem } from './requirements.ts';
 import { pathOf, volumeGroups } from './requirements-check.ts';
 import { mountPointsOf, wantsOf } from './resource-requirements.ts';
 import { needsOf, UNIT_NEEDS } from './unit-requirements.ts';
 import { type UnitProperties, unitStates } from './unit-states.ts';
-import type { Thing } from './wanted.ts';
-import { broughtBy } from './wanted-here.ts';
 
-export interface Requirement {
+export interface ServiceRequirement {
   readonly service: string;
-  readonly thing: Thing | Network | Account;
+  readonly thing: HostItem | Network | Account;
   /** The path may be a link into storage that the service mounts. Such a link dangles where the service is not running. */
   readonly mayDangle?: boolean;
   /** For a unit: whether the cluster may provide something that the unit needs. */
-  readonly isProvided?: (thing: Thing) => boolean;
+  readonly isProvided?: (thing: HostItem) => boolean;
   /** The unit that has the requirement, if cluster.xml does not name it. */
   readonly requiredBy?: string;
 }
@@ -46,7 +46,7 @@ export interface RequirementsResult {
   readonly timedOut: boolean;
 }
 
-const CHECKED: readonly Thing['kind'][] = [
+const CHECKED: readonly HostItem['kind'][] = [
   'unit',
   'program',
   'agent',
@@ -59,18 +59,18 @@ const CHECKED: readonly Thing['kind'][] = [
 /** Programs and files in these places belong to the host, whatever the service mounts or creates. */
 const SYSTEM_PATH = /^(?:[^/]|\/(?:usr|etc|s?bin|lib|lib64)\/)/;
 
-const known = new WeakMap<ClusterConfig, readonly Requirement[]>();
+const known = new WeakMap<ClusterConfig, readonly ServiceRequirement[]>();
 
 /** The requirements of the services that may run on this host, which is `node`. */
-export function requirementsOf(config: ClusterConfig, node: number): readonly Requirement[] {
+export function requirementsOf(config: ClusterConfig, node: number): readonly ServiceRequirement[] {
   const requirements = known.get(config) ?? collect(config, node);
   known.set(config, requirements);
   return requirements;
 }
 
-function collect(config: ClusterConfig, node: number): readonly Requirement[] {
+function collect(config: ClusterConfig, node: number): readonly ServiceRequirement[] {
   const isBrought = broughtBy(config.services.flatMap(startOrder));
-  const providedAfter = (isAfterProvider: boolean) => (thing: Thing) =>
+  const providedAfter = (isAfterProvider: boolean) => (thing: HostItem) =>
     isBrought(thing) || (isAfterProvider && !belongsToHost(thing));
   return config.services
     .filter((service) => mayRunOn(service, config, node))
@@ -137,7 +137,7 @@ function mayAddRoute(resource: ResourceConfig): boolean {
   return mayProvideAnything(resource) || (resource.type === 'ip' && networkOf(resource).length === 0);
 }
 
-function belongsToHost(thing: Thing): boolean {
+function belongsToHost(thing: HostItem): boolean {
   return 'path' in thing
     ? SYSTEM_PATH.test(thing.path)
     : thing.kind !== 'interface' && thing.kind !== 'group';
@@ -146,7 +146,7 @@ function belongsToHost(thing: Thing): boolean {
 /** Never rejects. */
 export async function checkRequirements(
   { commands }: AskPorts,
-  configured: readonly Requirement[],
+  configured: readonly ServiceRequirement[],
 ): Promise<RequirementsResult> {
   let timedOut = false;
   const run: Commands['run'] = async (command) => {
@@ -158,7 +158,7 @@ export async function checkRequirements(
   const own = await statesOf(ports, configured, UNIT_NEEDS);
   const derived = configured.flatMap((one) => requirementsOfUnit(one, own));
   const requirements = [...configured, ...derived];
-  const pathIn = (thing: Requirement['thing']) =>
+  const pathIn = (thing: ServiceRequirement['thing']) =>
     thing.kind === 'network' || isAccount(thing) ? undefined : pathOf(thing);
   const paths = requirements.flatMap(({ thing }) => pathIn(thing) ?? []);
   const roots = ROOTS.filter((root) => paths.some((path) => path.startsWith(`${root}/`)));
@@ -198,16 +198,20 @@ export async function checkRequirements(
   return { unmet, timedOut };
 }
 
-async function statesOf(ports: AskPorts, requirements: readonly Requirement[], more?: readonly string[]) {
+async function statesOf(
+  ports: AskPorts,
+  requirements: readonly ServiceRequirement[],
+  more?: readonly string[],
+) {
   const units = new Set(requirements.flatMap(({ thing }) => (thing.kind === 'unit' ? [thing.name] : [])));
   return units.size === 0 ? undefined : unitStates(ports, [...units], more);
 }
 
 /** A unit file often remains when its program is gone, for example if it was copied to the host manually. */
 function requirementsOfUnit(
-  { service, thing: unit, mayDangle, isProvided }: Requirement,
+  { service, thing: unit, mayDangle, isProvided }: ServiceRequirement,
   states: ReadonlyMap<string, UnitProperties> | undefined,
-): readonly Requirement[] {
+): readonly ServiceRequirement[] {
   if (unit.kind !== 'unit') return [];
   const { things, accounts, mayProvide } = needsOf(states?.get(unit.name));
   const ofHost = things.filter(
@@ -259,7 +263,7 @@ function groupFault(
 }
 
 function pathFault(
-  thing: Thing,
+  thing: HostItem,
   path: string,
   observation: Observation | undefined,
   distribution: Distribution,

@@ -1,7 +1,7 @@
 /** Derives what a systemd unit needs in order to start from its properties. */
-import type { Account } from './accounts-here.ts';
+import type { Account } from './accounts.ts';
+import type { HostItem } from './requirements.ts';
 import type { UnitProperties } from './unit-states.ts';
-import type { Thing } from './wanted.ts';
 
 /** With one of these settings, the unit's paths differ from those of the host. */
 const REMAPPING = ['RootDirectory', 'RootImage', 'BindPaths', 'BindReadOnlyPaths', 'MountImages'];
@@ -30,7 +30,7 @@ export const UNIT_NEEDS = [
 ];
 
 export interface UnitNeeds {
-  readonly things: readonly Thing[];
+  readonly things: readonly HostItem[];
   readonly accounts: readonly Account[];
   /** Starting the unit runs commands or mounts file systems that may provide its files. */
   readonly mayProvide: boolean;

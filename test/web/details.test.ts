@@ -4,7 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
-import { parseAddresses } from '#src/preflight/guests/devices-here.ts';
+import { parseAddresses } from '#src/preflight/guests/devices.ts';
 import { failoverDetails, filterEvents } from '#src/views/web/events.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { resourceTree } from '#src/views/web/services.ts';

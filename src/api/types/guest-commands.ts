@@ -1,7 +1,7 @@
 /** Operator commands for guests, and their results. */
 
 import * as v from 'valibot';
-import type { Finding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
 import { ResultCode } from './result-code.ts';
 import {
   described,
@@ -21,7 +21,7 @@ import {
 import { absence } from './status.ts';
 import { steps } from './step.ts';
 
-const finding = schemaOf<Finding>()(
+const finding = schemaOf<GuestFinding>()(
   object({
     severity: oneOf(['error', 'warning']),
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { question } from './node-commands.ts';
 import { CliError } from './run.ts';
@@ -208,7 +208,7 @@ function verdict(starts: boolean, migrates: boolean, colors: Palette): string {
     : colors.careful('can run on this node, but cannot migrate to it');
 }
 
-function lines({ severity, text, fix }: Finding, colors: Palette): readonly string[] {
+function lines({ severity, text, fix }: GuestFinding, colors: Palette): readonly string[] {
   const label = severity === 'error' ? colors.bad('error') : colors.careful('warning');
   return [`  ${label}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${colors.dim(oneLine(fix))}`])];
 }

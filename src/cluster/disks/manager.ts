@@ -18,8 +18,8 @@ import {
   refusalText,
 } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
-import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
-import { error, type Finding } from '#src/preflight/guests/guest-types.ts';
+import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';
 import { createConfiguredUsers } from './recorded-users.ts';
@@ -43,7 +43,7 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   /** Describes the conflicts that the configuration would introduce. */
   objections(next: ClusterConfig): Promise<readonly string[]>;
   /** Collects the current users, and returns a function that checks a guest's definition against them. */
-  checker(): Promise<(guest: string, definition: string) => Promise<readonly Finding[]>>;
+  checker(): Promise<(guest: string, definition: string) => Promise<readonly GuestFinding[]>>;
 }
 
 const HOOK_TIMEOUT: Millis = 10_000;

@@ -7,7 +7,7 @@ import { addGuest } from '#src/config/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
-import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface AddingDeps {
@@ -115,7 +115,7 @@ function missingAgents({ agents }: AddingDeps, { drbd }: GuestAddCommand): reado
 
 /** The errors in the report, one line each, with their remedies. */
 function errorsIn({ findings, nodes }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
-  const errors = (list: readonly Finding[], where: string): readonly string[] =>
+  const errors = (list: readonly GuestFinding[], where: string): readonly string[] =>
     list
       .filter(({ severity }) => severity === 'error')
       .map(({ text, fix }) => `${where}${text}${fix === '' ? '' : ` (${fix})`}`);

@@ -30,18 +30,18 @@ import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
 import { find, readTree } from '#src/libvirt/xml-tree.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices-here.ts';
-import { findPeers, fitsHere } from '#src/preflight/guests/fits-here.ts';
+import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
+import { findPeers, fitsHere } from '#src/preflight/guests/fit-check.ts';
 import type {
-  Finding,
   FitQuestion,
+  GuestFinding,
   GuestReport,
   HostFits,
   HostGuest,
   HostGuests,
 } from '#src/preflight/guests/guest-types.ts';
-import { guestsHere } from '#src/preflight/guests/guests-here.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
+import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
 import { type AddingDeps, addGuestToCluster } from './add.ts';
 
@@ -86,7 +86,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     }
   }
 
-  async function hostFindings(): Promise<readonly Finding[]> {
+  async function hostFindings(): Promise<readonly GuestFinding[]> {
     const found = await checkHost(deps.ports, withPostcopy());
     const { services } = deps.config();
     if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return found;
@@ -134,7 +134,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const shortages = memoryWarnings(survey, { ...size, domain: added.domain, runsOn });
     return {
       ...report,
-      findings: [...report.findings, ...shortages.map((one): Finding => ({ ...one, severity }))],
+      findings: [...report.findings, ...shortages.map((one): GuestFinding => ({ ...one, severity }))],
     };
   }
 
@@ -165,7 +165,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       {},
     );
     const checkDisks = await deps.disks.checker();
-    const conflicts = new Map<string, readonly Finding[]>();
+    const conflicts = new Map<string, readonly GuestFinding[]>();
     for (const name of wanted)
       conflicts.set(name, await checkDisks(name, definedBy(name, hosts)?.definition ?? ''));
     return {

@@ -12,7 +12,7 @@ import { type Millis, pause } from '#src/host/ports.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/definition-here.ts';
+import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';

@@ -27,7 +27,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/definition-here.ts';
+import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';

@@ -6,7 +6,7 @@ import type { KeptGuest } from '#src/config/guests.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { type XenMemory, xenMemory } from '#src/libvirt/xl.ts';
-import { definitionFile, type GuestPorts, libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { definitionFile, type GuestPorts, libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 
 export interface MemoryMeterDeps {

@@ -3,7 +3,7 @@ import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.
 import type { KeptGuest } from '#src/config/guests.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
-import { type GuestPorts, libvirtOf, readGuest } from '#src/preflight/guests/definition-here.ts';
+import { type GuestPorts, libvirtOf, readGuest } from '#src/preflight/guests/local-definition.ts';
 
 export interface GuestNetworksDeps {
   readonly ports: GuestPorts & { readonly clock: Clock };

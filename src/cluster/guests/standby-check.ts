@@ -7,16 +7,16 @@ import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { isReadOnly } from '#src/preflight/guests/disks-here.ts';
-import { type StandbyFit, standbyFit } from '#src/preflight/guests/fits-here.ts';
-import type { Finding } from '#src/preflight/guests/guest-types.ts';
-import { inspectPaths, type Observation } from '#src/preflight/paths-here.ts';
+import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
+import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
+import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
 import { providedFor } from '#src/preflight/service-fitness.ts';
 import type { SyncContext } from './sync-context.ts';
 
 export interface StandbyCheck {
   /** Returns the previous findings if the check is inconclusive. Never rejects. */
-  findings(context: SyncContext): Promise<readonly Finding[]>;
+  findings(context: SyncContext): Promise<readonly GuestFinding[]>;
   forget(guest: string): void;
 }
 

@@ -3,7 +3,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Files, Host } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { Baselines } from './baselines.ts';
 import type { Peers } from './peers.ts';

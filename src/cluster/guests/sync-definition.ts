@@ -14,7 +14,7 @@ import {
   definitionWithPasswords,
   type LocalGuest,
   readGuest,
-} from '#src/preflight/guests/definition-here.ts';
+} from '#src/preflight/guests/local-definition.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 import { definitionAction, differingDisks, outdatedDisks, usedDisks } from './sync-rules.ts';

@@ -5,7 +5,7 @@ import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
-import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/definition-here.ts';
+import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import type { SyncContext } from './sync-context.ts';
 import {
   disksInUse,

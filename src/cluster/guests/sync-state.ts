@@ -8,8 +8,8 @@ import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { isUnsupported } from '#src/libvirt/refusal.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
-import { definitionWithPasswords, type LocalGuest } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths, readFirmware, writeFirmware } from '#src/preflight/guests/firmware-state.ts';
+import { definitionWithPasswords, type LocalGuest } from '#src/preflight/guests/local-definition.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 

@@ -12,10 +12,10 @@ import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
-import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/definition-here.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
-import type { Finding } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
+import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/local-definition.ts';
 import { createStandbyCheck } from './standby-check.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -71,7 +71,8 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
       return [];
     }
     const findings = await standby.findings(context);
-    const losesState = ({ stops, severity }: Finding): boolean => stops === 'start' && severity === 'warning';
+    const losesState = ({ stops, severity }: GuestFinding): boolean =>
+      stops === 'start' && severity === 'warning';
     deps.checked(
       guest,
       findings

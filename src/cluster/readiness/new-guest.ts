@@ -4,7 +4,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type Finding, warning } from '#src/preflight/guests/guest-types.ts';
+import { type GuestFinding, warning } from '#src/preflight/guests/guest-types.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import type { Survey } from './survey.ts';
 import { takeover } from './takeover.ts';
@@ -15,7 +15,7 @@ export interface NewGuest extends Pick<DomainDefinition, 'name' | 'memoryKiB' | 
   readonly runsOn: NodeId | undefined;
 }
 
-export function memoryWarnings(survey: Survey, guest: NewGuest): readonly Finding[] {
+export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestFinding[] {
   const { config, members } = survey;
   const { name } = guest;
   const id = `vm:${name}`;

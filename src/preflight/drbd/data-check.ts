@@ -1,5 +1,5 @@
 /** Finds DRBD settings that let data diverge, discard data, or promote a node without Picket. */
-import { type Complaint, error, warning } from '../wanted.ts';
+import { type Complaint, error, warning } from '../requirements.ts';
 import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 

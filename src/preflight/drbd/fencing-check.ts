@@ -4,7 +4,7 @@ import { formatDuration } from '#src/config/duration.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { firstProgram } from '../command-line.ts';
-import { type Complaint, error, warning } from '../wanted.ts';
+import { type Complaint, error, warning } from '../requirements.ts';
 import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 

@@ -1,6 +1,6 @@
 /** Checks that the host's LVM ignores guest disks, and finds its own volume groups on DRBD instead of the backing disks. */
 import { firstOf } from '#src/conditions/format.ts';
-import { type Complaint, warning } from '../wanted.ts';
+import { type Complaint, warning } from '../requirements.ts';
 import { devicesIn, isScanned, type LvmSettings } from './lvm-settings.ts';
 
 export interface DrbdDisk {

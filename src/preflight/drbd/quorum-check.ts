@@ -1,5 +1,5 @@
 /** Checks that DRBD 9's own quorum survives the loss of a copy. DRBD tests it before it calls the fence-peer handler. */
-import { type Complaint, error } from '#src/preflight/wanted.ts';
+import { type Complaint, error } from '#src/preflight/requirements.ts';
 import { type DrbdDefinition, hasCopy, setOption, valuesOf } from './definitions.ts';
 
 export function quorumComplaints(definition: DrbdDefinition): readonly Complaint[] {

@@ -1,6 +1,6 @@
 /** Checks that SELinux allows DRBD to run Picket's handlers. See packaging/selinux/picket.cil. */
 import { type AskPorts, ask } from '#src/preflight/ask-host.ts';
-import { type Complaint, warning } from '#src/preflight/wanted.ts';
+import { type Complaint, warning } from '#src/preflight/requirements.ts';
 
 const HANDLER_TYPE = 'picket_drbd_exec_t';
 const HOME = '/usr/lib/picket';

@@ -5,7 +5,7 @@
 import { type Commands, type Millis, OUTPUT_LIMIT } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { runScript } from '#src/libvirt/shell.ts';
-import { SHARED } from './disks-here.ts';
+import { SHARED } from './disk-check.ts';
 
 type Runner = Pick<Commands, 'run'>;
 

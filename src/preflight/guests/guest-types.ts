@@ -26,7 +26,7 @@ export interface HostGuests {
   readonly problem: string;
   readonly guests: readonly HostGuest[];
   /** Findings about the host itself. Absent if the node does not check for them. */
-  readonly host?: readonly Finding[];
+  readonly host?: readonly GuestFinding[];
 }
 
 /** Argument of `guests-fit-here`. */
@@ -51,7 +51,7 @@ export interface HostFits {
 
 export interface GuestFit {
   readonly name: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuestFinding[];
   readonly disks: readonly HostDisk[];
   /** The host's CPU as guests would see it: model and vendor. */
   readonly cpu: string;
@@ -79,7 +79,7 @@ export interface HostDisk {
 }
 
 /** A reason why a guest cannot start on a host or migrate to it. */
-export interface Finding {
+export interface GuestFinding {
   readonly severity: 'error' | 'warning';
   /** The operation that is prevented. `start` also prevents migration. */
   readonly stops: 'start' | 'migration';
@@ -92,11 +92,11 @@ export interface Finding {
   readonly steps?: readonly Step[];
 }
 
-export function error(text: string, fix: string, stops: Finding['stops'] = 'start'): Finding {
+export function error(text: string, fix: string, stops: GuestFinding['stops'] = 'start'): GuestFinding {
   return { severity: 'error', stops, text, fix };
 }
 
-export function warning(stops: Finding['stops'], text: string, fix: string): Finding {
+export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
   return { severity: 'warning', stops, text, fix };
 }
 
@@ -114,7 +114,7 @@ export interface GuestReport {
   }[];
   readonly nodes: readonly GuestNode[];
   /** Findings that apply to every node. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuestFinding[];
   /** The guest is managed, but nothing would detect that it hangs. */
   readonly unwatched?: boolean;
   /** The guest is managed and uses a host network, but would not migrate if that network lost its uplink. */
@@ -127,5 +127,5 @@ export interface GuestNode {
   readonly starts: boolean;
   /** Whether the guest can also migrate live to the node, as far as the checks can determine. */
   readonly migrates: boolean;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuestFinding[];
 }

@@ -2,14 +2,14 @@
 import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
-import type { Finding } from './guest-types.ts';
+import type { GuestFinding } from './guest-types.ts';
 
 /** Finds the state that the guest would lack on this host. Never rejects. */
 export async function stateFindings(
   virsh: Virsh,
   { name, tpm, secrets }: DomainDefinition,
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+): Promise<readonly GuestFinding[]> {
+  const findings: GuestFinding[] = [];
   if (tpm === 'host')
     findings.push({
       severity: 'warning',

@@ -4,9 +4,9 @@ import { advise } from '#src/conditions/advise.ts';
 import type { Commands, Files } from '#src/host/ports.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { libvirtDaemon } from '#src/libvirt/units.ts';
-import { guestStarter } from '../units-here.ts';
-import type { Complaint } from '../wanted.ts';
-import type { Finding } from './guest-types.ts';
+import type { Complaint } from '../requirements.ts';
+import { guestStarter } from '../units.ts';
+import type { GuestFinding } from './guest-types.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
 /** Must match the version in packaging/libvirt/picket. */
@@ -17,8 +17,8 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 export async function checkHost(
   ports: { readonly commands: Pick<Commands, 'run'>; readonly files: Pick<Files, 'read' | 'stat'> },
   postcopy: readonly string[],
-): Promise<readonly Finding[]> {
-  const found: Finding[] = [];
+): Promise<readonly GuestFinding[]> {
+  const found: GuestFinding[] = [];
   const isXen = await isXenHost(ports.files);
   const driver = isXen ? 'libxl' : 'qemu';
   const hook = await hookProblem(ports.files, driver);
@@ -48,11 +48,11 @@ export async function checkHost(
 }
 
 /** Converts the problems that `picket check` finds with DRBD, except for those that `checkHost` also reports. */
-export function asFindings(problems: readonly Complaint[]): readonly Finding[] {
+export function asFindings(problems: readonly Complaint[]): readonly GuestFinding[] {
   return problems.filter(({ code }) => code !== 'libvirt-guests-enabled').map(asFinding);
 }
 
-function asFinding({ severity = 'warning', message, hint = '', steps = [] }: Complaint): Finding {
+function asFinding({ severity = 'warning', message, hint = '', steps = [] }: Complaint): GuestFinding {
   return { severity, stops: 'start', text: message, fix: hint, steps };
 }
 

@@ -4,7 +4,7 @@ import { nearest } from '#src/config/suggest.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import {
   error,
-  type Finding,
+  type GuestFinding,
   type GuestFit,
   type GuestNode,
   type GuestReport,
@@ -66,13 +66,13 @@ export function judge(
 /** Adds the faults of each host to the report about a new guest. They do not prevent adding it. */
 export function withHostWarnings(report: GuestReport, hosts: readonly NodeGuests[]): GuestReport {
   const warnings = hosts.flatMap(({ node, host = [] }) =>
-    host.map((one): Finding => ({ ...one, severity: 'warning', text: `${node}: ${one.text}` })),
+    host.map((one): GuestFinding => ({ ...one, severity: 'warning', text: `${node}: ${one.text}` })),
   );
   return { ...report, findings: [...report.findings, ...warnings] };
 }
 
 /** `name` may be that of a service (`vm:web0`). */
-function unknownGuest(name: string, hosts: readonly NodeGuests[]): Finding {
+function unknownGuest(name: string, hosts: readonly NodeGuests[]): GuestFinding {
   const names = hosts.flatMap(({ guests }) => guests.map((guest) => guest.name));
   const bare = name.replace(/^\w+:/, '');
   const meant = names.includes(bare) ? bare : nearest(bare, names);
@@ -94,8 +94,12 @@ function unknownGuest(name: string, hosts: readonly NodeGuests[]): Finding {
 
 type Known = HostGuest & { readonly node: string };
 
-function guestFindings(name: string, known: readonly Known[], definition: HostGuest): readonly Finding[] {
-  const found: Finding[] = [];
+function guestFindings(
+  name: string,
+  known: readonly Known[],
+  definition: HostGuest,
+): readonly GuestFinding[] {
+  const found: GuestFinding[] = [];
   const up = known.filter(({ state }) => state !== 'off').map(({ node }) => node);
   if (up.length > 1)
     found.push(
@@ -132,7 +136,7 @@ function nodeFindings(
   fit: NodeFits,
   hosts: readonly NodeGuests[],
   fits: readonly NodeFits[],
-): readonly Finding[] {
+): readonly GuestFinding[] {
   const { node } = fit;
   const host = hosts.find((one) => one.node === node);
   const silent = problemOf(fit, hosts);
@@ -174,7 +178,7 @@ function openConsoles(
   own: HostGuest | undefined,
   node: string,
   reference: string,
-): readonly Finding[] {
+): readonly GuestFinding[] {
   if (own !== undefined && own.guarded === undefined) return [];
   const open = (definition?.guarded ?? []).filter((kind) => own?.guarded?.includes(kind) !== true);
   const name = definition?.name ?? '';
@@ -187,8 +191,8 @@ function openConsoles(
 }
 
 /** Compares the guest's disks and the CPU on two hosts. */
-function compare(own: GuestFit, first: GuestFit, reference: string | undefined): readonly Finding[] {
-  const found: Finding[] = [];
+function compare(own: GuestFit, first: GuestFit, reference: string | undefined): readonly GuestFinding[] {
+  const found: GuestFinding[] = [];
   for (const disk of own.disks) {
     const same = first.disks.find(({ target }) => target === disk.target);
     if (same !== undefined) found.push(...compareDisks(disk, same, reference));
@@ -203,7 +207,11 @@ function compare(own: GuestFit, first: GuestFit, reference: string | undefined):
   return found;
 }
 
-function compareDisks(own: HostDisk, first: HostDisk, reference: string | undefined): readonly Finding[] {
+function compareDisks(
+  own: HostDisk,
+  first: HostDisk,
+  reference: string | undefined,
+): readonly GuestFinding[] {
   const what = `disk ${own.target} (${own.source})`;
   const fix = `make the disk that ${reference} uses available under the same path on both hosts`;
   if (own.identity !== '' && first.identity !== '' && own.identity !== first.identity)
@@ -231,10 +239,10 @@ function unreached(
   node: string,
   fits: readonly NodeFits[],
   reference: string | undefined,
-): readonly Finding[] {
+): readonly GuestFinding[] {
   return fits
     .filter((one) => one.node !== node && (reference === undefined || one.node === reference))
-    .flatMap((one): readonly Finding[] => {
+    .flatMap((one): readonly GuestFinding[] => {
       const own = one.guests?.find(({ name }) => name === guest);
       const peer = own?.peers.find((each) => each.node === node);
       if (peer === undefined || peer.why === '') return [];

@@ -1,5 +1,5 @@
 /** Checks that a shared volume group uses this cluster's DLM for its locks. */
-import type { Finding, Wanted } from '../wanted.ts';
+import type { Requirement, UnmetRequirement } from '../requirements.ts';
 
 /** A volume group as vgs shows it. */
 export interface VolumeGroup {
@@ -24,11 +24,11 @@ export function readGroups(output: string): readonly VolumeGroup[] {
 
 /** `cluster` is the name of this cluster. */
 export function lockFindings(
-  wanted: Wanted,
+  wanted: Requirement,
   { name, lockType, lockArgs }: VolumeGroup,
   cluster: string,
-): readonly Finding[] {
-  const found = (message: string, hint: string): readonly Finding[] => [
+): readonly UnmetRequirement[] {
+  const found = (message: string, hint: string): readonly UnmetRequirement[] => [
     { wanted, severity: 'error', message, hint: `${hint}, ${CONDITION}` },
   ];
   // A group without locking is fine, because the first start of the resource enables it.

@@ -4,7 +4,7 @@ import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Finding as GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { asStep, type Finding, type Note, type Well, withRemedy } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {

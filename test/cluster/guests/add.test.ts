@@ -4,7 +4,7 @@ import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
 import { createGuestCommands } from '#src/cluster/guests/commands.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
-import type { Finding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 const base = clusterConfig({ nodes: 2, services: [{ name: 'a' }] });
@@ -12,7 +12,12 @@ const config = {
   ...base,
   domains: [{ name: 'only2', restricted: true, members: [{ node: 2, priority: 1 }] }],
 } as never as typeof base;
-const ERROR: Finding = { severity: 'error', stops: 'start', text: 'there is no bridge br0', fix: 'make it' };
+const ERROR: GuestFinding = {
+  severity: 'error',
+  stops: 'start',
+  text: 'there is no bridge br0',
+  fix: 'make it',
+};
 const FILE = 'cluster.xml:3:1: error: there is no failoverdomain "x"';
 const WARNING = 'cluster.xml:2:1: warning: a password is stored in this file';
 
@@ -30,7 +35,7 @@ function depsWith(file: readonly string[]) {
 /** A dry run for a guest that runs on node1. */
 function add(
   command: Partial<GuestAddCommand>,
-  { on = ['node1'], findings = [] as readonly Finding[], file = [] as readonly string[] } = {},
+  { on = ['node1'], findings = [] as readonly GuestFinding[], file = [] as readonly string[] } = {},
 ) {
   const report: GuestReport = {
     name: 'web',

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
-import { libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { entry } from '#test/resources/service-samples.ts';
 

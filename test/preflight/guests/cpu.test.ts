@@ -1,7 +1,7 @@
 /** Whether this host can provide the CPU of a stopped guest. */
 import { expect, test } from 'vitest';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { standbyFit } from '#src/preflight/guests/fits-here.ts';
+import { standbyFit } from '#src/preflight/guests/fit-check.ts';
 import { pretend } from '#test/preflight/pretended-host.ts';
 
 const CAPABILITIES = `<domainCapabilities><cpu><mode name='custom' supported='yes'>

@@ -5,7 +5,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { CommandOutcome, FileStat } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { disksHere } from '#src/preflight/guests/disks-here.ts';
+import { disksHere } from '#src/preflight/guests/disk-check.ts';
 
 const exited = (code: number, stdout: string): CommandOutcome => ({
   kind: 'exited',

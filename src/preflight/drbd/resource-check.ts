@@ -7,9 +7,15 @@ import { didYouMean, suggestion } from '#src/config/suggest.ts';
 import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
 import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
-import { inspectPaths } from '#src/preflight/paths-here.ts';
+import { inspectPaths } from '#src/preflight/paths.ts';
+import {
+  type Complaint,
+  error,
+  type Requirement,
+  type UnmetRequirement,
+  warning,
+} from '#src/preflight/requirements.ts';
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
-import { type Complaint, error, type Finding, type Wanted, warning } from '#src/preflight/wanted.ts';
 import { dataComplaints } from './data-check.ts';
 import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
@@ -22,7 +28,7 @@ import { selinuxComplaints } from './selinux-check.ts';
 import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
-type DrbdWanted = Extract<Wanted, { kind: 'drbd' }>;
+type DrbdWanted = Extract<Requirement, { kind: 'drbd' }>;
 /** A resource that Picket promotes. */
 type Kept = DrbdWanted & { readonly use: DrbdUse };
 
@@ -38,7 +44,10 @@ interface ResourceComplaint {
 }
 
 /** Checks the required DRBD resources. Never rejects. */
-export async function drbdFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+export async function drbdFindings(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const wanted = all.filter((one): one is DrbdWanted => one.kind === 'drbd');
   if (wanted.length === 0) return [];
   const kept = wanted.filter((one): one is Kept => one.use !== undefined);
@@ -62,7 +71,7 @@ async function keptFindings(
   kept: readonly Kept[],
   here: readonly string[] | undefined,
   { definitions, complaints }: ReadDefinitions,
-): Promise<readonly Finding[]> {
+): Promise<readonly UnmetRequirement[]> {
   const names = kept.map(({ name }) => name);
   const used = kept.flatMap(({ name, use }) => {
     const definition = definitions?.find((one) => one.name === name);

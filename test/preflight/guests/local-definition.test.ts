@@ -1,6 +1,6 @@
 /** Replacing this host's guest definition with one from another host, which contains no passwords. */
 import { expect, test } from 'vitest';
-import { defineHere, libvirtOf } from '#src/preflight/guests/definition-here.ts';
+import { defineHere, libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const domain = (memory: number, ...graphics: readonly string[]): string =>

@@ -4,7 +4,7 @@ import type { Place } from '#src/config/problems.ts';
 import type { DrbdUse } from './drbd/use.ts';
 import type { LockspaceUse } from './lockspaces/use.ts';
 
-export type Wanted = {
+export type Requirement = {
   /** The part of the file that has the requirement, as shown in messages, such as `script "web"`. */
   readonly by: string;
   readonly place: Place;
@@ -12,10 +12,10 @@ export type Wanted = {
   readonly resource?: string;
   /** The service that has the requirement, if any. */
   readonly service?: string;
-} & Thing;
+} & HostItem;
 
 /** Paths are absolute; `program` may also be a name that is looked up in PATH. */
-export type Thing =
+export type HostItem =
   | { readonly kind: 'program' | 'file' | 'device' | 'directory'; readonly path: string }
   /** A mount point, which is created if it is missing. */
   | { readonly kind: 'mountpoint'; readonly path: string }
@@ -48,8 +48,8 @@ export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hin
   readonly canRun?: true;
 }
 
-export interface Finding extends Complaint {
-  readonly wanted: Wanted;
+export interface UnmetRequirement extends Complaint {
+  readonly wanted: Requirement;
 }
 
 export function error(message: string, hint: string): Complaint {

@@ -5,7 +5,7 @@
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { error, type Finding, type HostDisk } from './guest-types.ts';
+import { error, type GuestFinding, type HostDisk } from './guest-types.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;
@@ -14,7 +14,7 @@ export interface HostPorts {
 
 export interface DisksHere {
   readonly disks: readonly HostDisk[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuestFinding[];
   /** The device numbers of the block devices that are writable and must remain so. */
   readonly writable: readonly string[];
 }
@@ -63,7 +63,7 @@ export function isOn(volume: string, path: string): boolean {
 }
 
 type GuestDisk = DomainDisk & { readonly guest: string };
-type Inspection = readonly [disk: HostDisk, findings: readonly Finding[], writable?: string];
+type Inspection = readonly [disk: HostDisk, findings: readonly GuestFinding[], writable?: string];
 
 async function inspectDisk(
   ports: HostPorts,
@@ -183,8 +183,8 @@ function drbdFindings(
   disks: readonly HostDisk[],
   wanted: readonly string[],
   devices: DrbdDevices,
-): readonly Finding[] {
-  return wanted.flatMap((name): readonly Finding[] => {
+): readonly GuestFinding[] {
+  return wanted.flatMap((name): readonly GuestFinding[] => {
     if (devices.get(name)?.known !== true)
       return [
         error(

@@ -10,11 +10,11 @@ import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
-import { type DisksHere, disksHere, type HostPorts, isOn } from './disks-here.ts';
+import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {
   error,
-  type Finding,
   type FitQuestion,
+  type GuestFinding,
   type GuestFit,
   type HostFits,
   warning,
@@ -59,7 +59,7 @@ export type Provided =
   | 'anything';
 
 export interface StandbyFit extends Pick<DisksHere, 'writable'> {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly GuestFinding[];
   /** Paths that must exist for the guest to start. */
   readonly required: readonly string[];
   /** Further paths that indicate a change of the host when they appear or disappear. */
@@ -184,7 +184,7 @@ function hypervisorArgs(
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
 }
 
-function machineFinding({ machine }: DomainDefinition, why: string): Finding {
+function machineFinding({ machine }: DomainDefinition, why: string): GuestFinding {
   const message = why.replace(/^invalid argument: /, '');
   // The message may be localized, but it always contains the machine type.
   const isType = /machine/.test(message) || (machine !== undefined && message.includes(machine));
@@ -194,8 +194,11 @@ function machineFinding({ machine }: DomainDefinition, why: string): Finding {
   return error(message, fix);
 }
 
-function capabilityFindings(domain: DomainDefinition, capabilities: XmlNode | undefined): readonly Finding[] {
-  const found: Finding[] = [];
+function capabilityFindings(
+  domain: DomainDefinition,
+  capabilities: XmlNode | undefined,
+): readonly GuestFinding[] {
+  const found: GuestFinding[] = [];
   const most = Number(find(capabilities, 'vcpu')[0]?.attributes['max'] ?? Number.POSITIVE_INFINITY);
   if (domain.vcpus > most)
     found.push(
@@ -229,7 +232,7 @@ async function cpuFindings(
   virsh: Virsh,
   domain: DomainDefinition,
   runningCpu: string,
-): Promise<readonly Finding[]> {
+): Promise<readonly GuestFinding[]> {
   const isIncompatible = async (cpu: string): Promise<boolean> => {
     const compared = await virsh(
       ['hypervisor-cpu-compare', ...hypervisorArgs(domain, 'emulator'), '/dev/stdin'],
@@ -246,7 +249,10 @@ async function cpuFindings(
   return [{ severity: 'error', stops: 'migration', text, fix: CPU_FIX }];
 }
 
-async function fileFindings({ files }: HostPorts, domain: DomainDefinition): Promise<readonly Finding[]> {
+async function fileFindings(
+  { files }: HostPorts,
+  domain: DomainDefinition,
+): Promise<readonly GuestFinding[]> {
   const there = await Promise.all(domain.files.map(({ path }) => files.stat(path).catch(() => undefined)));
   return domain.files
     .filter(({ path }, index) => there[index] === undefined && !isLibvirtState(path))
@@ -263,7 +269,10 @@ async function fileFindings({ files }: HostPorts, domain: DomainDefinition): Pro
 
 const COPY_FIX = 'copy the file to that host, or keep it on shared storage';
 
-async function hostPathFindings({ files }: HostPorts, domain: DomainDefinition): Promise<readonly Finding[]> {
+async function hostPathFindings(
+  { files }: HostPorts,
+  domain: DomainDefinition,
+): Promise<readonly GuestFinding[]> {
   const there = await Promise.all(
     domain.hostPaths.map(({ path }) => files.stat(path).catch(() => undefined)),
   );
@@ -277,8 +286,8 @@ async function networkFindings(
   { files }: HostPorts,
   virsh: Virsh,
   { networks }: DomainDefinition,
-): Promise<readonly Finding[]> {
-  const found = new Map<string, Finding>();
+): Promise<readonly GuestFinding[]> {
+  const found = new Map<string, GuestFinding>();
   for (const { kind, source } of networks) {
     if (kind === 'network') {
       const active = await virsh(['net-list', '--name']);
@@ -298,7 +307,7 @@ async function networkFindings(
 async function memoryFindings(
   ports: HostPorts,
   { memoryKiB }: DomainDefinition,
-): Promise<readonly Finding[]> {
+): Promise<readonly GuestFinding[]> {
   const isXen = await isXenHost(ports.files);
   const total = isXen ? (await xenMemory(ports.commands))?.totalKiB : await memoryOfHost(ports);
   if (total === undefined || total > memoryKiB) return [];

@@ -4,7 +4,7 @@ import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
-import { inspectPaths } from '#src/preflight/paths-here.ts';
+import { inspectPaths } from '#src/preflight/paths.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 
 test('each path is classified correctly regardless of its name', async () => {

@@ -1,11 +1,11 @@
 /** Checks that the required systemd units exist on this host, are not enabled, and can be monitored. */
 import { mayBeUmbrella, umbrellaMembers, umbrellaProblem, umbrellaQuery } from '#src/agents/umbrella-unit.ts';
 import { type AskPorts, ask } from './ask-host.ts';
-import { createGuess, listDirectories } from './paths-here.ts';
+import { createGuess, listDirectories } from './paths.ts';
+import type { Complaint, Requirement, UnmetRequirement } from './requirements.ts';
 import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
-import type { Complaint, Finding, Wanted } from './wanted.ts';
 
-type UnitWanted = Extract<Wanted, { kind: 'unit' }>;
+type UnitRequirement = Extract<Requirement, { kind: 'unit' }>;
 
 const UNIT_DIRECTORIES = [
   '/etc/systemd/system',
@@ -15,8 +15,11 @@ const UNIT_DIRECTORIES = [
 ];
 
 /** Never rejects. */
-export async function unitFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
-  const wanted = all.filter((one): one is UnitWanted => one.kind === 'unit');
+export async function unitFindings(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
+  const wanted = all.filter((one): one is UnitRequirement => one.kind === 'unit');
   const names = [...new Set(wanted.map(({ name }) => name))];
   if (names.length === 0) return [];
   const stateOf = await unitStates(ports, names);

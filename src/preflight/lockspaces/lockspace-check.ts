@@ -6,7 +6,8 @@
 import { countJournals, readSuperblock, whyNotOurs } from '#src/agents/mapped/gfs2.ts';
 import { installCommand } from '#src/conditions/packages.ts';
 import { type AskPorts, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
-import { inspectPaths } from '#src/preflight/paths-here.ts';
+import { inspectPaths } from '#src/preflight/paths.ts';
+import type { Requirement, UnmetRequirement } from '#src/preflight/requirements.ts';
 import {
   isActive,
   isEnabled,
@@ -14,14 +15,13 @@ import {
   type UnitProperties,
   unitStates,
 } from '#src/preflight/unit-states.ts';
-import type { Finding, Wanted } from '#src/preflight/wanted.ts';
 import type { Gfs2Use } from './use.ts';
 
 /** Maximum number of file systems to check, because each one requires its own processes. */
 const MAX_FILE_SYSTEMS = 20;
 
 interface UsedGfs2 {
-  readonly wanted: Wanted;
+  readonly wanted: Requirement;
   readonly use: Gfs2Use;
   readonly cluster: string;
 }
@@ -40,8 +40,8 @@ const LOCK_UNITS: readonly string[] = [...LEADERS.map(unitOf), LVMLOCKD];
 /** Checks the required lockspaces. requirements-check.ts checks the volume groups themselves. Never rejects. */
 export async function lockspaceFindings(
   ports: AskPorts,
-  all: readonly Wanted[],
-): Promise<readonly Finding[]> {
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const wanted = all.flatMap((one) => (one.kind === 'lockspace' ? [one] : []));
   const [first] = wanted;
   if (first === undefined) return [];
@@ -64,7 +64,10 @@ export async function lockspaceFindings(
   ];
 }
 
-async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Promise<readonly Finding[]> {
+async function missingTools(
+  ports: AskPorts,
+  [first]: readonly UsedGfs2[],
+): Promise<readonly UnmetRequirement[]> {
   if (first === undefined) return [];
   const seen = await inspectPaths(ports, ['tunegfs2']);
   if (seen.get('tunegfs2')?.is !== 'missing') return [];
@@ -77,7 +80,7 @@ async function missingTools(ports: AskPorts, [first]: readonly UsedGfs2[]): Prom
   ];
 }
 
-async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Finding[]> {
+async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly UnmetRequirement[]> {
   const { device } = used.use;
   const output = await runAsRoot(ports, 'tunegfs2', ['-l', device]);
   if (output === undefined) return [];
@@ -91,7 +94,7 @@ async function checkGfs2(ports: AskPorts, used: UsedGfs2): Promise<readonly Find
 // The following checks use the output of gfs2-utils to determine whether this cluster's nodes can mount a device.
 
 /** Checks the output of `tunegfs2 -l`. */
-function tableFindings({ wanted, use, cluster }: UsedGfs2, output: string): readonly Finding[] {
+function tableFindings({ wanted, use, cluster }: UsedGfs2, output: string): readonly UnmetRequirement[] {
   const { name, device, options } = use;
   const resource = { type: 'gfs2', name, attributes: { device, options } };
   const message = whyNotOurs({ resource, clusterName: cluster }, readSuperblock(output));
@@ -99,7 +102,7 @@ function tableFindings({ wanted, use, cluster }: UsedGfs2, output: string): read
 }
 
 /** Checks the output of `gfs2_edit -p journals`. GFS2 always has a journal, so a count of 0 means a failed read. */
-function journalFindings({ wanted, use }: UsedGfs2, output: string): readonly Finding[] {
+function journalFindings({ wanted, use }: UsedGfs2, output: string): readonly UnmetRequirement[] {
   const { device, mountpoint, nodes } = use;
   const count = countJournals(output);
   if (count === 0 || count >= nodes) return [];
@@ -114,7 +117,7 @@ function journalFindings({ wanted, use }: UsedGfs2, output: string): readonly Fi
 }
 
 /** Checks the error output of tunegfs2. A missing or unreadable device is not reported here. */
-function emptyFindings({ wanted, use, cluster }: UsedGfs2, stderr: string): readonly Finding[] {
+function emptyFindings({ wanted, use, cluster }: UsedGfs2, stderr: string): readonly UnmetRequirement[] {
   if (!stderr.includes('does not contain a GFS')) return [];
   const { name, device, nodes } = use;
   const table = `${cluster}:${name.replaceAll(/[^A-Za-z0-9_-]/g, '-').slice(0, LONGEST_NAME)}`;
@@ -129,7 +132,7 @@ function emptyFindings({ wanted, use, cluster }: UsedGfs2, stderr: string): read
 
 // The following checks detect other daemons that control DLM, and verify that LVM uses it.
 
-function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
+function leaderFindings(wanted: Requirement, states: States): readonly UnmetRequirement[] {
   const found = LEADERS.filter((name) => {
     const state = states.get(unitOf(name));
     return isActive(state) || isEnabled(state);
@@ -150,9 +153,9 @@ function leaderFindings(wanted: Wanted, states: States): readonly Finding[] {
 /** The resource starts lvmlockd itself, so the unit only has to be startable. */
 async function lvmlockdFindings(
   ports: AskPorts,
-  wanted: Wanted,
+  wanted: Requirement,
   states: States,
-): Promise<readonly Finding[]> {
+): Promise<readonly UnmetRequirement[]> {
   const state = states.get(LVMLOCKD);
   const load = state?.['LoadState'];
   if (load === 'not-found')
@@ -168,7 +171,7 @@ async function lvmlockdFindings(
 }
 
 /** Checks the output of `lvmconfig --type full global/use_lvmlockd`. */
-function settingFindings(wanted: Wanted, output: string): readonly Finding[] {
+function settingFindings(wanted: Requirement, output: string): readonly UnmetRequirement[] {
   if (!/^\s*use_lvmlockd=0/m.test(output)) return [];
   return [
     {

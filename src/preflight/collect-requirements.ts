@@ -10,8 +10,8 @@ import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
 import { placeIn, resourcePlaces } from './places.ts';
+import type { HostItem, Requirement } from './requirements.ts';
 import { mountPointsOf, type ResourceWant, wantsOf } from './resource-requirements.ts';
-import type { Thing, Wanted } from './wanted.ts';
 
 export interface File {
   /** `<cluster>` */
@@ -28,25 +28,27 @@ const BRINGS_DISKS = /iscsi|aoe|nvme|rbd|scsi/i;
 const BRINGS_DEVICES = /lvm|drbd|raid|crypt|zfs|zpool|multipath|vdo/i;
 
 /** `node` is a node ID. Paths and devices that exist only while a service runs on the node are omitted. */
-export function wantedHere(file: File, agents: AgentRegistry, node: number): readonly Wanted[] {
+export function collectRequirements(file: File, agents: AgentRegistry, node: number): readonly Requirement[] {
   const { cluster, config } = file;
   const services = config.services.filter((service) => mayRunOn(service, config, node));
   const placeOf = resourcePlaces(cluster, agents);
   const locked = lockspaceUses(config, agents);
   const ofServices = services.flatMap((service) =>
     startOrder(service).flatMap((resource) =>
-      [...wantsOf(resource), ...lockspaceOf(locked.get(resource.id))].map(({ thing, attributes }): Wanted => {
-        const by = `${resource.type} "${resource.name}"`;
-        const isKept = thing.kind === 'drbd' && resource.type === 'drbd';
-        return {
-          ...thing,
-          ...(isKept && { use: drbdUse({ config, service, resource, node }, agents) }),
-          by,
-          resource: resource.id,
-          service: service.instanceOf ?? service.id,
-          place: placeOf(resource.id, ...attributes),
-        };
-      }),
+      [...wantsOf(resource), ...lockspaceOf(locked.get(resource.id))].map(
+        ({ thing, attributes }): Requirement => {
+          const by = `${resource.type} "${resource.name}"`;
+          const isKept = thing.kind === 'drbd' && resource.type === 'drbd';
+          return {
+            ...thing,
+            ...(isKept && { use: drbdUse({ config, service, resource, node }, agents) }),
+            by,
+            resource: resource.id,
+            service: service.instanceOf ?? service.id,
+            place: placeOf(resource.id, ...attributes),
+          };
+        },
+      ),
     ),
   );
   const brought = broughtBy(config.services.flatMap(startOrder));
@@ -62,7 +64,7 @@ function lockspaceOf(locks: LockspaceUse | undefined): readonly ResourceWant[] {
     : [{ thing: { kind: 'lockspace', locks }, attributes: ['device', 'vg_name'] }];
 }
 
-function ownAddresses({ cluster, config }: File, node: number): readonly Wanted[] {
+function ownAddresses({ cluster, config }: File, node: number): readonly Requirement[] {
   const { name, addresses } = config.nodes.find(({ id }) => id === node) ?? { name: '', addresses: [] };
   return (
     addresses
@@ -73,7 +75,7 @@ function ownAddresses({ cluster, config }: File, node: number): readonly Wanted[
 }
 
 /** Whether a service mounts, activates or attaches the item, so that it exists only where the service runs. */
-export function broughtBy(resources: readonly ResourceConfig[]): (wanted: Thing) => boolean {
+export function broughtBy(resources: readonly ResourceConfig[]): (wanted: HostItem) => boolean {
   const mounts = mountPointsOf(resources);
   const kinds = resources.map(({ type, name, attributes }) => {
     const program =
@@ -92,7 +94,7 @@ export function broughtBy(resources: readonly ResourceConfig[]): (wanted: Thing)
   };
 }
 
-function ofCluster({ cluster, config, uses }: File): readonly Wanted[] {
+function ofCluster({ cluster, config, uses }: File): readonly Requirement[] {
   const inside = (name: string): readonly XmlElement[] =>
     cluster.children.flatMap((child) =>
       child.name === name
@@ -101,20 +103,20 @@ function ofCluster({ cluster, config, uses }: File): readonly Wanted[] {
           ? child.children.filter((one) => one.name === name)
           : [],
     );
-  const health = config.health.flatMap(({ name, kind, target }): readonly Wanted[] => {
+  const health = config.health.flatMap(({ name, kind, target }): readonly Requirement[] => {
     const element =
       inside('health').find(({ attributes }) => attributes.get('name')?.value.trim() === name) ?? cluster;
     const about = { by: `health "${name}"`, place: placeIn(element, kind) };
     if (kind === 'carrier') return [{ ...about, kind: 'interface', name: target }];
     return kind === 'script' ? [{ ...about, kind: 'program', path: target }] : [];
   });
-  const notify = inside('notify').flatMap((element): readonly Wanted[] => {
+  const notify = inside('notify').flatMap((element): readonly Requirement[] => {
     const path = element.attributes.get('program')?.value.trim() ?? '';
     return path.startsWith('/')
       ? [{ kind: 'program', path, by: '<notify>', place: placeIn(element, 'program') }]
       : [];
   });
-  const watchdog = inside('watchdog').flatMap((element): readonly Wanted[] => {
+  const watchdog = inside('watchdog').flatMap((element): readonly Requirement[] => {
     const path = config.watchdog?.device;
     return path === undefined
       ? []
@@ -124,9 +126,9 @@ function ofCluster({ cluster, config, uses }: File): readonly Wanted[] {
 }
 
 /** Password scripts are required on every node, because any node may run the fence agent. */
-function passwordScripts({ template, element, device }: DeviceUse): readonly Wanted[] {
+function passwordScripts({ template, element, device }: DeviceUse): readonly Requirement[] {
   return [template, element].flatMap((place) =>
-    [...place.attributes.values()].flatMap(({ name, value, at }): readonly Wanted[] => {
+    [...place.attributes.values()].flatMap(({ name, value, at }): readonly Requirement[] => {
       const path = /pass(?:wd|word)[_-]script$/.test(name) ? firstProgram(value) : undefined;
       if (path === undefined) return [];
       return [{ kind: 'program', path, by: `fencedevice "${device.name}"`, place: { at, path: place.path } }];

@@ -2,7 +2,7 @@
 import { canonicalIp } from '#src/config/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { type GuestPorts, libvirtOf, readGuest } from './definition-here.ts';
+import { type GuestPorts, libvirtOf, readGuest } from './local-definition.ts';
 
 export interface GuestDevices {
   readonly running: boolean;

@@ -2,12 +2,15 @@
 import { drbdDiskProblem } from '#src/agents/vm/definition-files.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
 import { type AskPorts, ask } from './ask-host.ts';
-import type { Finding, Wanted } from './wanted.ts';
+import type { Requirement, UnmetRequirement } from './requirements.ts';
 
-export async function xenFindings(ports: AskPorts, all: readonly Wanted[]): Promise<readonly Finding[]> {
+export async function xenFindings(
+  ports: AskPorts,
+  all: readonly Requirement[],
+): Promise<readonly UnmetRequirement[]> {
   const relevant = all.filter((one) => one.kind === 'not-xen' || one.kind === 'xen-file');
   if (relevant.length === 0 || !isXen((await ask(ports, 'cat', [XEN_CAPABILITIES])) ?? '')) return [];
-  const found = relevant.map(async (wanted): Promise<readonly Finding[]> => {
+  const found = relevant.map(async (wanted): Promise<readonly UnmetRequirement[]> => {
     if (wanted.kind === 'not-xen') {
       const message = `${wanted.attribute} has no effect on this Xen host: ${wanted.why}`;
       return [{ wanted, message, hint: 'remove the attribute' }];
