@@ -134,8 +134,8 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/watchdog-controller.ts',
-        find: 'if (!isDeferred) pendingOpen = open(settings, true);',
-        replace: 'pendingOpen = open(settings, true);',
+        find: 'if (!isDeferred) pendingOpen = open(true);',
+        replace: 'pendingOpen = open(true);',
       },
     ],
     seeds: 20,

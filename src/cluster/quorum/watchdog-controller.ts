@@ -1,27 +1,7 @@
 /**
  * Manages this node's watchdog. It is opened when the daemon starts and fed from the main loop while the node is
  * healthy (watchdog-policy.ts). It keeps running across daemon restarts, and stops only when the node has released
- * everything.
- *
- * | state    | meaning                                            | transitions                                  |
- * | -------- | -------------------------------------------------- | -------------------------------------------- |
- * | shut     | the device cannot be opened, or must not be yet    | opened -> fed                                |
- * | fed      | the watchdog is being fed                          | unhealthy -> starving; feeding fails -> shut |
- * | starving | not fed; the node is reset at the time in status   | healthy again -> fed; feeding fails -> shut  |
- * | released | the daemon is exiting, or the node has left        |                                              |
- *
- * The kernel also feeds the watchdog when the device is opened, and when it is closed, for example because the daemon is
- * killed. Other nodes allow for one such close (self-fence-timeout.ts), so a new daemon opens the device only while
- * feeding is allowed. In a two-node cluster no peer relies on the timeout, and the device may be opened once without
- * quorum, which is recorded in a note for the next daemon (watchdog-note.ts).
- *
- * A call to the device may block, so at most one feeding is pending, and it is dropped unless it begins while feeding
- * is allowed. If a call finishes after that, the device is closed immediately, so that it cannot be fed again later.
- *
- * After a long gap between two feedings of the BMC's watchdog, this node yields to its peer (fencing/bmc-watchdog.ts).
- * A slow BMC causes such gaps continually, so the node would never fence. It therefore stops announcing the timer in its
- * heartbeats. A peer that missed this change has not heard from the node since, and a feeding one deadtime later shows
- * it that the node may be fencing. From then on no peer can draw a conclusion from the timer, and gaps are ignored.
+ * everything. watchdog-machine.ts has the states and their rules.
  */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
@@ -48,8 +28,18 @@ import {
   type Watchdogs,
 } from '#src/host/ports.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import { afterFeeding, afterGap, type BmcTimer, NO_GAPS } from './bmc-timer.ts';
+import {
+  dueAction,
+  FEEDINGS,
+  NO_WATCHDOG,
+  nextWatchdogState,
+  type WatchdogEvent,
+  type WatchdogSettings,
+  type WatchdogState,
+} from './watchdog-machine.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
-import { type Feeding, isFresh, judgeFeeding } from './watchdog-policy.ts';
+import { type FeedingInput, isFresh, judgeFeeding } from './watchdog-policy.ts';
 
 export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
   readonly self: NodeId;
@@ -100,18 +90,7 @@ export interface WatchdogController {
   stop(): void;
 }
 
-/**
- * The delay before retrying a failed open. By then a driver may be loaded, or another program may have closed the
- * device.
- */
-const REOPEN_MS: Millis = 15_000;
-/** The minimum number of feedings per timeout. */
-const FEEDINGS = 5;
-/** The BMC is treated as slow if it causes two long gaps within this time, and until it has caused none for as long. */
-const SLOW_MS: Millis = 5 * 60_000;
-
-type Settings = Pick<WatchdogNote, 'device' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'>;
-type Rules = Omit<Settings, 'device' | 'timeout'>;
+type Rules = Omit<WatchdogSettings, 'device' | 'timeout'>;
 
 /** The terms are never relaxed within one boot, because other nodes may be relying on the stricter ones. */
 function stricter(wanted: Rules, before: Rules | undefined): Rules {
@@ -124,238 +103,140 @@ function stricter(wanted: Rules, before: Rules | undefined): Rules {
 
 export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
   const { clock, log, emit, notes, boot } = deps;
-  let state: 'off' | 'shut' | 'fed' | 'starving' | 'released' = 'off';
-  let settings: Settings | undefined;
-  let watchdog: Watchdog | undefined;
+  let state = NO_WATCHDOG;
+  /** Set if the last device that was open belongs to the BMC. */
+  let bmc: BmcTimer | undefined;
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
-  /** Whether the watchdog is running, and the device must stay closed until feeding is allowed. */
-  let isDeferred = false;
-  let fedAt: Millis = 0;
-  /** Whether the last watchdog that was open belongs to the BMC. */
-  let isBmc = false;
-  /** The end of the last long gap between two feedings. */
-  let unfedUntil: Millis = -Infinity;
-  /** When the BMC last caused such a gap. */
-  let slowAt: Millis = -Infinity;
-  /** Set while the BMC is slow. `isIgnored` means that no peer can still rely on its timer. */
-  let slow: { readonly since: Millis; readonly took: Millis; readonly isIgnored: boolean } | undefined;
-  /** Why the watchdog is shut or starving. */
-  let why = '';
-  /** Whether the current period of starving has been reported. */
-  let isReported = false;
-  let openAt: Millis = 0;
-  /** Whether the device is being opened or closed. */
-  let isBusy = false;
-  let pendingFeed: { readonly began: Millis; readonly done: Promise<void> } | undefined;
+  let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
+  const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
+  const isReleased = (): boolean => state.phase === 'released';
 
-  function follow(): void {
-    if (settings === undefined) return;
-    settings = { ...settings, ...stricter(configuredTerms(deps.config(), deps.self), settings) };
-    publisher.follow();
+  /** Applies the event, and reports the change. */
+  function send(event: WatchdogEvent, now = clock.now()): void {
+    const before = state;
+    state = nextWatchdogState(state, event, now);
+    const { why, fedAt, settings } = state;
+    if (event.type === 'failed' && why !== before.why) emit({ name: 'watchdog.failed', message: why });
+    if (before.isReported && state.phase === 'fed')
+      emit({ name: 'watchdog.fed', message: 'feeding the watchdog again; this node will not be reset' });
+    if (before.isReported || !state.isReported) return;
+    const left = fedAt + settings.timeout - now;
+    log.error({ why }, 'stopped feeding the watchdog');
+    const message = `the watchdog will reset this node in ${seconds(left)}: ${why}`;
+    emit({ name: 'watchdog.starving', message, data: { until: clock.wall() + left } });
   }
 
-  function owns(): boolean {
-    // The first daemon of a boot cannot be running any service before it has joined.
-    return isTakenOver || !deps.joining() ? deps.owns() : false;
-  }
-
-  function judge({ patience, strict }: Settings): Feeding {
+  function observe({ patience, strict }: Rules): FeedingInput {
     const [now, supportedAt] = [clock.now(), deps.supportedAt()];
-    return judgeFeeding({ now, patience, strict, supportedAt, owns: owns(), mustStop: deps.mustStop() });
+    // The first daemon of a boot cannot be running any service before it has joined.
+    const owns = (isTakenOver || !deps.joining()) && deps.owns();
+    return { now, patience, strict, supportedAt, owns, mustStop: deps.mustStop() };
   }
 
-  async function open(current: Settings, isUnconditional = false): Promise<void> {
-    isBusy = true;
+  function tick(): void {
+    if (state.phase === 'off' || isReleased()) return;
+    const { settings, fedAt } = state;
+    timer = clock.after(Math.min(deps.config().heartbeat.keepalive, settings.timeout / FEEDINGS), tick);
+    const input = observe(settings);
+    const { now, strict, patience, supportedAt } = input;
+    const action = dueAction(state, input);
+    if (action.type === 'refuse') {
+      deps.refused();
+      // A new daemon normally needs a few keepalives to form its view, which is no cause for alarm.
+      const isExpected = deps.joining() && now - fedAt < settings.timeout / 2;
+      send({ type: 'refused', why: action.why, isExpected });
+    } else if (action.type === 'open') pendingOpen = open();
+    else if (action.type === 'give-up') fail(action.why);
+    else if (action.type === 'feed')
+      pendingFeed = feed(action.device, now, Math.min(action.expires, now + stallLimit()));
+    if (
+      state.device !== undefined &&
+      note !== undefined &&
+      !note.heard &&
+      (!strict || isFresh(now, patience, supportedAt))
+    ) {
+      note = { boot, ...settings, heard: true };
+      void notes.write(note);
+    }
+  }
+
+  async function open(isUnconditional = false): Promise<void> {
+    const { settings } = state;
     const isRunning = note !== undefined;
-    openAt = clock.now() + (isRunning ? current.timeout / FEEDINGS : REOPEN_MS);
-    const next = { boot, ...current, heard: false };
-    const isForbidden = (): boolean => isRunning && !isUnconditional && !judge(current).feed;
+    send({ type: 'opening', isRunning });
+    const next = { boot, ...settings, heard: false };
+    const isForbidden = (): boolean => isRunning && !isUnconditional && !judgeFeeding(observe(settings)).feed;
     const noted = await notes.write(next);
     try {
       if (!noted) throw new Error('cannot write to the run directory');
       // Writing the note may have taken a long time.
       if (isForbidden()) return;
-      const opened = await deps.watchdogs.open(current.device, current.timeout, isRunning);
-      if (state === 'released' || isForbidden()) return await opened.close(false);
+      const device = await deps.watchdogs.open(settings.device, settings.timeout, isRunning);
+      if (isReleased() || isForbidden()) return await device.close(false);
+      const { timeout, identity } = device;
       note = next;
-      watchdog = opened;
-      isDeferred = false;
-      settings = { ...current, timeout: opened.timeout };
-      fedAt = clock.now();
-      isBmc = opened.isBmc;
-      // The watchdog has not been fed since the previous daemon exited, or since feeding failed.
-      if (isBmc && isRunning) unfedUntil = fedAt;
-      state = 'fed';
-      why = '';
-      const message = `watchdog ${current.device} (${opened.identity}) is armed and will reset this node if it is not fed for ${seconds(opened.timeout)}${latestReset(opened) > opened.timeout ? ' (twice as long on some boards)' : ''}`;
-      emit({ name: 'watchdog.armed', message, data: { timeout: opened.timeout, identity: opened.identity } });
-      if (opened.timeout !== current.timeout) await notes.write({ ...next, timeout: opened.timeout });
+      send({ type: 'opened', device, settings: { ...settings, timeout } });
+      // A running watchdog has not been fed since the previous daemon exited, or since feeding failed.
+      bmc = device.isBmc ? { ...NO_GAPS, ...bmc, ...(isRunning && { unfedUntil: state.fedAt }) } : undefined;
+      const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
+      emit({ name: 'watchdog.armed', message, data: { timeout, identity } });
+      if (timeout !== settings.timeout) await notes.write({ ...next, timeout });
     } catch (error) {
-      if (state === 'released') return;
+      if (isReleased()) return;
       if (!isRunning) await notes.forget();
-      failed(whyNotOpen(current.device, error));
+      send({ type: 'failed', why: whyNotOpen(settings.device, error) });
     } finally {
-      isBusy = false;
+      send({ type: 'idle' });
     }
     publisher.follow();
   }
 
-  function failed(text: string): void {
-    isDeferred = false;
-    state = 'shut';
-    if (text !== why) emit({ name: 'watchdog.failed', message: text });
-    why = text;
-  }
-
-  function tick(): void {
-    if (state === 'released' || settings === undefined) return;
-    timer = clock.after(pace(settings), tick);
-    const now = clock.now();
-    const supportedAt = deps.supportedAt();
-    const { patience, strict } = settings;
-    const verdict = judge(settings);
-    if (!verdict.feed) deps.refused();
-    if (watchdog === undefined) {
-      if (!verdict.feed) why = verdict.why;
-      else if (!isBusy && now >= openAt) pendingOpen = open(settings);
-    } else if (!verdict.feed) starve(verdict.why, isStarting(watchdog));
-    else if (pendingFeed === undefined) {
-      // Without a fresh acknowledgment, feeding is allowed for another reason, which does not expire.
-      const expires =
-        strict && isFresh(now, patience, supportedAt) ? (supportedAt ?? 0) + patience : Infinity;
-      pendingFeed = { began: now, done: feed(watchdog, now, Math.min(expires, now + stallLimit())) };
-    } else if (now - pendingFeed.began > latestReset(watchdog))
-      fail(watchdog, `the watchdog ${settings.device} does not respond`);
-    if (watchdog !== undefined && (!strict || isFresh(now, patience, supportedAt))) noteHeard();
-  }
-
-  /**
-   * Records a gap in feeding that is long or may become long. The gap is counted only until the timer expires, because
-   * a peer can conclude nothing from an expired timer.
-   */
-  function noteUnfed(isUnconfirmed = false): void {
-    if (slow?.isIgnored === true) return;
-    const now = clock.now();
-    if (isBmc && (isUnconfirmed || state !== 'fed' || now - fedAt >= stallLimit()))
-      unfedUntil = Math.min(now, fedAt + (settings?.timeout ?? 0));
-  }
-
-  /** Evaluates the duration of a feeding that has just been confirmed. */
-  function noteDuration(began: Millis): void {
-    const now = clock.now();
-    const took = now - began;
-    // A gap that ends with a quick write was caused by the daemon, not by the BMC.
-    if (isBmc && now - fedAt >= stallLimit() && took >= stallLimit() / 4) {
-      if (now - slowAt < SLOW_MS) slow = { since: now, isIgnored: false, ...slow, took };
-      slowAt = now;
+  async function feed(device: Watchdog, began: Millis, deadline: Millis): Promise<void> {
+    send({ type: 'feeding' }, began);
+    const result = await device.feed(deadline - began).catch(errorMessage);
+    const isCurrent = state.device === device && !isReleased();
+    if (!isCurrent || result !== true) {
+      send({ type: 'dropped' });
+      if (isCurrent && typeof result === 'string') fail(result);
+      return;
     }
-    if (now - slowAt >= SLOW_MS) slow = undefined;
-    if (slow !== undefined && began >= slow.since + deps.config().heartbeat.deadtime)
-      slow = { ...slow, isIgnored: true };
+    recordGap();
+    bmc &&= afterFeeding(bmc, { fedAt: state.fedAt, began, now: clock.now() }, deps.config().heartbeat);
+    if (clock.now() > deadline && !judgeFeeding(observe(state.settings)).feed) close();
+    send({ type: 'fed' });
   }
 
-  function stallLimit(): Millis {
-    return unfedLimit(deps.config().heartbeat);
-  }
-
-  async function feed(open: Watchdog, began: Millis, deadline: Millis): Promise<void> {
-    const before = state;
-    const result = await open.feed(deadline - began).catch(errorMessage);
-    pendingFeed = undefined;
-    if (watchdog !== open || settings === undefined || state === 'released' || result === false) return;
-    if (result !== true) return fail(open, result);
-    noteUnfed();
-    noteDuration(began);
-    fedAt = began;
-    if (clock.now() > deadline && !judge(settings).feed) {
-      isDeferred = true;
-      return shut(open);
-    }
-    // Feeding may have been forbidden while the write was pending.
-    if (state !== before) return;
-    if (state === 'starving' && isReported)
-      emit({ name: 'watchdog.fed', message: 'feeding the watchdog again; this node will not be reset' });
-    state = 'fed';
-    why = '';
-  }
-
-  /** Closes the device, which leaves the timer running, so that it is reopened in time. */
-  function shut(open: Watchdog): void {
-    watchdog = undefined;
-    state = 'shut';
-    openAt = Math.min(openAt, clock.now() + open.timeout / FEEDINGS);
-    // Opening feeds the device, so it must not be queued behind a call that is blocked.
-    isBusy = true;
-    void open.close(false).then(() => {
-      isBusy = false;
-    });
+  function close(): void {
+    const { device } = state;
+    send({ type: 'closing' });
+    void device?.close(false).then(() => send({ type: 'idle' }));
   }
 
   /** A BMC may accept the next feeding, so the device is reopened later. */
-  function fail(open: Watchdog, text: string): void {
-    shut(open);
-    failed(text);
+  function fail(why: string): void {
+    close();
+    send({ type: 'failed', why });
     publisher.follow();
+  }
+
+  /** Records a gap in feeding the BMC's timer if it is long or may become long. */
+  function recordGap(isUnconfirmed = false): void {
+    const { phase, fedAt, settings } = state;
+    if (isUnconfirmed || phase !== 'fed' || clock.now() - fedAt >= stallLimit())
+      bmc &&= afterGap(bmc, clock.now(), fedAt + settings.timeout);
   }
 
   /** Waits for the pending feeding, but only until this node is treated as stalled. */
   async function awaitFeed(): Promise<void> {
-    const left = fedAt + stallLimit() - clock.now();
-    if (pendingFeed === undefined || left <= 0) return;
+    const left = state.fedAt + stallLimit() - clock.now();
+    if (state.feeding === undefined || left <= 0) return;
     const finished = new AbortController();
-    void pendingFeed.done.then(() => finished.abort());
+    void pendingFeed.then(() => finished.abort());
     await pause(clock, left, finished.signal);
-  }
-
-  /** A new daemon normally needs a few keepalives to form its view, which is no cause for alarm. */
-  function isStarting({ timeout }: Watchdog): boolean {
-    return deps.joining() && clock.now() - fedAt < timeout / 2;
-  }
-
-  function starve(text: string, isExpected = false): void {
-    const left = settings === undefined ? 0 : fedAt + settings.timeout - clock.now();
-    why = text;
-    if (state !== 'starving') isReported = false;
-    state = 'starving';
-    if (isReported || isExpected) return;
-    isReported = true;
-    log.error({ why: text }, 'stopped feeding the watchdog');
-    const message = `the watchdog will reset this node in ${seconds(left)}: ${text}`;
-    emit({ name: 'watchdog.starving', message, data: { until: clock.wall() + left } });
-  }
-
-  function noteHeard(): void {
-    if (note === undefined || note.heard || settings === undefined) return;
-    note = { boot, ...settings, heard: true };
-    void notes.write(note);
-  }
-
-  /** Why other nodes must not rely on a reset by this watchdog, if this node has `<method name="self">`. */
-  function selfFenceFlaw(): Condition | undefined {
-    if (watchdog === undefined || settings?.guardsDisks !== true) return undefined;
-    // A BMC loses its timer when it restarts, and a host that hangs does not start the timer again.
-    if (watchdog.isBmc && !watchdog.isFile) return condition('watchdog.depends-on-bmc', {});
-    return watchdog.stopsOnCrash === true ? condition('watchdog.stops-on-crash', {}) : undefined;
-  }
-
-  /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
-  function terms(): WatchdogTerms | undefined {
-    // The published terms still apply to a watchdog that is running.
-    if (settings === undefined || state === 'released' || isDeferred) return undefined;
-    const { patience, strict, guardsDisks } = settings;
-    const timeout = latestReset(watchdog ?? { identity: '', timeout: settings.timeout });
-    return {
-      boot,
-      armed: watchdog !== undefined && selfFenceFlaw() === undefined,
-      patience,
-      timeout,
-      strict,
-      ...(guardsDisks && { guardsDisks }),
-    };
   }
 
   const publisher = createPublisher({
@@ -363,116 +244,138 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     epoch: deps.epoch,
     sendReport: deps.sendReport,
     clock,
-    fact: terms,
+    fact: () => termsOf(state, boot),
     isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
   });
-
-  function pace({ timeout }: Settings): Millis {
-    return Math.min(deps.config().heartbeat.keepalive, timeout / FEEDINGS);
-  }
 
   return {
     async begin() {
       const configured = deps.config().watchdog;
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
-      if (note === undefined && configured === undefined) return;
       // A watchdog armed by an earlier daemon must be fed regardless of the current configuration, or it resets the
       // node.
-      settings = {
-        device: note?.device ?? configured?.device ?? '',
-        timeout: note?.timeout ?? configured?.timeout ?? 0,
-        ...stricter(configuredTerms(deps.config(), deps.self), note),
-      };
-      state = 'shut';
-      isDeferred = note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
-      if (!isDeferred) pendingOpen = open(settings, true);
+      const { device, timeout = 0 } = note ?? configured ?? {};
+      if (device === undefined) return;
+      const settings = { device, timeout, ...stricter(configuredTerms(deps.config(), deps.self), note) };
+      const isDeferred =
+        note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
+      send({ type: isDeferred ? 'defer' : 'begin', settings });
+      if (!isDeferred) pendingOpen = open(true);
       await pendingOpen;
       tick();
     },
-    follow,
-    armed: () => watchdog !== undefined,
-    guardsDisks: () => (settings ?? configuredTerms(deps.config(), deps.self)).guardsDisks === true,
+    follow() {
+      if (state.phase === 'off') return;
+      const rules = stricter(configuredTerms(deps.config(), deps.self), state.settings);
+      send({ type: 'configured', settings: { ...state.settings, ...rules } });
+      publisher.follow();
+    },
+    armed: () => state.device !== undefined,
+    guardsDisks: () =>
+      (state.phase === 'off' ? configuredTerms(deps.config(), deps.self) : state.settings).guardsDisks ===
+      true,
     feedsBmc: () =>
-      isBmc &&
-      slow === undefined &&
-      state === 'fed' &&
-      clock.now() - (pendingFeed?.began ?? Infinity) < stallLimit(),
+      bmc !== undefined &&
+      bmc.slow === undefined &&
+      state.phase === 'fed' &&
+      clock.now() - (state.feeding?.began ?? Infinity) < stallLimit(),
     async feedBeforeFence() {
-      if (!isBmc || slow?.isIgnored === true) return;
+      if (bmc === undefined || bmc.slow?.isIgnored === true) return;
       const asked = clock.now();
       // The BMC may have received a pending feeding before this node lost its peer, so another one must follow.
       await awaitFeed();
       timer();
       tick();
       await awaitFeed();
-      noteUnfed(fedAt < asked);
+      recordGap(state.fedAt < asked);
     },
     stalledUntil() {
-      noteUnfed();
-      return isBmc ? unfedUntil : -Infinity;
+      recordGap();
+      return bmc?.unfedUntil ?? -Infinity;
     },
     forbidsStart() {
-      if (settings?.strict !== true || isFresh(clock.now(), settings.patience, deps.supportedAt()))
-        return undefined;
+      const { strict, patience } = state.settings;
+      if (!strict || isFresh(clock.now(), patience, deps.supportedAt())) return undefined;
       return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
     },
     async left() {
       timer();
       // A watchdog that is still being opened would otherwise be left armed and unfed.
       await pendingOpen;
-      if (isDeferred && settings !== undefined && !deps.owns()) await open(settings, true);
+      if (state.phase === 'deferred' && !deps.owns()) await open(true);
       publisher.stop();
-      if (watchdog === undefined) return;
-      if (deps.owns()) return starve('this node has left the cluster, but resources are still active on it');
-      const stopping = watchdog;
-      state = 'released';
+      const { device } = state;
+      if (device === undefined) return;
+      const why = 'this node has left the cluster, but resources are still active on it';
+      if (deps.owns()) return send({ type: 'refused', why });
+      send({ type: 'release' });
       await notes.forget();
-      await stopping.close(true);
-      const text = stopping.nowayout
+      await device.close(true);
+      const text = device.nowayout
         ? 'the watchdog cannot be stopped (nowayout) and will reset this host unless picketd is started again'
         : 'watchdog stopped: nothing is running on this node';
       emit({ name: 'watchdog.stopped', message: text });
     },
     status() {
-      if (settings === undefined) return undefined;
-      const isArmed = watchdog !== undefined;
-      const timeout = watchdog === undefined ? null : latestReset(watchdog);
-      return { armed: isArmed, timeout, fed: isArmed ? clock.wall() - (clock.now() - fedAt) : null, why };
+      const { phase, device, fedAt, why } = state;
+      if (phase === 'off') return undefined;
+      if (device === undefined) return { armed: false, timeout: null, fed: null, why };
+      return { armed: true, timeout: latestReset(device), fed: clock.wall() - (clock.now() - fedAt), why };
     },
     waits() {
-      if (state !== 'starving' || !isReported || settings === undefined) return [];
-      const since = clock.wall() - (clock.now() - fedAt);
-      return [condition('watchdog.expiring', { cause: why, since, until: since + settings.timeout })];
+      if (!state.isReported) return [];
+      const since = clock.wall() - (clock.now() - state.fedAt);
+      return [
+        condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
+      ];
     },
-    warnings() {
-      const wanted = deps.config().watchdog;
-      const found: Condition[] = [];
-      if (state === 'shut' && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
-      const flaw = selfFenceFlaw();
-      if (flaw !== undefined) found.push(flaw);
-      if (slow !== undefined) found.push(condition('watchdog.slow', { duration: seconds(slow.took) }));
-      if (watchdog?.isFile === true) found.push(condition('watchdog.plain-file', {}));
-      if (watchdog !== undefined && wanted !== undefined && wanted.timeout !== settings?.timeout)
-        found.push(
-          condition('watchdog.timeout-differs', {
-            active: seconds(settings?.timeout ?? 0),
-            configured: seconds(wanted.timeout),
-          }),
-        );
-      return found;
-    },
+    warnings: () => warningsOf(state, bmc, deps.config().watchdog?.timeout),
     stop() {
       timer();
       publisher.stop();
-      if (state === 'released') return;
+      if (isReleased()) return;
       // A final feeding, if still allowed, gives the next daemon the full timeout.
-      if (state === 'fed') tick();
+      if (state.phase === 'fed') tick();
       timer();
-      state = 'released';
-      void watchdog?.close(false);
+      send({ type: 'release' });
+      void state.device?.close(false);
     },
   };
+}
+
+/** Why other nodes must not rely on a reset by this watchdog, if this node has `<method name="self">`. */
+function selfFenceFlaw({ device, settings }: WatchdogState): Condition | undefined {
+  if (device === undefined || settings.guardsDisks !== true) return undefined;
+  // A BMC loses its timer when it restarts, and a host that hangs does not start the timer again.
+  if (device.isBmc && !device.isFile) return condition('watchdog.depends-on-bmc', {});
+  return device.stopsOnCrash === true ? condition('watchdog.stops-on-crash', {}) : undefined;
+}
+
+/** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
+function termsOf(state: WatchdogState, boot: string): WatchdogTerms | undefined {
+  // The published terms still apply to a watchdog that is running.
+  if (['off', 'deferred', 'released'].includes(state.phase)) return undefined;
+  const { patience, strict, guardsDisks } = state.settings;
+  const timeout = latestReset(state.device ?? { identity: '', timeout: state.settings.timeout });
+  const armed = state.device !== undefined && selfFenceFlaw(state) === undefined;
+  return { boot, armed, patience, timeout, strict, ...(guardsDisks && { guardsDisks }) };
+}
+
+function warningsOf(state: WatchdogState, bmc?: BmcTimer, wanted?: Millis): readonly Condition[] {
+  const { phase, device, settings, why } = state;
+  const found: Condition[] = [];
+  const isClosed = phase === 'shut' || phase === 'deferred';
+  if (isClosed && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
+  const flaw = selfFenceFlaw(state);
+  if (flaw !== undefined) found.push(flaw);
+  if (bmc?.slow !== undefined) found.push(condition('watchdog.slow', { duration: seconds(bmc.slow.took) }));
+  if (device?.isFile === true) found.push(condition('watchdog.plain-file', {}));
+  if (device !== undefined && wanted !== undefined && wanted !== settings.timeout) {
+    const facts = { active: seconds(settings.timeout), configured: seconds(wanted) };
+    found.push(condition('watchdog.timeout-differs', facts));
+  }
+  return found;
 }
 
 function seconds(ms: Millis): string {
