@@ -99,7 +99,6 @@ export class Node implements ClusterControl {
     this.#parts.refutation.probed();
     membership.ready();
     watches.start();
-    this.#parts.readiness.start();
     await this.drbd.start();
     this.#started.resolve();
   }
@@ -124,7 +123,6 @@ export class Node implements ClusterControl {
     this.guests.stop();
     this.#parts.disks.stop();
     watches.stop();
-    this.#parts.readiness.stop();
     this.#parts.shutdown.deadline.clear();
     configManager.stop();
     quorum.stop();
@@ -219,7 +217,6 @@ export class Node implements ClusterControl {
     this.#coordinator?.fences.reloaded();
     this.#coordinator?.services.evaluate();
     watches.reloaded();
-    this.#parts.readiness.follow();
     this.guests.follow();
     this.#parts.disks.follow();
   }
@@ -258,7 +255,7 @@ export class Node implements ClusterControl {
     this.#viewEndedAt = clock.now();
     quorum.viewChanged();
     configManager.viewEnded();
-    watches.unfence.viewEnded();
+    watches.viewEnded();
     lockspaces.viewEnded();
     this.#ledgerBeforeDoubt = membership.agreement.ledgerBeforeDoubt ?? this.#ledgerBeforeDoubt;
     const coordinator = this.#coordinator;
@@ -289,7 +286,6 @@ export class Node implements ClusterControl {
     parts.reboots.follow();
     // 5. Publish this node's own facts, and act on its lockspaces, shutdown, reboot and watchdog.
     parts.watches.follow();
-    parts.readiness.follow();
     parts.lockspaces.follow();
     parts.shutdown.follow();
     parts.directives.reboots.follow();

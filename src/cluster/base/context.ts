@@ -2,11 +2,15 @@
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Log } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import type { ClusterRpc } from './cluster-rpc.ts';
 import type { EventFields } from './event-log.ts';
+import type { NodeDeps } from './node-deps.ts';
 
 export interface NodeContext {
+  readonly self: NodeId;
+  readonly boot: string;
+  readonly ports: NodeDeps['ports'] & { readonly log: Log };
   readonly clock: Clock;
   readonly log: Log;
   /** The active configuration. It changes while the daemon runs. */
@@ -14,6 +18,10 @@ export interface NodeContext {
   /** Membership and RPC call back into the components, so a component must not use them during its construction. */
   readonly membership: () => Membership;
   readonly rpc: () => ClusterRpc;
+  readonly ledger: () => Ledger;
+  /** The epoch of the active view; undefined while there is none. */
+  readonly epoch: () => Epoch | undefined;
+  readonly sendReport: ClusterRpc['sendReport'];
   readonly nodeName: (id: NodeId) => string;
   readonly emit: (event: EventFields) => void;
   /** Resolves at the next change of the ledger, or after one keepalive interval. */

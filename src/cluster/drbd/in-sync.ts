@@ -4,7 +4,8 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Cancel, Files, Millis } from '#src/host/ports.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import type { Files, Millis } from '#src/host/ports.ts';
 
 export interface InSyncDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly files: Files;
@@ -27,7 +28,7 @@ const EVERY_MS: Millis = 60_000;
 
 export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSync {
   const times = new Map<string, Millis>();
-  let timer: Cancel = () => {};
+  const loop = createLoop(clock, note, FIRST_MS);
 
   async function load(file: string): Promise<void> {
     const bytes = await files.read(file);
@@ -37,21 +38,17 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
       if (typeof at === 'number') times.set(resource, at);
   }
 
-  async function note(file: string): Promise<void> {
+  async function note(): Promise<Millis> {
     const resources = now();
     for (const resource of resources) times.set(resource, clock.wall());
     const text = JSON.stringify({ format: FORMAT, inSync: Object.fromEntries(times) });
-    if (resources.length > 0) await files.writeDurably(file, new TextEncoder().encode(text), 0o600);
-  }
-
-  function keep(file: string, after = EVERY_MS): void {
-    timer = clock.after(after, () => {
-      void note(file)
+    if (path !== undefined && resources.length > 0)
+      await files
+        .writeDurably(path, new TextEncoder().encode(text), 0o600)
         .catch((error: unknown) =>
-          log.warn({ file, error: String(error) }, 'cannot save the last DRBD sync times'),
-        )
-        .then(() => keep(file));
-    });
+          log.warn({ file: path, error: String(error) }, 'cannot save the last DRBD sync times'),
+        );
+    return EVERY_MS;
   }
 
   return {
@@ -60,9 +57,9 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
       await load(path).catch((error: unknown) =>
         log.warn({ file: path, error: String(error) }, 'cannot read the last DRBD sync times'),
       );
-      keep(path, FIRST_MS);
+      loop.start();
     },
     last: (resource) => (now().includes(resource) ? clock.wall() : times.get(resource)),
-    stop: () => timer(),
+    stop: loop.stop,
   };
 }

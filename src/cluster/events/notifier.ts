@@ -9,6 +9,7 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
@@ -31,13 +32,7 @@ export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   };
 }
 
-export interface Notifier {
-  /** Call this when cluster.xml has been reloaded. */
-  reloaded(): void;
-  /** Warnings about the targets that are currently failing. */
-  warnings(): readonly Condition[];
-  stop(): void;
-}
+export type Notifier = Required<Pick<Monitor, 'reloaded' | 'warnings' | 'stop'>>;
 
 /** The maximum number of queued events for one target. */
 const LONGEST_QUEUE = 100;

@@ -1,22 +1,26 @@
 /**
- * Determines whether a change in a peer's state is worth an event. A peer that does not receive this node's heartbeats
- * alternates between up and late with each heartbeat that it sends, and that is reported only once.
+ * Reports the changes in a peer's state as events. A peer that does not receive this node's heartbeats alternates
+ * between up and late with each heartbeat that it sends, and that is reported only once.
  */
-import type { Millis } from '#src/host/ports.ts';
-import type { PeerChange } from '#src/membership/detector.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { peerEvent } from './peer-events.ts';
 
-/** `unheardFor`: see PeerView. */
-export type PeerNews = (change: PeerChange, unheardFor: Millis | undefined) => boolean;
-
-export function createPeerNews(warntime: () => Millis): PeerNews {
+export function createPeerNews({ self, config, membership, nodeName, emit }: NodeContext): Monitor {
   const deaf = new Set<NodeId>();
-  return ({ id, to, renewed, deafFor }, unheardFor = 0) => {
-    const isDeaf = to === 'late' && deafFor !== undefined;
-    const isStillDeaf = isDeaf || (to === 'up' && !renewed && unheardFor >= warntime());
-    if (deaf.has(id) && isStillDeaf) return false;
-    if (isDeaf) deaf.add(id);
-    else deaf.delete(id);
-    return true;
+  return {
+    peerChanged(change) {
+      const { id, to, renewed, deafFor } = change;
+      const { warntime, deadtime } = config().heartbeat;
+      const unheardFor = membership().peer(id)?.unheardFor ?? 0;
+      const isDeaf = to === 'late' && deafFor !== undefined;
+      if (deaf.has(id) && (isDeaf || (to === 'up' && !renewed && unheardFor >= warntime))) return;
+      if (isDeaf) deaf.add(id);
+      else deaf.delete(id);
+      const { stoodStill } = membership();
+      const stalledFor = (stoodStill?.ago ?? Infinity) < deadtime ? stoodStill?.for : undefined;
+      emit(peerEvent(change, nodeName(id), nodeName(self), stalledFor));
+    },
   };
 }

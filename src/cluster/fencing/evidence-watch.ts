@@ -5,39 +5,35 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Evidence, type EvidenceQuery, findEvidence } from '#src/fencing/evidence.ts';
-import { type Cancel, type Millis, type Probes, pause } from '#src/host/ports.ts';
+import { type Millis, type Probes, pause } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
+import type { DeviceMonitor } from './device-monitor.ts';
 import { type LivenessChecks, SILENT_AFTER } from './liveness.ts';
 import { evidenceText } from './messages.ts';
 import { peerSilence } from './race-weights.ts';
 
-export interface EvidenceWatch {
-  start(): void;
+export interface EvidenceWatch extends Monitor {
   isInvestigating(node: NodeId): boolean;
   /** The evidence on which the node was declared dead, unless it has sent a heartbeat since. */
   of(node: NodeId): Evidence | undefined;
-  stop(): void;
 }
 
 export interface EvidenceWatchDeps
-  extends Pick<NodeContext, 'config' | 'membership'>,
+  extends Pick<NodeContext, 'self' | 'config' | 'membership'>,
     Pick<EvidenceQuery, 'readTimer'> {
-  readonly self: NodeId;
   readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
-  readonly wouldFence: (node: NodeId) => boolean | undefined;
   /** Whether the witness responds and grants its vote to this node's view. */
   readonly hasWitnessVote: () => boolean;
   readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
-  /** Logs in to the node's devices, so that the readings and the fence need no login. */
-  readonly openSessions: (node: string) => Promise<void>;
-  readonly closeSessions: (node: string) => void;
+  readonly devices: Pick<DeviceMonitor, 'wouldFence' | 'logIn' | 'checkOpen'>;
 }
 
 /** A heartbeat is overdue after this many keepalives. */
@@ -50,15 +46,14 @@ const BUDGET = 3;
 const BUDGET_PERIOD: Millis = 60_000;
 
 export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
-  const { config, membership, ports, liveness } = deps;
+  const { config, membership, ports, liveness, devices } = deps;
   const { clock } = ports;
   const running = new Set<NodeId>();
   /** When the latest investigation of each peer began. A period of silence is investigated only once. */
   const began = new Map<NodeId, Millis>();
   const logins = new Map<NodeId, readonly Millis[]>();
   const found = new Map<NodeId, { readonly evidence: Evidence; readonly of: Incarnation | undefined }>();
-  const stopped = new AbortController();
-  let timer: Cancel = () => {};
+  const { start, stop, stopped } = createLoop(clock, check);
 
   const silentFor = (id: NodeId): Millis => membership().peer(id)?.silentFor ?? Infinity;
   const isSilentSince = (id: NodeId, at: Millis): boolean => silentFor(id) > clock.now() - at;
@@ -70,7 +65,7 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     const peer = membership().peer(id);
     const isInView = sameEpoch(peer?.heartbeat?.view, membership().agreement.activeView?.epoch);
     const isHeld = membership().held(id) !== undefined;
-    return isHeard(peer?.state) && isInView && !isHeld && deps.wouldFence(id) === true && keepsQuorum(id);
+    return isHeard(peer?.state) && isInView && !isHeld && devices.wouldFence(id) === true && keepsQuorum(id);
   }
 
   /**
@@ -96,7 +91,7 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     }
   }
 
-  function check(): void {
+  function check(): Millis {
     dropRefutedEvidence();
     const overdue = OVERDUE * config().heartbeat.keepalive;
     let next = overdue;
@@ -109,7 +104,7 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
         void investigate(node).finally(() => running.delete(node.id));
       }
     }
-    timer = clock.after(Math.ceil(next), check);
+    return Math.ceil(next);
   }
 
   /**
@@ -129,7 +124,7 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
   async function responds(node: NodeConfig): Promise<boolean> {
     liveness.watch(node.id);
     const [accepts] = await Promise.all([acceptsConnections(node), pause(clock, SILENT_AFTER)]);
-    return accepts || (await liveness.signOfLife(node, stopped.signal)) !== undefined;
+    return accepts || (await liveness.signOfLife(node, stopped)) !== undefined;
   }
 
   function takeBudget(id: NodeId): boolean {
@@ -152,40 +147,36 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
   async function investigate(node: NodeConfig): Promise<void> {
     const since = clock.now();
     began.set(node.id, since);
-    const isOpen = (): boolean =>
-      !stopped.signal.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
+    const isOpen = (): boolean => !stopped.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
     let hasSessions = false;
     for (let round = 0; round < MAX_ROUNDS && isOpen(); round += 1) {
       let wait = ROUND_PAUSE;
       if (!(await responds(node)) && isOpen()) {
         if (!hasSessions && !takeBudget(node.id)) return;
-        if (!hasSessions) await deps.openSessions(node.name);
+        // With open sessions, the readings and the fence need no login.
+        if (!hasSessions) await devices.logIn(node.name);
         hasSessions = true;
-        const result = await findEvidence(queryFor(node), stopped.signal);
+        const result = await findEvidence(queryFor(node), stopped);
         if (result.kind === 'none') wait = Math.min(wait, result.wait);
-        else if ((await liveness.signOfLife(node, stopped.signal)) === undefined && isOpen()) {
+        else if ((await liveness.signOfLife(node, stopped)) === undefined && isOpen()) {
           found.set(node.id, { evidence: result, of: incarnationOf(node.id) });
           if (membership().declareDead(node.id, evidenceText(result))) return;
         }
       }
-      if (isOpen()) await pause(clock, wait, stopped.signal);
+      if (isOpen()) await pause(clock, wait, stopped);
     }
-    if (hasSessions && !stopped.signal.aborted && !isSilentSince(node.id, since))
-      deps.closeSessions(node.name);
+    if (hasSessions && !stopped.aborted && !isSilentSince(node.id, since)) devices.checkOpen(node.name);
   }
 
   return {
     start() {
-      if (config().heartbeat.fastFailover) check();
+      if (config().heartbeat.fastFailover) start();
     },
     isInvestigating: (node) => running.has(node),
     of(node) {
       const evidence = found.get(node)?.evidence;
       return evidence !== undefined && isSilentSince(node, evidence.askedAt) ? evidence : undefined;
     },
-    stop() {
-      timer();
-      stopped.abort();
-    },
+    stop,
   };
 }

@@ -4,26 +4,24 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { canonicalIp } from '#src/config/address.ts';
 import { isLoopback } from '#src/config/address-conflicts.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
-import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-export interface HostWatch {
-  start(): void;
+export interface HostWatch extends Loop {
   /** Pings the host and resolves with the address that replied, if any. Settles within seconds and never rejects. */
   ask(node: NodeId): Promise<string | undefined>;
   /** The missing nodes whose hosts replied to the latest ping, with the address. */
   answering(): ReadonlyMap<NodeId, string>;
   /** The missing nodes whose hosts did not reply to the latest ping. */
   silent(): ReadonlySet<NodeId>;
-  stop(): void;
 }
 
-export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config'> {
-  readonly self: NodeId;
+export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'self'> {
   /** Whether the node sends no heartbeats and the cluster is waiting for it to return or be confirmed off. */
   readonly isMissed: (node: NodeId) => boolean;
   readonly commands: Commands;
@@ -52,8 +50,6 @@ export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self:
 export function createHostWatch({ self, config, isMissed, commands, clock }: HostWatchDeps): HostWatch {
   const found = new Map<NodeId, string>();
   const silent = new Set<NodeId>();
-  let timer: Cancel = () => {};
-  let stopped = false;
 
   async function ask(node: NodeId): Promise<string | undefined> {
     const answer = await firstReached(commands, exclusiveAddresses(node, config(), self));
@@ -64,23 +60,19 @@ export function createHostWatch({ self, config, isMissed, commands, clock }: Hos
     return answer.at;
   }
 
-  async function pingAll(): Promise<void> {
+  async function pingAll(): Promise<Millis> {
     // Results from an earlier absence do not apply to the next one.
     for (const id of found.keys()) if (!isMissed(id)) found.delete(id);
     for (const id of silent) if (!isMissed(id)) silent.delete(id);
     const others = config().nodes.filter(({ id }) => id !== self && isMissed(id));
     await Promise.all(others.map(({ id }) => ask(id)));
-    if (!stopped) timer = clock.after(PING_INTERVAL, () => void pingAll());
+    return PING_INTERVAL;
   }
 
   return {
-    start: () => void pingAll(),
+    ...createLoop(clock, pingAll),
     ask,
     answering: () => new Map([...found].filter(([node]) => isMissed(node))),
     silent: () => new Set([...silent].filter(isMissed)),
-    stop() {
-      stopped = true;
-      timer();
-    },
   };
 }

@@ -5,7 +5,8 @@
  *
  * With fast_failover the peer may declare this node dead sooner, but it still cannot continue without fencing this host.
  */
-import type { Cancel, Clock, Files, Millis } from '#src/host/ports.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import type { Clock, Files, Millis } from '#src/host/ports.ts';
 
 export interface LifeSignDeps {
   readonly files: Pick<Files, 'read' | 'append' | 'remove'>;
@@ -47,8 +48,6 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
   /** This daemon's last timestamp, in monotonic ms. */
   let ownSign: Millis | undefined;
   let lines = 0;
-  let timer: Cancel = () => {};
-  let stopped = false;
   let started = false;
   /** Whether this node could act when it last tried to write a timestamp. */
   let acted = false;
@@ -74,29 +73,22 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
     await files.append(path, new TextEncoder().encode(line), { sync: false });
   }
 
-  function repeat(): void {
-    void sign()
-      .catch(() => undefined)
-      .then(() => {
-        const pause = Math.min(Math.max(silence() / PER_SILENCE, MIN_INTERVAL), MAX_INTERVAL);
-        if (!stopped) timer = clock.after(pause, repeat);
-      });
-  }
+  const loop = createLoop(clock, async () => {
+    await sign().catch(() => undefined);
+    return Math.min(Math.max(silence() / PER_SILENCE, MIN_INTERVAL), MAX_INTERVAL);
+  });
 
   return {
     async start() {
       await readLast().catch(() => undefined);
       started = true;
-      if (!stopped) repeat();
+      loop.start();
     },
     follow() {
-      if (started && !stopped && !acted && mayAct()) void sign().catch(() => undefined);
+      if (started && !loop.stopped.aborted && !acted && mayAct()) void sign().catch(() => undefined);
     },
     since: () => (lastSign === undefined ? undefined : clock.now() - lastSign),
     idleFor: () => clock.now() - (ownSign ?? lastSign ?? -Infinity),
-    stop() {
-      stopped = true;
-      timer();
-    },
+    stop: loop.stop,
   };
 }

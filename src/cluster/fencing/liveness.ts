@@ -4,26 +4,23 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { Liveness } from '#src/fencing/fence-types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
-import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { exclusiveAddresses, type HostWatch } from './host-watch.ts';
 
-export interface LivenessChecks {
+export interface LivenessChecks extends Monitor {
   /** Starts pinging a late node, so that the result is already known by the time the node is fenced. */
   watch(node: NodeId): void;
   /** Resolves with any sign that the host is alive. Settles within seconds, and never rejects. */
   signOfLife(node: NodeConfig, cancel: AbortSignal): Promise<string | undefined>;
   of(node: NodeId): Liveness;
-  stop(): void;
 }
 
-export interface LivenessDeps extends Pick<NodeContext, 'clock' | 'config'> {
-  readonly self: NodeId;
-  readonly peer: (node: NodeId) => PeerView | undefined;
+export interface LivenessDeps extends NodeContext {
   /** Whether the node is late or dead and may have to be fenced. */
   readonly isSuspect: (node: NodeId) => boolean;
   readonly ping: HostWatch['ask'];
@@ -44,7 +41,7 @@ const ICMP_INTERVAL: Millis = 1_000;
 const RETRIES = 2;
 
 export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
-  const { clock, config } = deps;
+  const { clock, config, membership } = deps;
   /** When the first and the latest of the continuous pings began, for each node that has not answered any of them. */
   const unanswered = new Map<NodeId, { readonly first: Millis; readonly latest: Millis }>();
   const stopped = new AbortController();
@@ -71,7 +68,11 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
 
   /** The kinds of traffic that a live host sends: how long ago each last arrived, and the longest gap to expect. */
   function traffic(node: NodeConfig): readonly { age: Millis; gap: Millis; evidence: string }[] {
-    const { silentFor = Infinity, unreadFor = Infinity, refusedFor = Infinity } = deps.peer(node.id) ?? {};
+    const {
+      silentFor = Infinity,
+      unreadFor = Infinity,
+      refusedFor = Infinity,
+    } = membership().peer(node.id) ?? {};
     const { keepalive, port } = config().heartbeat;
     const gap = MISSED_KEEPALIVES * keepalive;
     const heartbeats = {
@@ -106,6 +107,9 @@ export function createLivenessChecks(deps: LivenessDeps): LivenessChecks {
 
   return {
     watch: (node) => void watch(node),
+    peerChanged({ id, to }) {
+      if (to === 'late' && deps.epoch() !== undefined && membership().held(id) === undefined) void watch(id);
+    },
     signOfLife: check,
     stop: () => stopped.abort(),
     of(id) {

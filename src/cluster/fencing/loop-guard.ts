@@ -4,31 +4,26 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type FenceLoop, findLoop, type LetIn, letIn, loopLimit, loopText } from './fence-loop.ts';
 
-export interface LoopGuardDeps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'emit'> {
-  readonly self: NodeId;
+export interface LoopGuardDeps extends NodeContext {
   /** Whether the active view has quorum, including the witness's vote if there is a witness. */
   readonly quorate: () => boolean;
-  readonly clock: Pick<Clock, 'wall'>;
 }
 
-export interface LoopGuard {
+export interface LoopGuard extends Monitor {
   /** The reason why the node is excluded, or undefined if it may join. */
   bars(node: NodeId): string | undefined;
   /** Builds the directive that admits the node, for the caller to store. Undefined if the node is not excluded. */
   invite(node: NodeId, who: string): LetIn | undefined;
-  /** On the coordinator, reports each exclusion once. Must be called when a peer or the ledger has changed. */
-  follow(): void;
-  waits(): readonly Condition[];
 }
 
 export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
@@ -64,6 +59,18 @@ export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
     return condition('fence.loop', { node: nodeName(node), nodes: [nodeName(other)], cause, since, until });
   }
 
+  /** On the coordinator, reports each exclusion once. */
+  function report(): void {
+    if (!deps.membership().agreement.isCoordinator) return;
+    for (const loop of excluded()) {
+      if (reported.get(loop.node) === loop.since) continue;
+      reported.set(loop.node, loop.since);
+      const node = nodeName(loop.node);
+      const message = `${waitOf(loop).text}; find the cause, then run: picket online ${node}`;
+      deps.emit({ name: 'node.stays-out', node, message });
+    }
+  }
+
   return {
     bars(node) {
       const loop = activeLoop(node);
@@ -73,16 +80,8 @@ export function createLoopGuard(deps: LoopGuardDeps): LoopGuard {
       if (activeLoop(node) === undefined) return undefined;
       return letIn(deps.membership().agreement.ledger, node, who, clock.wall());
     },
-    follow() {
-      if (!deps.membership().agreement.isCoordinator) return;
-      for (const loop of excluded()) {
-        if (reported.get(loop.node) === loop.since) continue;
-        reported.set(loop.node, loop.since);
-        const node = nodeName(loop.node);
-        const message = `${waitOf(loop).text}; find the cause, then run: picket online ${node}`;
-        deps.emit({ name: 'node.stays-out', node, message });
-      }
-    },
+    follow: report,
+    peerChanged: report,
     waits: () => excluded().map(waitOf),
   };
 }

@@ -1,18 +1,17 @@
 /** Checks the ping targets periodically, so that a target that never responds is known before the nodes split. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
-import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/host/ports.ts';
 
-export interface PingWatch {
-  start(): void;
+export interface PingWatch extends Loop {
   warnings(): readonly Condition[];
   /** The targets that are responding, or were until very recently. */
   answering(): readonly string[];
-  stop(): void;
 }
 
 export interface PingWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
@@ -33,12 +32,11 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
   const failing = new Map<string, Condition>();
   /** When each target first failed after its last reply, monotonic ms. Undefined while it responds. */
   const silentSince = new Map<string, Millis | undefined>();
-  let timer: Cancel = () => {};
-  let stopped = false;
+  const loop = createLoop(clock, checkAll);
 
   async function check(target: string): Promise<void> {
     const answer = await pingOnce(commands, target);
-    if (stopped) return;
+    if (loop.stopped.aborted) return;
     const problem =
       answer === 'answers' ? undefined : condition('ping.failed', { target, canPing: answer === 'silent' });
     if (answer === 'answers') silentSince.set(target, undefined);
@@ -53,14 +51,15 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
     }
   }
 
-  async function checkAll(): Promise<void> {
+  async function checkAll(): Promise<Millis> {
     for (const target of pingTargets(config())) await check(target);
-    if (!stopped) timer = clock.after(CHECK_EVERY, () => void checkAll());
+    return CHECK_EVERY;
   }
 
   return {
+    ...loop,
     start() {
-      if (pingTargets(config()).length > 0) void checkAll();
+      if (pingTargets(config()).length > 0) loop.start();
     },
     warnings: () => [...failing.values()],
     answering() {
@@ -70,10 +69,6 @@ export function createPingWatch({ config, commands, clock, emit }: PingWatchDeps
       return pingTargets(config()).filter(
         (target) => silentSince.has(target) && isRecent(silentSince.get(target)),
       );
-    },
-    stop() {
-      stopped = true;
-      timer();
     },
   };
 }

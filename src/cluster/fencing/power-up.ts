@@ -9,52 +9,37 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
-import type { PowerOnLimits, PowerOnResult } from '#src/fencing/fence-types.ts';
-import type { Power } from '#src/fencing/power-state.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
+import type { Liveness, PowerOnResult } from '#src/fencing/fence-types.ts';
+import { powerOnWith } from '#src/fencing/one-round.ts';
+import { readPower } from '#src/fencing/power-state.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { poweredOn } from './messages.ts';
 
-export interface PowerUpDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit'> {
-  readonly self: NodeId;
-  readonly ledger: () => Ledger;
-  /** The decision on the next view, including what it is waiting for. See Membership.waiting. */
-  readonly decision: () => ProposalDecision;
-  /** The active view that this node coordinates, if it has no majority. */
-  readonly minority: () => View | undefined;
+export interface PowerUpDeps extends NodeContext {
+  readonly agents: NodeContext['ports'] & { readonly catalog: AgentCatalog };
+  readonly quorate: () => boolean;
   /** Whether any traffic arrives from the node. */
   readonly isHeard: (node: NodeId) => boolean;
-  /** Whether the node was leaving at its last heartbeat. */
-  readonly wasLeaving: (node: NodeId) => boolean;
-  /** Never rejects. */
-  readonly readPower: (
-    node: NodeConfig,
-    cancel: AbortSignal,
-    doubted: (device: FenceDevice) => boolean,
-  ) => Promise<Power>;
-  /** Powers the node on with the given fence method. Never rejects. */
-  readonly powerOn: (node: NodeConfig, method: string, limits: PowerOnLimits) => Promise<PowerOnResult>;
+  readonly liveness: (node: NodeId) => Liveness;
 }
 
-export interface PowerUp {
-  /** Starts checking for missing nodes. */
-  start(): void;
-  waits(): readonly Condition[];
+export interface PowerUp extends Monitor {
   /** Nodes that were powered on and may still be booting. */
   booting(): ReadonlySet<NodeId>;
   /** The missing nodes that a fence device recently reported as on, with that evidence as text. */
   powered(): ReadonlyMap<NodeId, string>;
-  stop(): void;
 }
 
 /** The intervals between checks for missing nodes, and between readings of their power state. */
@@ -71,23 +56,36 @@ interface Outcome {
 }
 
 export function createPowerUp(deps: PowerUpDeps): PowerUp {
-  const { clock, config } = deps;
+  const { clock, config, membership } = deps;
   const results = new Map<NodeId, Outcome>();
   const powered = new Map<NodeId, string>();
   /** Nodes that are being powered on for the first time, and since when (wall-clock ms). */
   const inProgress = new Map<NodeId, Millis>();
-  const stopped = new AbortController();
-  let timer: Cancel = () => {};
+  const { start, stop, stopped } = createLoop(clock, check);
   /** Since when this node coordinates a view without a majority, monotonic ms. */
   let minoritySince: Millis | undefined;
+
+  /** The active view that this node coordinates, if it has no majority. */
+  function minorityView(): View | undefined {
+    const { agreement, state } = membership();
+    return agreement.isCoordinator && state === 'member' && !deps.quorate()
+      ? agreement.activeView
+      : undefined;
+  }
+
+  function wasLeaving(node: NodeId): boolean {
+    const { state, unwritable } = membership().peer(node)?.heartbeat ?? {};
+    // The ledger does not record the departure of a node that cannot write.
+    return state === 'leaving' || (state === 'left' && unwritable === true);
+  }
 
   /** The nodes that block this node until they return or an operator intervenes. */
   function missing(): readonly NodeConfig[] {
     const { nodes } = config();
-    const minority = deps.minority();
+    const minority = minorityView();
     if (minority !== undefined)
       return nodes.filter(({ id }) => !minority.members.some((one) => one.id === id));
-    const decision = deps.decision();
+    const { decision } = membership().waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return [];
     const ids = decision.decision.missing;
     return nodes.filter(({ id }) => ids.includes(id));
@@ -95,7 +93,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
   /** Whether to wait, because the other nodes may be fencing each other and late commands may still take effect. */
   function isEarly(): boolean {
-    minoritySince = deps.minority() === undefined ? undefined : (minoritySince ?? clock.now());
+    minoritySince = minorityView() === undefined ? undefined : (minoritySince ?? clock.now());
     const methods = config().nodes.flatMap(({ fence }) => fence);
     return minoritySince !== undefined && clock.now() - minoritySince < landingTime(methods);
   }
@@ -105,7 +103,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     const nodes = missing();
     for (const id of results.keys()) if (deps.isHeard(id)) results.delete(id);
     const due = nodes.filter(({ id }) => results.get(id)?.failure !== undefined || !results.has(id));
-    const wanted = due.filter(({ id }) => !deps.wasLeaving(id) && isWanted(deps.ledger(), deps.self, id));
+    const wanted = due.filter(({ id }) => !wasLeaving(id) && isWanted(deps.ledger(), deps.self, id));
     if (isEarly() || wanted.length === 0 || nodes.some(({ id }) => deps.isHeard(id))) {
       // Earlier readings may be out of date.
       powered.clear();
@@ -115,13 +113,13 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     const read = await Promise.all(
       nodes.map(async (node) => {
         const doubted = doubtedDevices(config().nodes, deps.ledger(), node);
-        const power = await deps.readPower(node, stopped.signal, doubted);
+        const power = await readPower(deps.agents, node, stopped, doubted, deps.liveness(node.id));
         if (power.is === 'on') powered.set(node.id, `its fence device ${power.device} reports power on`);
         else powered.delete(node.id);
         return power;
       }),
     );
-    const isCanceled = stopped.signal.aborted || missing().length < nodes.length;
+    const isCanceled = stopped.aborted || missing().length < nodes.length;
     if (read.every(({ is }) => is === 'off') && !isCanceled) await Promise.all(wanted.map(powerOnNode));
     return READ_EVERY;
   }
@@ -138,9 +136,15 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     }
     const isOver = (): boolean => deps.isHeard(id) || !missing().some((one) => one.id === id);
     let result: PowerOnResult = { kind: 'failed', reason: `${name} has no fence method` };
+    // The action is always `reboot`, because a device that is configured to leave nodes off would not power one on.
+    const request = { id: 'start-up', target: { id, name }, methods: fence, action: 'reboot' } as const;
     for (const method of fence) {
-      result = await deps.powerOn(node, method.name, { stop: stopped.signal, isOver, failFast: true });
-      if (result.kind !== 'failed' || stopped.signal.aborted || isOver()) break;
+      result = await powerOnWith(request, method.name, deps.agents, {
+        stop: stopped,
+        isOver,
+        failFast: true,
+      });
+      if (result.kind !== 'failed' || stopped.aborted || isOver()) break;
     }
     inProgress.delete(id);
     if (result.kind === 'stopped') return void results.delete(id);
@@ -150,12 +154,6 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     results.set(id, { at: clock.wall(), failure });
   }
 
-  function checkRepeatedly(): void {
-    void check().then((wait) => {
-      if (!stopped.signal.aborted) timer = clock.after(wait, checkRepeatedly);
-    });
-  }
-
   function isBooting(id: NodeId): boolean {
     if (inProgress.has(id)) return true;
     const result = results.get(id);
@@ -163,7 +161,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   }
 
   return {
-    start: checkRepeatedly,
+    start,
     powered: () => powered,
     booting: () => new Set([...inProgress.keys(), ...results.keys()].filter(isBooting)),
     waits() {
@@ -179,10 +177,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
         return [condition('power.starting', { node: name, isOn: true, since, until: since + BOOT_TIMEOUT })];
       });
     },
-    stop() {
-      stopped.abort();
-      timer();
-    },
+    stop,
   };
 }
 

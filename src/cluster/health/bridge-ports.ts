@@ -4,6 +4,8 @@
  */
 
 import { bridgePorts, filtersVlans, interfaceExists, isDetached } from '#src/agents/carrier.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
@@ -12,21 +14,9 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { GuestPort } from '#src/libvirt/guest-interfaces.ts';
-import type { UplinkWatchDeps } from './uplink-watch.ts';
-
-export interface BridgePortsDeps extends Omit<UplinkWatchDeps, 'guests' | 'view' | 'changed'> {
-  readonly guests: GuestNetworks;
-  readonly commands: Commands;
-}
-
-export interface BridgePorts {
-  start(): void;
-  warnings(): readonly Condition[];
-  stop(): void;
-}
 
 interface Detached {
   readonly bridge: string;
@@ -36,11 +26,10 @@ interface Detached {
 const INTERVAL_MS: Millis = 3_000;
 const TIMEOUT_MS: Millis = 5_000;
 
-export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
-  const { clock, files } = deps;
+export function createBridgePorts(deps: NodeContext, networks: GuestNetworks): Monitor {
+  const { clock, files, commands } = deps.ports;
   let warnings: readonly Condition[] = [];
-  let timer: Cancel = () => {};
-  let stopped = false;
+  const loop = createLoop(clock, round);
 
   async function obstacle(service: string, { bridge, port }: Detached): Promise<string | undefined> {
     if (inMaintenance(deps.ledger())) return 'the cluster is in maintenance';
@@ -56,7 +45,7 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
   /** Returns why the port was not attached, or undefined if it was. */
   async function attach({ bridge, port }: Detached): Promise<string | undefined> {
     const args = ['link', 'set', 'dev', port.name, 'master', bridge, 'up'];
-    const outcome = await deps.commands.run({
+    const outcome = await commands.run({
       file: 'ip',
       args,
       env: { PATH: USUAL_PATH, LC_ALL: 'C' },
@@ -73,9 +62,10 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
     const why = await obstacle(service, detached);
     if (why !== undefined) return why;
     // The known name of the port may be outdated, and belong to another guest by now.
-    const current = await deps.guests.current(name);
+    const current = await networks.current(name);
     if (current === undefined) return 'libvirt does not respond';
-    if (stopped || !current.some((one) => sameJson(one, { network: bridge, port }))) return undefined;
+    if (loop.stopped.aborted || !current.some((one) => sameJson(one, { network: bridge, port })))
+      return undefined;
     const error = await attach(detached);
     if (error !== undefined) return error;
     const node = deps.nodeName(deps.self);
@@ -90,8 +80,8 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
     return entry?.state === 'started' && entry.owner === deps.self;
   }
 
-  async function round(): Promise<void> {
-    const guests = deps.config().onNetworkLoss === 'ignore' ? [] : deps.guests.known().filter(runsHere);
+  async function round(): Promise<Millis> {
+    const guests = deps.config().onNetworkLoss === 'ignore' ? [] : networks.known().filter(runsHere);
     // Each bridge is listed only once, because a host may have a hundred guests.
     const attached = new Map<string, readonly string[]>();
     const found: Condition[] = [];
@@ -107,15 +97,8 @@ export function createBridgePorts(deps: BridgePortsDeps): BridgePorts {
       }
     }
     warnings = found;
-    if (!stopped) timer = clock.after(INTERVAL_MS, () => void round());
+    return INTERVAL_MS;
   }
 
-  return {
-    start: () => void round(),
-    warnings: () => warnings.filter((one) => !hasMovedAway(one, deps.ledger(), deps.self)),
-    stop() {
-      stopped = true;
-      timer();
-    },
-  };
+  return { ...loop, warnings: () => warnings.filter((one) => !hasMovedAway(one, deps.ledger(), deps.self)) };
 }

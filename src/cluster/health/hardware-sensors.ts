@@ -4,11 +4,12 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts, SensorFault, SensorReader } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface SensorWatchDeps extends Pick<NodeContext, 'config'> {
@@ -58,8 +59,8 @@ export function createSensorWatch(
     let previous: readonly SensorFault[] = [];
     let readAt = clock.now();
     let wasReadable = false;
-    let isStopped = false;
-    let timer: Cancel = clock.after(INTERVAL_MS, () => void round());
+    const loop = createLoop(clock, round, INTERVAL_MS);
+    loop.start();
     const isAllowed = (): boolean => deps.wouldFence(node.id) === true && deps.mayRead(node, label);
 
     function forget(): void {
@@ -67,9 +68,9 @@ export function createSensorWatch(
       found(node.id, undefined);
     }
 
-    async function round(): Promise<void> {
+    async function round(): Promise<Millis> {
       const reading = isAllowed() ? await reader.read() : undefined;
-      if (isStopped) return;
+      if (loop.stopped.aborted) return INTERVAL_MS;
       // The open session reveals a dead BMC early, without additional logins. Only the device check reports a fault.
       if (wasReadable && reading === undefined && isAllowed()) deps.checkDevices(node);
       wasReadable = reading !== undefined;
@@ -79,7 +80,7 @@ export function createSensorWatch(
         found(node.id, shown);
       } else if (clock.now() - readAt >= STALE_MS) forget();
       const isSettled = reading?.length === shown.length && reading.every((one) => includes(shown, one));
-      timer = clock.after(isSettled ? INTERVAL_MS : RECHECK_MS, () => void round());
+      return isSettled ? INTERVAL_MS : RECHECK_MS;
     }
 
     return {
@@ -88,8 +89,7 @@ export function createSensorWatch(
         if (deps.wouldFence(node.id) === false) forget();
       },
       stop() {
-        isStopped = true;
-        timer();
+        loop.stop();
         reader.close();
         forget();
       },

@@ -4,12 +4,13 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
-import type { Cancel, Files, Millis } from '#src/host/ports.ts';
+import type { Files, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { createRaidParser, type RaidFault } from './hardware-raid.ts';
 import { createSensorWatch, type SensorWatch, type SensorWatchDeps } from './hardware-sensors.ts';
@@ -46,8 +47,8 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
   const sensors = createSensorWatch(deps, (node, faults) =>
     faults === undefined ? known.delete(node) : update(node, faults.map(described)),
   );
-  let timer: Cancel = () => {};
-  let isRunning = false;
+  // The links of a host that has just booted need a few seconds to come up.
+  const loop = createLoop(clock, check, INTERVAL_MS);
 
   function update(id: NodeId, faults: readonly Fault[]): void {
     const node = deps.config().nodes.find((one) => one.id === id);
@@ -81,26 +82,23 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
    * A failing disk can block a read of /proc/mdstat. The reads are asynchronous and sequential, so they occupy at most
    * one thread of the I/O pool.
    */
-  async function check(): Promise<void> {
+  async function check(): Promise<Millis> {
     try {
       const faults: Fault[] = [...raidFaults(await read('/proc/mdstat'))];
       // The directory exists only while the bonding module is loaded.
       for (const bond of await files.list(BONDS).catch(() => []))
         faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));
-      if (isRunning) update(deps.self, faults);
+      if (!loop.stopped.aborted) update(deps.self, faults);
     } catch (error) {
       log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
     }
-    if (isRunning) timer = clock.after(INTERVAL_MS, () => void check());
+    return INTERVAL_MS;
   }
 
   return {
     start() {
       sensors.start();
-      if (isRunning) return;
-      isRunning = true;
-      // The links of a host that has just booted need a few seconds to come up.
-      timer = clock.after(INTERVAL_MS, () => void check());
+      loop.start();
     },
     follow: sensors.follow,
     warnings: () =>
@@ -108,8 +106,7 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
         .config()
         .nodes.flatMap((node) => conditions(node.name, notIgnored(node, known.get(node.id) ?? []))),
     stop() {
-      isRunning = false;
-      timer();
+      loop.stop();
       sensors.stop();
     },
   };

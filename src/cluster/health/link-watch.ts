@@ -3,32 +3,18 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { NodeAddress } from '#src/config/model.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { ClusterConfig, NodeAddress } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
-import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type LinkFault, linkFaults } from './link-faults.ts';
 
-export interface LinkWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
-  readonly self: NodeId;
-  readonly links: () => readonly string[];
-  readonly peers: () => readonly PeerView[];
-  /** Why this node cannot use a link yet, by link. */
-  readonly unbound: () => ReadonlyMap<number, string>;
-  /** See LinkFaultInput. */
-  readonly carrier: (link: number) => boolean | undefined;
-  readonly address: (id: NodeId, link: number) => NodeAddress | undefined;
-  readonly every: () => Millis;
-}
-
-export interface LinkWatch {
-  start(): void;
-  /** One warning for each faulty link. */
-  warnings(): readonly Condition[];
-  stop(): void;
+export interface LinkWatch extends Monitor {
+  /** The links on which this node cannot receive anything, with the reason. */
+  deaf(): ReadonlyMap<number, string>;
 }
 
 /** The last reported state, and the state at the last check. */
@@ -37,7 +23,12 @@ interface Debounced<T> {
   seen: T;
 }
 
-export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
+export function linkAddress({ nodes }: ClusterConfig, node: NodeId, link: number): NodeAddress | undefined {
+  return nodes.find(({ id }) => id === node)?.addresses[link];
+}
+
+export function createLinkWatch(deps: NodeContext): LinkWatch {
+  const { config, membership } = deps;
   const up = new Map<NodeId, Map<string, Debounced<boolean>>>();
   const faults = new Map<string, Debounced<string>>();
   /** The warning for each link whose fault has been reported. */
@@ -46,10 +37,13 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
   const reported = new Map<string, string>();
   /** Links whose fault was reported, and which have carried no heartbeats since. */
   const unproven = new Set<string>();
-  let timer: Cancel = () => {};
-  let stopped = false;
   /** Whether the last check found no fault and none is reported. */
   let quiet = true;
+
+  function carrier(link: number): boolean | undefined {
+    const own = linkAddress(config(), deps.self, link);
+    return own && deps.ports.kernel?.carrier(own.ip);
+  }
 
   /** Whether the state is unchanged since the last check and has not been reported yet. */
   function isNew<T>(all: Map<string, Debounced<T>>, key: string, value: T, first: T): boolean {
@@ -69,8 +63,8 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
 
   function conditionOf({ link, text, trouble }: LinkFault): Condition {
     const { self, peer, ends, unplugged } = trouble;
-    const index = deps.links().indexOf(link);
-    const address = (id: NodeId): string => deps.address(id, index)?.ip ?? '';
+    const index = config().heartbeat.links.indexOf(link);
+    const address = (id: NodeId): string => linkAddress(config(), id, index)?.ip ?? '';
     const since = warnings.get(link)?.since ?? deps.clock.wall();
     const facts = { link, description: text, since, node: deps.nodeName(self) };
     if (trouble.unbound) return condition('link.unbound', facts);
@@ -87,7 +81,7 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
       });
     }
     const code = trouble.narrow ? 'link.mtu' : trouble.oneWay ? 'link.one-way' : 'link.down';
-    const port = deps.address(peer, index)?.port ?? 0;
+    const port = linkAddress(config(), peer, index)?.port ?? 0;
     return condition(code, { ...facts, nodes, from: address(self), to: address(peer), port });
   }
 
@@ -100,11 +94,12 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
     if (!isReported) deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
-  function check(): void {
-    if (stopped) return;
-    timer = deps.clock.after(deps.every(), check);
-    const links = deps.links();
-    const peers = deps.peers();
+  function check(): Millis {
+    const { links, keepalive } = config().heartbeat;
+    // A peer whose daemon is restarting is down on all links, and its wait already explains that.
+    const peers = membership()
+      .peers()
+      .filter(({ id }) => membership().held(id) === undefined);
     for (const { id, state, links: seen } of peers) {
       // The peer.dead event already covers a dead peer.
       if (!isHeard(state)) continue;
@@ -119,8 +114,15 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
         deps.emit({ name: isUp ? 'link.up' : 'link.down', node, message, data: { link } });
       }
     }
-    const found = linkFaults({ ...deps, links, peers, unbound: deps.unbound() });
-    if (found.length === 0 && quiet) return;
+    const found = linkFaults({
+      self: deps.self,
+      nodeName: deps.nodeName,
+      links,
+      peers,
+      carrier,
+      unbound: membership().unbound,
+    });
+    if (found.length === 0 && quiet) return keepalive;
     for (const [index, link] of links.entries()) {
       const fault = found.find((one) => one.link === link);
       if (isNew(faults, link, fault?.text ?? '', '')) {
@@ -133,14 +135,18 @@ export function createLinkWatch(deps: LinkWatchDeps): LinkWatch {
         deps.emit({ name: 'link.ok', message: `link ${link} has recovered`, data: { link } });
     }
     quiet = found.length === 0 && unproven.size === 0;
+    return keepalive;
   }
 
   return {
-    start: check,
+    ...createLoop(deps.clock, check),
     warnings: () => [...warnings.values()],
-    stop() {
-      stopped = true;
-      timer();
-    },
+    deaf: () =>
+      new Map(
+        config().heartbeat.links.flatMap((_, link) => {
+          const why = membership().unbound.get(link) ?? (carrier(link) === false ? 'no carrier' : undefined);
+          return why === undefined ? [] : [[link, why] as const];
+        }),
+      ),
   };
 }

@@ -1,6 +1,8 @@
 /** Publishes this node's warnings about itself to the other members, once they have persisted for two checks. */
 
-import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
   sameWarnings,
   type WarningsRecord,
@@ -10,16 +12,11 @@ import {
 } from '#src/cluster/ledger/warning-records.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Millis } from '#src/host/ports.ts';
 
-export interface OwnWarnings {
-  start(): void;
-  /** Must be called when the ledger or the view has changed. */
-  follow(): void;
+export interface OwnWarnings extends Monitor {
   /** When the warning with that text first appeared, in wall-clock ms; undefined if this node has not recorded it. */
   sinceOf(text: string): Millis | undefined;
-  stop(): void;
 }
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
@@ -36,25 +33,17 @@ export function isSharedResourceWarning(warning: Condition): boolean {
   return hasCode(warning, 'resource.degraded') && SHARED_TYPES.test(warning.resource ?? '');
 }
 
-export function createOwnWarnings({
-  self,
-  ledger,
-  find,
-  findMore,
-  ...deps
-}: Pick<PublisherDeps<WarningsRecord>, 'epoch' | 'sendReport' | 'clock'> & {
-  readonly self: NodeId;
-  readonly ledger: () => Ledger;
-  readonly find: () => readonly Condition[];
-  /**
-   * Warnings that the other nodes detect on their own. They are not published, and only their start time is tracked.
-   */
-  readonly findMore: () => readonly Condition[];
-}): OwnWarnings {
+/** The other nodes detect the warnings of `findMore` on their own, so only their start time is tracked. */
+export function createOwnWarnings(
+  deps: NodeContext,
+  find: () => readonly Condition[],
+  findMore: () => readonly Condition[],
+): OwnWarnings {
+  const { self, ledger } = deps;
   const since = new Map<string, Millis>();
   let seen: WarningsRecord | undefined;
   let lasting: WarningsRecord | undefined;
-  let timer: Cancel = () => {};
+  const loop = createLoop(deps.clock, check);
   const publisher = createPublisher({
     ...deps,
     key: warningsKey(self),
@@ -62,7 +51,7 @@ export function createOwnWarnings({
     isStored: ({ warnings }) => sameWarnings(warnings, warningsOf(ledger(), self)),
   });
 
-  function check(): void {
+  function check(): Millis {
     const own = find();
     const texts = new Set([...own, ...findMore()].map(({ text }) => text));
     for (const text of since.keys()) if (!texts.has(text)) since.delete(text);
@@ -71,15 +60,15 @@ export function createOwnWarnings({
     if (seen !== undefined && sameWarnings(found.warnings, seen.warnings)) lasting = found;
     seen = found;
     publisher.follow();
-    timer = deps.clock.after(CHECK_INTERVAL_MS, check);
+    return CHECK_INTERVAL_MS;
   }
 
   return {
-    start: check,
+    start: loop.start,
     follow: () => publisher.follow(),
     sinceOf: (text) => since.get(text),
     stop() {
-      timer();
+      loop.stop();
       publisher.stop();
     },
   };

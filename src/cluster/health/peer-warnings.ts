@@ -1,10 +1,11 @@
 /** Warnings derived from other nodes' heartbeats: clock skew and stalled hosts. */
 
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
-import type { PeerView, StoodStill } from '#src/membership/peer-view.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
@@ -27,22 +28,20 @@ export function findClockSkew(peers: readonly PeerView[], wall: Millis): readonl
   });
 }
 
-export interface StallInput {
-  readonly names: (id: NodeId) => string;
-  readonly self: NodeId;
-  readonly own: StoodStill | undefined;
-  readonly peers: readonly PeerView[];
-  readonly deadtime: Millis;
-  readonly wall: Millis;
-}
-
-export function stallWarnings({ names, self, own, peers, deadtime, wall }: StallInput): readonly Condition[] {
-  const all = [{ id: self, stoodStill: own }, ...peers];
+export function stallWarnings({
+  self,
+  clock,
+  config,
+  membership,
+  nodeName,
+}: NodeContext): readonly Condition[] {
+  const { deadtime } = config().heartbeat;
+  const all = [{ id: self, stoodStill: membership().stoodStill }, ...membership().peers()];
   return all
     .toSorted((a, b) => a.id - b.id)
     .flatMap(({ id, stoodStill }) => {
       if (stoodStill === undefined || stoodStill.ago > STALL_WARNING_MS) return [];
-      const since = wall - stoodStill.ago;
-      return [condition('daemon.stalled', { node: names(id), ms: stoodStill.for, deadtime, since })];
+      const since = clock.wall() - stoodStill.ago;
+      return [condition('daemon.stalled', { node: nodeName(id), ms: stoodStill.for, deadtime, since })];
     });
 }

@@ -8,17 +8,11 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
-import {
-  type Address,
-  type Blocked,
-  type Cancel,
-  isBlocked,
-  type Millis,
-  type Probes,
-} from '#src/host/ports.ts';
+import { type Address, type Blocked, isBlocked, type Millis, type Probes } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -35,12 +29,10 @@ export interface PortWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
   readonly announce: (fields: Pick<Heartbeat, 'blocked' | 'firewall'>) => void;
 }
 
-export interface PortWatch {
-  start(): void;
+export interface PortWatch extends Loop {
   warnings(): readonly Condition[];
   /** This host's firewall. It is known only while there is a network fault. */
   firewall(): string | undefined;
-  stop(): void;
 }
 
 interface Path {
@@ -72,7 +64,6 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   let warnings = new Map<string, { readonly warning: Condition; readonly link: string }>();
   let firewall: string | undefined;
   const trouble = { key: '', checks: 0 };
-  let timer: Cancel = () => {};
 
   async function probe(path: Path): Promise<void> {
     const [local, remote] = [self, path.node].map((node) => deps.address(node, path.link));
@@ -157,8 +148,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     });
   }
 
-  function check(): void {
-    timer = clock.after(CHECK_INTERVAL_MS, check);
+  function check(): Millis {
     const all = deps.peers();
     const peers = all.filter(({ state }) => isHeard(state));
     probeAll(peers);
@@ -186,12 +176,12 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
       ...(blocked.length > 0 && { blocked: blocked.slice(0, MAX_ANNOUNCED) }),
       ...(firewall !== undefined && { firewall }),
     });
+    return CHECK_INTERVAL_MS;
   }
 
   return {
-    start: check,
+    ...createLoop(clock, check),
     warnings: () => [...warnings.values()].map(({ warning }) => warning),
     firewall: () => firewall,
-    stop: () => timer(),
   };
 }

@@ -5,6 +5,7 @@
 
 import { probeUplink } from '#src/agents/carrier.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
 import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
@@ -12,43 +13,35 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { sameJson } from '#src/host/json.ts';
-import { type Cancel, type Files, type Millis, pause } from '#src/host/ports.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-history.ts';
 
-export interface UplinkWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'emit' | 'nodeName'> {
-  readonly self: NodeId;
-  readonly ledger: () => Ledger;
-  readonly view: () => View | undefined;
-  readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
-  readonly guests: Pick<GuestNetworks, 'known'>;
-  readonly changed: () => void;
-}
-
-export interface UplinkWatch {
-  start(): void;
+export interface UplinkWatch extends Loop {
   /** The networks that have had an uplink since this daemon started, sorted by name. */
   networks(): readonly NetworkState[];
   /** Covers all members. The warnings are derived from the ledger, so that they change together with a guest's owner. */
   warnings(): readonly Condition[];
-  stop(): void;
 }
 
 const INTERVAL_MS: Millis = 1_000;
 /** A loss is confirmed by a second probe, because the files of an interface are not read atomically. */
 const CONFIRM_MS: Millis = 250;
 
-export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
-  const { clock, files } = deps;
+export function createUplinkWatch(
+  deps: NodeContext,
+  guests: GuestNetworks,
+  changed: () => void,
+): UplinkWatch {
+  const { clock, files } = deps.ports;
   const histories = new Map<string, UplinkHistory>();
   let networks: readonly NetworkState[] = [];
-  let timer: Cancel = () => {};
-  let stopped = false;
+  const loop = createLoop(clock, round);
 
   function servicesByNetwork(): ReadonlyMap<string, readonly string[]> {
     const found = new Map<string, string[]>();
     if (deps.config().onNetworkLoss === 'ignore') return found;
-    for (const { service, interfaces } of deps.guests.known())
+    for (const { service, interfaces } of guests.known())
       for (const { network } of interfaces) found.set(network, [...(found.get(network) ?? []), service]);
     return found;
   }
@@ -67,7 +60,7 @@ export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
       await pause(clock, CONFIRM_MS);
       why = await probe(name);
     }
-    if (why === undefined || stopped) return [];
+    if (why === undefined || loop.stopped.aborted) return [];
     const next = afterProbe(history, why === '', clock.now());
     histories.set(name, next);
     const before = networks.find((one) => one.name === name);
@@ -85,31 +78,31 @@ export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
     else deps.emit({ name: 'network.up', node, message: `On ${node}, ${network.name} has an uplink again` });
   }
 
-  async function round(): Promise<void> {
+  async function round(): Promise<Millis> {
     const wanted = servicesByNetwork();
     for (const name of histories.keys()) if (!wanted.has(name)) histories.delete(name);
     const names = [...wanted.keys()].toSorted();
     const found = (await Promise.all(names.map((name) => check(name, wanted.get(name) ?? [])))).flat();
-    if (stopped) return;
-    timer = clock.after(INTERVAL_MS, () => void round());
-    if (sameJson(found, networks)) return;
-    networks = found;
-    deps.changed();
+    if (!loop.stopped.aborted && !sameJson(found, networks)) {
+      networks = found;
+      changed();
+    }
+    return INTERVAL_MS;
   }
 
   function warning(node: NodeId, { name: network, why: cause, since, services }: NetworkState): Condition {
     const facts = { node: deps.nodeName(node), network, cause, since };
-    const guests = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === node);
-    if (guests.length === 0) return condition('network.down', facts);
+    const affected = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === node);
+    if (affected.length === 0) return condition('network.down', facts);
     return condition('guest.cut-off', {
       ...facts,
-      guests,
+      guests: affected,
       migrates: deps.config().onNetworkLoss === 'migrate',
     });
   }
 
   function peerWarnings(): readonly Condition[] {
-    return (deps.view()?.members ?? []).flatMap(({ id, incarnation }) => {
+    return (deps.membership().agreement.activeView?.members ?? []).flatMap(({ id, incarnation }) => {
       const record = healthRecord(deps.ledger(), id);
       if (id === deps.self || record?.boot !== incarnation.boot) return [];
       const down = record.networks?.filter(isDown) ?? [];
@@ -118,12 +111,8 @@ export function createUplinkWatch(deps: UplinkWatchDeps): UplinkWatch {
   }
 
   return {
-    start: () => void round(),
+    ...loop,
     networks: () => networks,
     warnings: () => [...networks.filter(isDown).map((one) => warning(deps.self, one)), ...peerWarnings()],
-    stop() {
-      stopped = true;
-      timer();
-    },
   };
 }

@@ -6,7 +6,8 @@
  */
 
 import { checkCarrier } from '#src/agents/carrier.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import {
   type HealthRecord,
   type HealthState,
@@ -15,40 +16,19 @@ import {
   type NetworkState,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
-import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { oneLine, shortened } from '#src/config/harmless.ts';
-import type { ClusterConfig, HealthCheck } from '#src/config/model.ts';
+import type { HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
-import { type Commands, type Files, type Host, type Millis, pause } from '#src/host/ports.ts';
+import { type Commands, type Millis, pause } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
-import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 
-export interface HealthWatchDeps {
-  readonly self: NodeId;
-  readonly nodeName: string;
-  readonly boot: string;
-  readonly config: () => Pick<ClusterConfig, 'health' | 'nodes'>;
-  readonly ledger: () => Ledger;
-  readonly epoch: () => Epoch | undefined;
+export interface HealthWatchDeps extends NodeContext {
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
   readonly networks: () => readonly NetworkState[];
-  readonly sendReport: SendReport;
-  readonly ports: Pick<Host, 'clock' | 'commands'> & {
-    readonly files: Pick<Files, 'read' | 'list' | 'stat'>;
-  };
   readonly redact: (text: string) => string;
-  readonly emit: (event: EventFields) => void;
-}
-
-export interface HealthWatch {
-  /** Starts the checks in the current cluster.xml. Must be called again when the configuration changes. */
-  start(): void;
-  /** Must be called when the ledger or the view has changed, because the ledger may lack this node's results. */
-  follow(): void;
-  stop(): void;
 }
 
 /** Delay before a first failure is rechecked. A failure must be confirmed because it causes services to move. */
@@ -57,8 +37,9 @@ const RECHECK_MS: Millis = 1_000;
 const OVERLOAD_MS: Millis = 60_000;
 const LONGEST_REASON = 200;
 
-export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
-  const { clock } = deps.ports;
+export function createHealthWatch(deps: HealthWatchDeps): Monitor {
+  const { clock } = deps;
+  const node = deps.nodeName(deps.self);
   const states = new Map<string, HealthState>();
   let run = 0;
   /** Interrupts the wait before each check's next run. */
@@ -97,7 +78,7 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
         return outcome;
       },
     };
-    const why = await runCheck(check, { ...deps.ports, commands }, deps.nodeName);
+    const why = await runCheck(check, { ...deps.ports, commands }, node);
     return { why, timedOut };
   }
 
@@ -135,10 +116,9 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
     const ok = why === '';
     if (before?.ok === ok) return;
     states.set(name, { ok, since: clock.wall(), why });
-    if (!ok)
-      deps.emit({ name: 'health.failed', message: `health check ${name} fails on ${deps.nodeName}: ${why}` });
+    if (!ok) deps.emit({ name: 'health.failed', message: `health check ${name} fails on ${node}: ${why}` });
     else if (before !== undefined)
-      deps.emit({ name: 'health.back', message: `health check ${name} passes again on ${deps.nodeName}` });
+      deps.emit({ name: 'health.back', message: `health check ${name} passes again on ${node}` });
     publisher.follow();
   }
 
@@ -154,22 +134,23 @@ export function createHealthWatch(deps: HealthWatchDeps): HealthWatch {
   }
 
   const publisher = createPublisher({
+    ...deps,
     key: healthKey(deps.self),
-    epoch: deps.epoch,
-    sendReport: deps.sendReport,
-    clock,
     fact: record,
     isStored: (mine) => sameJson(mine, healthRecord(deps.ledger(), deps.self)),
   });
 
+  function start(): void {
+    run += 1;
+    const { health } = deps.config();
+    for (const name of [...states.keys()])
+      if (!health.some((check) => check.name === name)) states.delete(name);
+    for (const check of health) void watch(check, run);
+  }
+
   return {
-    start() {
-      run += 1;
-      const { health } = deps.config();
-      for (const name of [...states.keys()])
-        if (!health.some((check) => check.name === name)) states.delete(name);
-      for (const check of health) void watch(check, run);
-    },
+    start,
+    reloaded: start,
     follow() {
       recheckFailingElsewhere();
       publisher.follow();

@@ -13,7 +13,7 @@ import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/
 import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { Cancel, Host, Kernel, Watchdogs } from '#src/host/ports.ts';
+import type { Cancel } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
@@ -22,26 +22,16 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { createQuorumWatch, type QuorumWatch } from './watch.ts';
-import {
-  createWatchdogController,
-  type WatchdogController,
-  type WatchdogControllerDeps,
-} from './watchdog-controller.ts';
+import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
 import { supportOf } from './watchdog-policy.ts';
 
-export interface QuorumControllerDeps
-  extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
+export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
-  readonly ports: Pick<Host, 'clock' | 'datagrams' | 'random' | 'commands' | 'files' | 'https'> & {
-    readonly watchdogs?: Watchdogs;
-    readonly kernel?: Pick<Kernel, 'carrier'>;
-  };
   readonly runDirectory: string;
-  readonly sendReport: WatchdogControllerDeps['sendReport'];
 }
 
 export interface QuorumController
@@ -112,9 +102,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const watchdog =
     watchdogs &&
     createWatchdogController({
+      ...deps,
       self: deps.self.id,
-      boot: deps.self.incarnation.boot,
-      config,
       watchdogs,
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
       supportedAt: () =>
@@ -133,12 +122,6 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       },
       joining: () => membership().state === 'joining',
       mustStop: () => noQuorum.mustEnd(),
-      ledger: () => membership().agreement.ledger,
-      epoch: () => membership().agreement.activeView?.epoch,
-      sendReport: deps.sendReport,
-      clock,
-      log,
-      emit,
     });
 
   /**

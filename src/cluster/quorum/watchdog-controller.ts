@@ -6,7 +6,7 @@
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
+import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredTerms,
   latestReset,
@@ -27,7 +27,6 @@ import {
   type Watchdog,
   type Watchdogs,
 } from '#src/host/ports.ts';
-import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { afterFeeding, afterGap, type BmcTimer, NO_GAPS } from './bmc-timer.ts';
 import {
   dueAction,
@@ -41,9 +40,11 @@ import {
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
 import { type FeedingInput, isFresh, judgeFeeding } from './watchdog-policy.ts';
 
-export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'> {
-  readonly self: NodeId;
-  readonly boot: string;
+export interface WatchdogControllerDeps
+  extends Pick<
+    NodeContext,
+    'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
+  > {
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
@@ -56,9 +57,6 @@ export interface WatchdogControllerDeps extends Pick<NodeContext, 'clock' | 'log
   readonly mustStop: () => boolean;
   /** Called whenever feeding is not allowed. Releasing resources at that point can avoid the reset. */
   readonly refused: () => void;
-  readonly ledger: () => Ledger;
-  readonly epoch: () => Epoch | undefined;
-  readonly sendReport: SendReport;
 }
 
 export interface WatchdogController {
@@ -240,10 +238,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   }
 
   const publisher = createPublisher({
+    ...deps,
     key: watchdogKey(deps.self),
-    epoch: deps.epoch,
-    sendReport: deps.sendReport,
-    clock,
     fact: () => termsOf(state, boot),
     isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
   });

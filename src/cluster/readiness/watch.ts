@@ -4,16 +4,17 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import { assessMembers, type Observations } from './verdict.ts';
 
-export interface ReadinessWatchDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership'> {
-  readonly self: NodeId;
+export interface ReadinessWatchDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'self'> {
   readonly agents: AgentRegistry;
   readonly events: Pick<EventLog, 'emit'>;
   readonly devices: OwnDevices;
@@ -22,13 +23,9 @@ export interface ReadinessWatchDeps extends Pick<NodeContext, 'clock' | 'log' | 
   readonly leaving: () => readonly NodeId[];
 }
 
-export interface ReadinessWatch {
-  start(): void;
-  /** Must be called when the view or the configuration may have changed. */
-  follow(): void;
+export interface ReadinessWatch extends Monitor {
   /** Undefined without a view, and in a cluster of one node. */
   current(): Readiness | undefined;
-  stop(): void;
 }
 
 /** The time for the first checks of a daemon, and for any other result that is expected. */
@@ -41,7 +38,6 @@ const REUSE_MS: Millis = 60_000;
 
 export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
   const { self, clock, config, membership } = deps;
-  let timer: Cancel = () => {};
   let seen: { readonly members: readonly Member[]; readonly version: number } = { members: [], version: 0 };
   let renewedAt: Millis = 0;
   let cached: { readonly key: readonly unknown[]; readonly nodes: readonly NodeReadiness[] } | undefined;
@@ -141,22 +137,15 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     announced = { problems, asCoordinator: isCoordinator };
   }
 
-  function check(): void {
-    timer = clock.after(CHECK_INTERVAL_MS, check);
+  function check(): Millis {
     const readiness = current();
     pendingSince = readiness?.nodes.some(isPending) ? (pendingSince ?? clock.now()) : undefined;
     if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };
     else announce(readiness);
+    return CHECK_INTERVAL_MS;
   }
 
-  return {
-    start() {
-      timer = clock.after(CHECK_INTERVAL_MS, check);
-    },
-    follow,
-    current,
-    stop: () => timer(),
-  };
+  return { ...createLoop(clock, check, CHECK_INTERVAL_MS), follow, reloaded: follow, current };
 }
 
 const WORST_FIRST = ['not-ready', 'unknown', 'checking'] as const;

@@ -2,22 +2,19 @@
  * Keeps services from running on this node outside Picket's control. systemd is configured to refuse manual starts of
  * managed units, and periodic probes (services/stray-watch.ts) detect any other stray service.
  */
+
 import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-
-export interface StrayGuard extends StrayWatch {
-  /** Call this when the ledger or the configuration has changed. */
-  follow(): void;
-}
 
 /** How often the drop-ins of the managed units are verified. */
 const VERIFY_MS: Millis = 10_000;
@@ -28,7 +25,7 @@ export function createStrayGuard(
   configManager: { readonly managed: ClusterConfig; heldBack(service: string): string | undefined },
   membership: Pick<Membership, 'agreement'>,
   rpc: Pick<ClusterRpc, 'sendReport'>,
-): StrayGuard {
+): Monitor & Pick<StrayWatch, 'scan'> {
   const services = (): readonly ServiceConfig[] => configManager.managed.services;
   const watch = createStrayWatch({
     services,
@@ -40,28 +37,28 @@ export function createStrayGuard(
     clock: ports.clock,
   });
   let started = false;
-  let cancelTimer: Cancel | undefined;
 
   function follow(): void {
     if (started) guardUnits?.(managedUnits(services(), agents, membership.agreement.ledger, self.id));
   }
 
-  function followPeriodically(): void {
+  const loop = createLoop(ports.clock, () => {
     follow();
-    if (guardUnits !== undefined) cancelTimer = ports.clock.after(VERIFY_MS, followPeriodically);
-  }
+    return VERIFY_MS;
+  });
 
   return {
     ...watch,
     follow,
+    reloaded: follow,
     // This runs after the initial probes, which allow the units started by an earlier release to keep running.
     start() {
       started = true;
       watch.start();
-      followPeriodically();
+      if (guardUnits !== undefined) loop.start();
     },
     stop() {
-      cancelTimer?.();
+      loop.stop();
       watch.stop();
     },
   };

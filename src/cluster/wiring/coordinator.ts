@@ -53,7 +53,7 @@ export function coordinate(
    */
   const withEvidence = (request: FenceRequest): FenceRequest => ({
     ...request,
-    liveness: parts.watches.liveness(request.target.id),
+    liveness: parts.watches.liveness.of(request.target.id),
     doubted(device) {
       const { nodes } = config();
       const target = nodes.find(({ id }) => id === request.target.id);
@@ -93,7 +93,7 @@ export function coordinate(
     startFence: (request, observer) => startFence(withEvidence(request), fencerPorts, observer),
     powerOn: (request, method, limits) => powerOnWith(request, method, fencerPorts, limits),
     readBmcTimer: parts.node.readBmcTimer ?? bmcTimerReader(fencerPorts),
-    evidence: parts.watches.evidence,
+    evidence: parts.watches.evidence.of,
     agentsGone: parts.fences.agentsGone,
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,

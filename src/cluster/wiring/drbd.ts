@@ -58,12 +58,12 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
       const down = networks.find((network) => isDown(network) && network.services.some(isLocal));
       return down === undefined ? sign : faultText(down);
     },
-    checkDevices: () => void parts.watches().refreshDevices(POWER_READ_TIMEOUT_MS),
-    suspect: (id) => parts.watches().suspect(id),
+    checkDevices: () => void parts.watches().devices.refresh(POWER_READ_TIMEOUT_MS),
+    suspect: (id) => parts.watches().devices.suspect(id),
     powerOff: async (target, cancel) => {
       const doubted = doubtedDevices(parts.config().nodes, parts.membership().agreement.ledger, target);
       const switched = { ...target, fence: target.fence.filter((method) => !keepsPower(method)) };
-      const liveness = parts.watches().liveness(target.id);
+      const liveness = parts.watches().liveness.of(target.id);
       const power = await readPower({ ...ports, log, catalog }, switched, cancel, doubted, liveness);
       return power.is === 'off' ? power.proof : undefined;
     },

@@ -39,13 +39,12 @@ import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import { createShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
-import { createReadinessWatch } from '#src/cluster/readiness/watch.ts';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { bmcTimerReader, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
@@ -93,11 +92,17 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const changes = createChanges(clock);
   const config = (): ClusterConfig => configManager.managed;
   const context: NodeContext = {
+    self: id,
+    boot: incarnation.boot,
+    ports,
     clock,
     log,
     config,
     membership: () => membership,
     rpc: () => rpc,
+    ledger: () => membership.agreement.ledger,
+    epoch: () => membership.agreement.activeView?.epoch,
+    sendReport: (report) => rpc.sendReport(report),
     nodeName: (nodeId) => nameOfNode(config().nodes, nodeId),
     emit: (event) => node.events.emit(event),
     nextChange: () => changes.next(config().heartbeat.keepalive),
@@ -180,7 +185,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     onLockspacesReport: () => lockspaces.onReport(),
     deadtime: () => config().heartbeat.deadtime,
   });
-  const { forward, spread, sendReport } = rpc;
+  const { forward, spread } = rpc;
   const migrations = createRunningMigrations({ spread, clock });
   const fenceTimes = createFenceTimes(
     () => config().nodes,
@@ -197,13 +202,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     mayAct: () => quorum.mayAct(),
     containment,
   });
-  const fences = fenceAgentRunsOf({ ...shared, liveness: (nodeId) => watches.liveness(nodeId) });
+  const fences = fenceAgentRunsOf({ ...shared, liveness: (nodeId) => watches.liveness.of(nodeId) });
   const orderExecutor = createOrderExecutor({
     ...context,
-    self: id,
-    boot: incarnation.boot,
     local,
-    sendReport,
     agreement: () => membership.agreement,
     services: () => config().services.map((service) => service.id),
     target: (nodeId) => migrationTarget(config(), nodeId, membership.peer(nodeId)),
@@ -218,9 +220,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     keys: node.keys,
     local,
-    ports,
     runDirectory,
-    sendReport,
   });
   const daemon = createDaemonControl({
     ...shared,
@@ -236,7 +236,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager,
     witnessKey: quorum.witnessKey,
   });
-  const operators = createNodeCommands({ ...shared, self: id, forward, ports, fenceTimes });
+  const operators = createNodeCommands({ ...shared, forward, fenceTimes });
   const directives = createDirectiveCommands({
     ...shared,
     self,
@@ -272,13 +272,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     status: hooks.status,
     configManager,
     findStrays: strays.scan,
-    refreshDevices: (limit) => watches.refreshDevices(limit),
+    refreshDevices: (limit) => watches.devices.refresh(limit),
   });
-  const replication = createReplication({ ...shared, self: id }, node.drbd);
+  const replication = createReplication(shared, node.drbd);
   const report = createReportExchange(shared);
   const departure = createDeparture({
     ...shared,
-    self: id,
     local,
     quorum,
     recalled: () => directives.reboots.recalled(),
@@ -291,20 +290,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     leave: hooks.leave,
     evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
-  const watches = createWatches({
+  const watches: NodeParts['watches'] = createWatches({
     ...shared,
-    self: id,
-    boot: incarnation.boot,
+    quorum,
+    departure,
     copies: drbd.copies,
     guests: guests.networks,
-    catalog: node.catalog,
-    checkRequirements: node.checkRequirements,
-    dmiDirectory: node.dmiDirectory,
-    readBmcTimer: node.readBmcTimer ?? bmcTimerReader(ports),
-    events: node.events,
-    runDirectory,
     strays,
-    ports,
     redact: configManager.redact,
     conditions: () => hooks.status().conditions ?? [],
     ownWarnings: () => [
@@ -312,25 +304,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...configManager.warnings(),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
-    quorate: () => quorum.now().quorate,
-    mayAct: () => quorum.mayAct(),
-    hasWitnessVote() {
-      const witness = quorum.witness();
-      return witness?.reachable === true && witness.ours;
-    },
   });
-  const readiness = createReadinessWatch({
-    ...context,
-    self: id,
-    agents: node.agents,
-    events: node.events,
-    devices: watches.devices,
-    reachesWitness: () => quorum.witness()?.reachable !== false,
-    leaving: () => [...departure.leavers(), ...departure.wouldLeave()],
-  });
+  const { readiness } = watches;
   const reboots = createPlannedReboots({
     ...shared,
-    self: id,
     readiness: readiness.current,
     reboot: directives.reboots.handleAsCoordinator,
     testFencing: watches.tests.run,

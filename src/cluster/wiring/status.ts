@@ -48,10 +48,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     waits: [
       ...parts.shutdownCommands.waits(),
       ...state.commands,
-      ...parts.watches.unfence.waits(),
-      ...parts.watches.loops.waits(),
-      ...parts.watches.tests.waits(),
-      ...parts.watches.powerUp.waits(),
+      ...parts.watches.waits(),
       ...parts.quorum.waits(),
       ...parts.configManager.waits(),
       ...parts.drbd.waits(),
@@ -79,7 +76,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     unplaced: (service) => state.coordinator?.services.unplaced(service),
     keptByStandby: state.coordinator?.services.keptByStandby,
     nextTry: (service) => state.coordinator?.services.nextTry(service),
-    devices: parts.watches.devices,
+    devices: parts.watches.ownDevices,
     sinceOf: parts.watches.sinceOf,
     warnings: [
       ...parts.containment.warnings(),

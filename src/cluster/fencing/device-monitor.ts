@@ -1,0 +1,99 @@
+/** Decides when the other nodes' fence devices are checked outside their schedule, and publishes the results. */
+
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
+import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
+import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
+import { createPublisher } from '#src/cluster/ledger/publisher.ts';
+import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
+import { sameJson } from '#src/host/json.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { minimumOffTime } from './off-times.ts';
+
+/** `refresh` also waits briefly until the results are in the ledger. */
+export interface DeviceMonitor extends DeviceWatch, Omit<Monitor, keyof DeviceWatch> {
+  /** Whether this node would fence that member if it were lost. Undefined while there is no view. */
+  wouldFence(node: NodeId): boolean | undefined;
+  /** Checks whether a peer could be fenced, as soon as it is late or DRBD has lost it. */
+  suspect(peer: NodeId): void;
+}
+
+const PUBLISH_MS: Millis = 2_000;
+const PUBLISH_POLL_MS: Millis = 50;
+
+export function createDeviceMonitor(deps: NodeContext & { readonly catalog: AgentCatalog }): DeviceMonitor {
+  const { self, clock, config, membership, ledger, epoch, nodeName } = deps;
+  const lost = new Set<NodeId>();
+  const devices = createDeviceWatch({
+    ...deps,
+    // Without a view, this node fences no other node, and a faulty device may be why it cannot power one on.
+    beingFenced: (node) => epoch() !== undefined && nodeRecord(ledger(), node).standing === 'lost',
+    alive(node) {
+      const { state, incarnation } = membership().peer(node) ?? {};
+      return state === 'up' ? incarnation && `${incarnation.boot}/${incarnation.count}` : undefined;
+    },
+    recordedFaults: () => deviceFaults(ledger(), self),
+    changed: () => publisher.follow(),
+  });
+  const publisher = createPublisher({
+    ...deps,
+    key: devicesKey(self),
+    fact() {
+      const faults = devices.faults();
+      return faults && devicesRecord(faults, Math.max(devices.slowMs(), minimumOffTime(config(), ledger())));
+    },
+    isStored: ({ faults, slowMs = 0 }) =>
+      slowDevice(ledger(), self) === slowMs && sameJson(faults, deviceFaults(ledger(), self)),
+  });
+
+  function suspect(peer: NodeId): void {
+    const { agreement } = membership();
+    const view = agreement.activeView;
+    if (view === undefined || membership().held(peer) !== undefined) return;
+    // The devices would be used by the coordinator, or by its successor if the coordinator is the late node.
+    if (!agreement.isCoordinator && view.epoch.proposer !== peer) return;
+    // A BMC has few sessions, so only the member that would propose the next view keeps any open.
+    const successor = Math.min(...view.members.map(({ id }) => id).filter((id) => id !== peer));
+    devices.checkNow(nodeName(peer), agreement.isCoordinator || successor === self);
+  }
+
+  return {
+    ...devices,
+    reloaded: devices.start,
+    follow() {
+      // A device that has just fenced a node works, so its recorded faults are out of date.
+      for (const node of config().nodes) {
+        if (nodeRecord(ledger(), node.id).standing === 'lost') lost.add(node.id);
+        else if (lost.delete(node.id)) devices.tried(node.name, testsByFence(node, self, ledger()));
+      }
+      publisher.follow();
+    },
+    peerChanged({ id, to }) {
+      if (to === 'late') suspect(id);
+      if (to === 'up') devices.checkOpen(nodeName(id));
+    },
+    suspect,
+    wouldFence(node) {
+      const view = membership().agreement.activeView;
+      if (view === undefined) return undefined;
+      const others = view.members.map(({ id }) => id).filter((id) => id !== node);
+      const fencer = view.epoch.proposer === node ? Math.min(...others) : view.epoch.proposer;
+      return others.length < view.members.length && fencer === self;
+    },
+    async refresh(limit) {
+      const silent = await devices.refresh(limit);
+      const isStored = (): boolean =>
+        epoch() === undefined || sameJson(devices.faults() ?? [], deviceFaults(ledger(), self));
+      const until = clock.now() + PUBLISH_MS;
+      while (!isStored() && clock.now() < until) await pause(clock, PUBLISH_POLL_MS);
+      return silent;
+    },
+    stop() {
+      devices.stop();
+      publisher.stop();
+    },
+  };
+}
