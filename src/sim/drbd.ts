@@ -1,7 +1,7 @@
 /**
  * Simulates kernel DRBD on the first two hosts and tracks which copy has which data, for checking S5 and S6. A Primary
- * that loses its peer suspends writes until the handler confirms that the peer is off or Outdated. A host that boots alone cannot
- * determine whether its copy is current.
+ * that loses its peer suspends writes until the handler confirms that the peer is off or Outdated. A host that
+ * boots alone cannot determine whether its copy is current.
  */
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';

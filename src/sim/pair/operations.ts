@@ -34,11 +34,17 @@ async function changes(pair: Pair, action: Action, command: string): Promise<voi
   }
 }
 
-function restricts(on: 'lock' | 'maintenance-on', off: 'unlock' | 'maintenance-off'): Trial {
+function restricts(
+  on: 'lock' | 'maintenance-on',
+  off: 'unlock' | 'maintenance-off',
+  field: 'locked' | 'maintenance',
+): Trial {
+  const isSet = (pair: Pair, node: number): boolean => Boolean(statusOf(pair, node)?.[field]);
   return {
     name: on,
-    inject: ({ world }, node) => world.apply({ kind: 'restrict', node, verb: on }),
-    undo: ({ world }, node) => world.apply({ kind: 'restrict', node: 3 - node, verb: off }),
+    inject: (pair, node) => completes(pair, { kind: 'restrict', node, verb: on }, 0, () => isSet(pair, node)),
+    undo: (pair, node) =>
+      completes(pair, { kind: 'restrict', node: 3 - node, verb: off }, 0, () => !isSet(pair, node)),
     ...UNNOTICED,
   };
 }
@@ -62,8 +68,8 @@ export const OPERATIONS: readonly Trial[] = [
     own: { ...UNAFFECTED, moves: true },
     others: UNAFFECTED,
   },
-  restricts('lock', 'unlock'),
-  restricts('maintenance-on', 'maintenance-off'),
+  restricts('lock', 'unlock', 'locked'),
+  restricts('maintenance-on', 'maintenance-off', 'maintenance'),
   {
     name: 'reboot',
     inject: (pair, target) =>

@@ -3,6 +3,7 @@
  * within a bound, and a harmless fault reboots nothing. Once the fault is undone, the pair is ready for the next one
  * without a command. Lost writes are violations of S6, which the world checks.
  */
+import { times } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { Violation } from '#src/sim/rules/invariants.ts';
 import { type Outcome, outcomeOf } from '#src/sim/scenario/run.ts';
@@ -83,8 +84,4 @@ function guestProblem(
     return `${service} acknowledged no write for ${(gap / 1_000).toFixed(1)} s (limit: ${limit.gap / 1_000} s)`;
   if (servedBy === undefined) return `${service} does not acknowledge writes`;
   return isInjected && limit.moves && servedBy === home ? `${service} has not left its host` : undefined;
-}
-
-function times(count: number): string {
-  return count === 1 ? 'once' : `${count} times`;
 }
