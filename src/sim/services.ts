@@ -85,6 +85,16 @@ export type MakeGuests = (acts: Pick<GuestParts, 'runOn' | 'die'>) => Guests;
 /** QEMU's error for a device that is Secondary. */
 export const READ_ONLY = 'Could not open the disk: Read-only file system';
 export const SERVICE_PROGRAM = 'sim-service';
+/** The operations of that program that change a resource. */
+export type Change =
+  | 'start'
+  | 'stop'
+  | 'prepare'
+  | 'migrate'
+  | 'migrate-paused'
+  | 'pause'
+  | 'resume'
+  | 'abort';
 /** Exit code of a monitor that found nothing (OCF's number). */
 const NOT_RUNNING = 7;
 /** The exit code of a monitor that fails. A probe then cannot rule out that the resource is running. */
@@ -447,7 +457,7 @@ function call(
 /** `target` is the destination host of a migration. `program` overrides the program to run. */
 export async function change(
   operation: Operation,
-  op: 'start' | 'stop' | 'prepare' | 'migrate' | 'migrate-paused' | 'pause' | 'resume' | 'abort',
+  op: Change,
   target?: string,
   program?: string,
 ): Promise<OperationResult> {

@@ -28,7 +28,7 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   'a system disk is read-only': ['system disk of node1 is read-only'],
   "a host's networking is restarted": ['restart network of node1'],
   'picketd is killed': ['picketd of node1 dies'],
-  'picketd stalls': [],
+  'picketd stalls': ['picketd of node1 hangs', 'picketd of node1 resumes at 8s'],
   'libvirtd stalls': [],
   'Picket is stopped on a host, which is then unplugged': ['stop picketd of node1', 'unplug node1 at 40s'],
   'the witness fails': ['witness does not answer'],
@@ -53,6 +53,11 @@ function predict(xml: string, events: readonly string[]): Promise<Simulated> {
   return simulate({ config, today: undefined, events: readEvents(events, config), bootTime: 30_000 });
 }
 
+function textOf(result: Simulated): string {
+  const palette = { good: String, bad: String, careful: String, heading: String, dim: String };
+  return simulatedText(result, { palette, width: 200 });
+}
+
 test.each(FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0))('$name', async (fault) => {
   const { services, story } = await predict(
     realXml(fault.needs ?? {}),
@@ -71,13 +76,37 @@ test.each(FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0))('$name', asyn
 
 describe("the guide's cluster.xml", () => {
   const GUIDE = readFileSync('examples/guest-per-drbd/cluster.xml', 'utf8');
-  const palette = { good: String, bad: String, careful: String, heading: String, dim: String };
-  const textOf = (result: Simulated): string => simulatedText(result, { palette, width: 200 });
 
   test('pauses its guest if the replication cable fails', async () => {
-    expect(textOf(await predict(GUIDE, ['cut link cable']))).toMatch(
+    const text = textOf(await predict(GUIDE, ['cut link cable']));
+    expect(text).toMatch(
       /service:web0 +running on node1 as before, unavailable for \d\.\d s without a restart/,
     );
+    expect(text).toContain('node2 has marked its copy as Outdated');
+  });
+
+  test('is without its guest until the memory has been copied if a LAN cable fails', async () => {
+    const result = await predict(GUIDE, ['cut link lan of node1']);
+    const timeOf = (name: string): number =>
+      result.story.find((line) => line.name === name)?.at ?? Number.NaN;
+    expect(timeOf('network.down')).toBeLessThan(timeOf('service.migrating'));
+    expect(timeOf('service.migrating')).toBeLessThan(20_000);
+    expect(serviceOf(result, 'service:web0').down).toBeGreaterThan(
+      timeOf('service.migrating') + USUAL_MIGRATION,
+    );
+    expect(textOf(result)).toContain('node1: ping target 10.20.0.254 does not respond');
+  });
+
+  test('has a line for each node that recovers from a restart of the switch', async () => {
+    const { story } = await predict(GUIDE, SWITCH);
+    const texts = (name: string): string[] => story.flatMap((line) => (line.name === name ? line.text : []));
+    expect(texts('ping.failed')).toEqual(['ping target 10.20.0.254 does not respond']);
+    expect(texts('ping.back')).toEqual([
+      expect.stringMatching(/^node1: /),
+      expect.stringMatching(/^node2: /),
+    ]);
+    expect(texts('fence.device-failed')).toHaveLength(2);
+    expect(texts('fence.device-ok')).toHaveLength(2);
   });
 
   test('loses its guest to the clients while the switch is down', async () => {
@@ -151,4 +180,12 @@ test('a guest on shared storage pauses together with its DRBD device', async () 
     lost: false,
   });
   expect(services.find(({ id }) => id === 'vm:web0')?.down).toBeGreaterThan(10_000);
+});
+
+test.each([
+  ['unplug node1', 'stopped together with node1'],
+  ['power off node1', 'stopped together with node1, and is running again'],
+])('the instance of the shared storage is reported after "%s"', async (event, outcome) => {
+  const result = await predict(readFileSync('examples/guests-on-gfs2/cluster.xml', 'utf8'), [event]);
+  expect(textOf(result)).toMatch(new RegExp(`service:storage@node1 +${outcome}\n`));
 });

@@ -10,7 +10,7 @@ import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
-import { SERVICE_PROGRAM } from '#src/sim/services.ts';
+import { type Change, SERVICE_PROGRAM } from '#src/sim/services.ts';
 import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -72,7 +72,7 @@ export function createSimulatedCluster(
   const failing = new Set<string>();
   const realErrors = new Map<string, string>();
   let begun = false;
-  let busy = 0;
+  const busy = new Set<Run>();
   const theWorld = (): World => world;
   const roles = linkRoles(config);
   const simulatesDrbd = roles.replication !== undefined;
@@ -122,15 +122,12 @@ export function createSimulatedCluster(
           run.exit(code, stdout, stderr);
         },
       };
-      const duration = begun ? DURATIONS[op]?.(times, service, type) : undefined;
+      const duration = begun ? DURATIONS[op as Change]?.(times, service, type) : undefined;
       if (duration === undefined) return real(tapped);
-      busy += 1;
-      const over = (): void => {
-        busy -= 1;
-      };
-      run.onKill(over);
+      busy.add(run);
+      run.onKill(() => busy.delete(run));
       run.after(duration, () => {
-        over();
+        busy.delete(run);
         const found = config.services.find(({ id }) => id === service);
         const key = `${op} ${service}@${node}`;
         if (failing.has(key)) run.exit(1, '', realErrors.get(key) ?? `simulated ${op} failure`);
@@ -156,7 +153,7 @@ export function createSimulatedCluster(
   world.drbd.setLossTime(DRBD_LOSS);
 
   return {
-    busy: () => busy,
+    busy: () => busy.size,
     config,
     roles,
     world,
@@ -181,13 +178,19 @@ export function createSimulatedCluster(
   };
 }
 
-/** The duration of each operation. Monitoring takes no time. */
-const DURATIONS: Readonly<Record<string, (times: SimulatedTimes, service: string, type: string) => Millis>> =
-  {
-    start: (times, service, type) => times.start(service, type),
-    stop: (times, _, type) => times.stop(type),
-    migrate: () => USUAL_MIGRATION,
-  };
+type Duration = (times: SimulatedTimes, service: string, type: string) => Millis;
+
+/** The time that each operation takes in addition to the simulator's own. Monitoring takes none. */
+const DURATIONS: Readonly<Record<Change, Duration | undefined>> = {
+  start: (times, service, type) => times.start(service, type),
+  stop: (times, _, type) => times.stop(type),
+  migrate: () => USUAL_MIGRATION,
+  'migrate-paused': () => USUAL_MIGRATION,
+  prepare: undefined,
+  pause: undefined,
+  resume: undefined,
+  abort: undefined,
+};
 
 /** Puts a device into the state that it has in a running cluster. */
 function promote(device: Device, node: number): void {

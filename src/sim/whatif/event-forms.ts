@@ -68,6 +68,8 @@ export const FORMS: readonly Form[] = [
   { syntax: 'picketd of NODE dies', make: onNode('daemon-dies') },
   { syntax: 'picketd of NODE dies permanently', make: onNode('daemon-ends') },
   { syntax: 'picketd of NODE dies for good', also: true, make: onNode('daemon-ends') },
+  { syntax: 'picketd of NODE hangs', make: onNode('daemon-hangs') },
+  { syntax: 'picketd of NODE resumes', make: onNode('wake') },
   { syntax: 'stop picketd of NODE', make: onNode('leave') },
   { syntax: 'start picketd of NODE', make: onNode('daemon-starts') },
   { syntax: 'cut link LINK', make: cable('cut') },

@@ -10,6 +10,8 @@ export type Happening =
   | { readonly kind: 'power-off' | 'unplug' | 'power-on' | 'crash' | 'hang' | 'wake'; readonly node: number }
   /** `daemon-dies`: systemd restarts picketd. `daemon-ends`: it stays down. `leave`: `systemctl stop picket`. */
   | { readonly kind: 'daemon-dies' | 'daemon-ends' | 'daemon-starts' | 'leave'; readonly node: number }
+  /** picketd stalls until `wake`, while its host and its services keep running. */
+  | { readonly kind: 'daemon-hangs'; readonly node: number }
   /** Affects the node's cable, or the link's switch if `node` is absent. Affects all links if `link` is absent. */
   | { readonly kind: 'cut' | 'repair'; readonly link?: number; readonly node?: number }
   /** `data-disk`: the disk under all DRBD devices of the host. `system-disk`: the disk with Picket's state. */

@@ -47,6 +47,9 @@ export function happen(
     case 'daemon-ends':
       host().killDaemon();
       break;
+    case 'daemon-hangs':
+      host().stopDaemon(FOREVER);
+      break;
     case 'daemon-starts':
       host().startDaemon();
       break;

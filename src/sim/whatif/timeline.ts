@@ -1,4 +1,5 @@
 /** Builds the timeline by selecting and deduplicating the relevant events from all daemons. */
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Heard } from './cluster.ts';
 import { withAgentNames } from './power.ts';
@@ -22,6 +23,7 @@ const SHOWN: ReadonlySet<string> = new Set([
     'witness.back',
   ],
   ...['health.failed', 'health.back', 'watchdog.starving', 'fence.device-failed', 'fence.device-ok'],
+  ...['service.migrating', 'network.down', 'network.up', 'guest.reattached', 'drbd.outdated'],
 ]);
 
 /** Events that indicate progress. The cluster has not settled while they occur. */
@@ -35,44 +37,59 @@ export function isNews({ event }: Heard): boolean {
 /** Reports from several nodes within this window are treated as one event. */
 const ONE_EVENT_MS: Millis = 15_000;
 
-/** `began` is the simulated time at which the timeline starts. */
-export function timelineOf(heard: readonly Heard[], began: Millis): readonly TimelineEntry[] {
-  const lines: (TimelineEntry & { again: number })[] = [];
-  const last = new Map<string, { line: TimelineEntry & { again: number }; at: Millis }>();
-  for (const { at, event } of heard) {
-    const { name, node, service, message } = event;
-    if (at < began || !SHOWN.has(name)) continue;
-    // The reporting node and any durations are ignored when comparing events.
-    const about = node ?? service ?? message;
-    const key = isReportedByAll(name)
-      ? `${name} ${about} ${service ?? ''}`
-      : `${name} ${message.replaceAll(/\d+/g, '#')}`;
-    const before = last.get(key);
-    const isSame = before !== undefined && (at - before.at < ONE_EVENT_MS || !isReportedByAll(name));
-    if (isSame) {
-      if (at - before.at >= ONE_EVENT_MS) before.line.again += 1;
-      before.at = at;
-      continue;
-    }
-    const line = {
-      at: Math.round(at - began),
-      name,
-      text: withAgentNames(message),
-      again: 0,
-      ...(node !== undefined && { node }),
-      ...(service !== undefined && { service }),
-    };
-    lines.push(line);
-    last.set(key, { line, at });
-  }
-  // A failed fence attempt already reports its device's failure.
-  const failed = new Set(lines.flatMap(({ name, node }) => (name === 'fence.failed' ? [node] : [])));
-  return lines
-    .filter(({ name, node }) => name !== 'fence.device-failed' || !failed.has(node))
-    .map(({ again, ...line }) => (again === 0 ? line : { ...line, again }));
+/** Events that can recur, and that each member or each DRBD device reports separately. */
+const REPORTED_BY_ALL = /^(peer|node|service|link|ping|witness)\.|^drbd\.outdated$/;
+/** Observations whose message does not name the node that has made them. */
+const OBSERVATION = /^(ping\.|witness\.|fence\.device-)/;
+
+interface Line {
+  readonly first: Heard;
+  readonly reporters: Set<string>;
+  lastAt: Millis;
+  again: number;
 }
 
-/** Whether every member reports this event, and it can recur. */
-function isReportedByAll(name: string): boolean {
-  return /^(peer|node|service|link)\./.test(name);
+/** `began` is the simulated time at which the timeline starts. */
+export function timelineOf(heard: readonly Heard[], began: Millis): readonly TimelineEntry[] {
+  const lines: Line[] = [];
+  const latest = new Map<string, Line>();
+  for (const one of heard) {
+    const { at, by, event } = one;
+    if (at < began || !SHOWN.has(event.name)) continue;
+    const key = keyOf(event);
+    const line = latest.get(key);
+    const isLater = line !== undefined && at - line.lastAt >= ONE_EVENT_MS;
+    if (line === undefined || (isLater && REPORTED_BY_ALL.test(event.name))) {
+      const added = { first: one, reporters: new Set([by]), lastAt: at, again: 0 };
+      lines.push(added);
+      latest.set(key, added);
+      continue;
+    }
+    line.reporters.add(by);
+    line.lastAt = at;
+    if (isLater) line.again += 1;
+  }
+  const entries = lines.map((line) => entryOf(line, began));
+  // A failed fence attempt already reports its device's failure.
+  const failed = new Set(entries.flatMap(({ name, node }) => (name === 'fence.failed' ? [node] : [])));
+  return entries.filter(({ name, node }) => name !== 'fence.device-failed' || !failed.has(node));
+}
+
+/** The reporting node and any durations are ignored when comparing events. */
+function keyOf({ name, node, service, message }: ClusterEvent): string {
+  const about = REPORTED_BY_ALL.test(name) ? (node ?? service ?? message) : message.replaceAll(/\d+/g, '#');
+  return [name, node, service, about].join(' ');
+}
+
+function entryOf({ first: { at, by, event }, reporters, again }: Line, began: Millis): TimelineEntry {
+  const { name, node, service, message } = event;
+  const observer = OBSERVATION.test(name) && reporters.size === 1 ? `${by}: ` : '';
+  return {
+    at: Math.round(at - began),
+    name,
+    text: observer + withAgentNames(message),
+    ...(node !== undefined && { node }),
+    ...(service !== undefined && { service }),
+    ...(again > 0 && { again }),
+  };
 }

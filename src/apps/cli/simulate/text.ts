@@ -91,7 +91,7 @@ function timelineRows(
     const time = { text: secondsText(at), paint: palette.dim };
     if (services.length > 1)
       return [time, { text: togetherText(first, services, last, isSpread ? targets.size : 1) }];
-    const more = again === 0 ? '' : ` (again ${times(again)})`;
+    const more = again === 0 ? '' : ` (repeated ${times(again)})`;
     return [time, { text: `${text}${more}`, ...(isAsked && { paint: palette.careful }) }];
   });
 }
@@ -105,7 +105,8 @@ function togetherText(
   const state = name.slice(name.indexOf('.') + 1);
   const what = state.endsWith('failed') ? state.replace(/^(\w+)-failed$/, 'failed to $1') : `are ${state}`;
   const until = last - at < 1_000 ? '' : `, the last at ${secondsText(last).trim()}`;
-  const where = node === undefined ? '' : ` on ${nodes === 1 ? node : `${nodes} nodes`}`;
+  const preposition = name === 'service.migrating' ? 'from' : 'on';
+  const where = node === undefined ? '' : ` ${preposition} ${nodes === 1 ? node : `${nodes} nodes`}`;
   return `${services.length} services ${what}${where}${until}: ${firstOf(services, MOST_NAMES)}`;
 }
 
@@ -113,9 +114,19 @@ function togetherText(
 function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): readonly (readonly Cell[])[] {
   const alike = new Map<string, ServiceOutcome[]>();
   for (const service of services) {
-    const { before, after, lost, twice, down, restarted, why } = service;
-    if (before === after && down === 0 && !lost && !twice) continue;
-    const key = JSON.stringify([before, after === null, after === before, lost, twice, restarted, why]);
+    const { before, after, lost, twice, down, restarted, withNode, why } = service;
+    const isWithNode = withNode && before !== null;
+    if (before === after && down === 0 && !lost && !twice && !isWithNode) continue;
+    const key = JSON.stringify([
+      before,
+      after === null,
+      after === before,
+      lost,
+      twice,
+      restarted,
+      withNode,
+      why,
+    ]);
     alike.set(key, [...(alike.get(key) ?? []), service]);
   }
   const touched = [...alike.values()].flat();
@@ -159,7 +170,8 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): 
 }
 
 function outcomeText(group: readonly ServiceOutcome[]): string {
-  const [{ before, after, lost, twice, restarted, why, state } = group[0] as ServiceOutcome] = group;
+  const [{ before, after, lost, twice, restarted, withNode, why, state } = group[0] as ServiceOutcome] =
+    group;
   const places = firstOf([...new Set(group.flatMap((one) => one.after ?? []))], MOST_NAMES);
   const downs = group.map(({ down }) => down);
   const [least, most] = [Math.min(...downs), Math.max(...downs)];
@@ -175,6 +187,7 @@ function outcomeText(group: readonly ServiceOutcome[]): string {
   if (lost)
     return `${after === null ? 'down' : `may still be running on ${places}`}${given}: ${why.join('; ')}`;
   if (before === null) return `running on ${places}, previously not running`;
+  if (withNode) return `stopped together with ${before}${after === null ? '' : ', and is running again'}`;
   if (before === after) return `running on ${places} as before, ${time}`;
   return `running on ${places}, previously on ${before}; ${time}`;
 }
