@@ -26,7 +26,7 @@ export interface Outcome {
 }
 
 /** These writes take at least 40 s, which is longer than any timer that could lead to a fence. */
-const WRITES_DURING_FAULT = 160;
+export const WRITES_DURING_FAULT = 160;
 const WRITES_AROUND_FAULT = 20;
 const POLL_MS = 2_000;
 
@@ -64,7 +64,12 @@ async function lostWrites(pair: Pair, guest: string, client: Client): Promise<nu
 }
 
 /** Rejects if a guest does not serve its client during the fault, or if the cluster does not recover after it. */
-export async function runTrial(pair: Pair, row: Row, host: string): Promise<Outcome> {
+export async function runTrial(
+  pair: Pair,
+  row: Row,
+  host: string,
+  writesDuringFault = WRITES_DURING_FAULT,
+): Promise<Outcome> {
   const peer = peerOf(host);
   const names = await spreadGuests(pair, [host, peer]);
   const before = await Promise.all(HOSTS.map((one) => powerCommands(pair, one)));
@@ -84,7 +89,7 @@ export async function runTrial(pair: Pair, row: Row, host: string): Promise<Outc
   try {
     await writes(WRITES_AROUND_FAULT, 'before the fault');
     await row.inject(pair, host);
-    await writes(WRITES_DURING_FAULT, 'during the fault');
+    await writes(writesDuringFault, 'during the fault');
     const onPeer = await guestsOn(pair, peer);
     await row.undo?.(pair, host);
     await failoverReady(pair);
