@@ -2,7 +2,9 @@
  * Reference counting for resources that several services on a node share, such as a cluster file system. The first user
  * starts the resource and the last one stops it. Users are recorded in the run directory, which outlives the daemon.
  */
+
 import { HostError } from '#src/host/ports.ts';
+import { createKeyedQueue } from '#src/host/queue.ts';
 import type { Agent, Operation, OperationResult } from './agent.ts';
 import type { Attributes } from './attributes.ts';
 import { instanceName } from './instance.ts';
@@ -22,17 +24,10 @@ export interface SharingRules {
 
 /** Wraps the agent so that several services on a node can use the resource concurrently. */
 export function createSharing(agent: Agent, rules: SharingRules): Agent {
-  const queues = new Map<string, Promise<unknown>>();
+  const enqueue = createKeyedQueue();
 
   function serialized<T>(operation: Operation, work: () => Promise<T>): Promise<T> {
-    const directory = directoryOf(agent, rules, operation);
-    const mine = (queues.get(directory) ?? Promise.resolve()).then(work, work);
-    queues.set(directory, mine);
-    const forget = (): void => {
-      if (queues.get(directory) === mine) queues.delete(directory);
-    };
-    mine.then(forget, forget);
-    return mine;
+    return enqueue(directoryOf(agent, rules, operation), work);
   }
 
   async function start(operation: Operation): Promise<OperationResult> {

@@ -1,6 +1,7 @@
 /**
  * The real Files. A completed `writeDurably` survives a power failure, and an incomplete one leaves the old content.
  */
+
 import {
   closeSync,
   constants,
@@ -15,25 +16,26 @@ import { link, mkdir, open, readdir, readFile, rename, stat, unlink, writeFile }
 import { dirname } from 'node:path';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
+import { createKeyedQueue } from './queue.ts';
 
 /**
  * Writes to one path happen in call order. A crash may leave `PATH.tmp` behind, and the next write replaces it. New
  * files are readable only by their owner, unless `mode` is specified.
  */
 export function createFiles(): Files {
-  const writing = new Map<string, Promise<unknown>>();
+  const inTurn = createKeyedQueue();
   return {
     read: (path) => ignoringAbsent(readWhole(path), `read ${path}`),
-    writeDurably: (path, data, mode) => inTurn(writing, path, () => replace(path, data, mode ?? 0o600)),
+    writeDurably: (path, data, mode) => inTurn(path, () => replace(path, data, mode ?? 0o600)),
     async reserve(sizes) {
       for (const [path, size] of sizes)
         for (const reserve of reservesOf(path)) {
           if (((await ignoringAbsent(stat(reserve), `stat ${reserve}`))?.size ?? 0) >= size) continue;
-          await inTurn(writing, path, () => replace(reserve, new Uint8Array(size), 0o600));
+          await inTurn(path, () => replace(reserve, new Uint8Array(size), 0o600));
         }
     },
     writeReserved: (path, data) =>
-      inTurn(writing, path, () => attempt(() => writeReserved(path, data), `write ${path}`)),
+      inTurn(path, () => attempt(() => writeReserved(path, data), `write ${path}`)),
     append: (path, data, options) => attempt(() => append(path, data, options.sync), `append to ${path}`),
     rename: (from, to) =>
       attempt(async () => {
@@ -65,21 +67,6 @@ async function ignoringAbsent<T>(work: Promise<T>, action: string): Promise<T | 
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return undefined;
     throw hostError(error, action);
-  }
-}
-
-async function inTurn<T>(
-  running: Map<string, Promise<unknown>>,
-  path: string,
-  work: () => Promise<T>,
-): Promise<T> {
-  const before = running.get(path) ?? Promise.resolve();
-  const mine = before.then(work, work);
-  running.set(path, mine);
-  try {
-    return await mine;
-  } finally {
-    if (running.get(path) === mine) running.delete(path);
   }
 }
 

@@ -1,5 +1,7 @@
 /** The real Notify. Uses systemd-notify, because Node has no built-in Unix datagram sockets (sd_notify(3)). */
+
 import type { CommandOutcome, Commands, Log, Notify } from '#src/host/ports.ts';
+import { createQueue } from './queue.ts';
 
 export interface NotifyOptions {
   /** The daemon's own environment: NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID, PATH. */
@@ -24,7 +26,7 @@ const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export function createNotify(options: NotifyOptions): Notify {
   const { env, pid, commands, log } = options;
   const socket = env['NOTIFY_SOCKET'];
-  let last: Promise<void> = Promise.resolve();
+  const enqueue = createQueue();
   // Without --no-block, the tool waits up to 5 s for systemd. With --pid, the message is attributed to the daemon.
   let flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
   let beating = false;
@@ -54,7 +56,7 @@ export function createNotify(options: NotifyOptions): Notify {
     log.warn({ outcome }, 'systemd-notify failed; systemd is not receiving notifications from this daemon');
   };
   const inOrder = (...assignments: readonly string[]): void => {
-    last = last.then(() => send(assignments, TRIES));
+    void enqueue(() => send(assignments, TRIES));
   };
 
   return {

@@ -2,7 +2,9 @@
  * Persistent store of the cluster.xml versions that this node has seen. It holds the content of each version, and who
  * applied it, when and why. This node acknowledges a version only after writing it to disk.
  */
+
 import { type Files, HostError, type Log } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
 import { asHistory, HISTORY_FORMAT, type HistoryEntry, historyText } from './config-history.ts';
@@ -32,8 +34,7 @@ const ALTERNATIVE_REMEDY = 'or move the file away, which loses only the record o
 export function createConfigStore(files: Files, directory: string, log: Log): ConfigStore {
   const nameOf = (version: number, digest: string): string => `${version}-${digest.slice(0, 32)}.xml`;
   const pathOf = (version: number, digest: string): string => `${directory}/${nameOf(version, digest)}`;
-  /** The latest history update. Updates run one at a time. */
-  let last: Promise<void> = Promise.resolve();
+  const enqueue = createQueue();
 
   async function nameWith(digest: string): Promise<string | undefined> {
     const names = await files.list(directory);
@@ -102,12 +103,10 @@ export function createConfigStore(files: Files, directory: string, log: Log): Co
         return undefined;
       }
     },
-    note(entry) {
-      last = last
-        .then(() => add(entry))
-        .catch((error: unknown) => log.warn({ directory, error }, 'cannot update the configuration history'));
-      return last;
-    },
+    note: (entry) =>
+      enqueue(() => add(entry)).catch((error: unknown) =>
+        log.warn({ directory, error }, 'cannot update the configuration history'),
+      ),
     history: readHistory,
   };
 }

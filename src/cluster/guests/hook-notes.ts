@@ -7,6 +7,7 @@
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Files, Log } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
 
 export interface GuestNotes {
@@ -37,14 +38,12 @@ export function createGuestNotes(
   /** Number of operations in progress, by the path of their note. */
   const counts = new Map<string, number>();
   let own: Uint8Array = new Uint8Array();
-  let last: Promise<void> = Promise.resolve();
+  const inTurn = createQueue();
   /** The text of each list as last written. */
   const listed = new Map<string, string>();
   /** Serializes the writes, so that the last one wins. */
-  const enqueue = (what: string, work: () => Promise<void>): Promise<void> => {
-    last = last.then(work).catch((error: unknown) => log.warn({ error }, `cannot record ${what}`));
-    return last;
-  };
+  const enqueue = (what: string, work: () => Promise<void>): Promise<void> =>
+    inTurn(work).catch((error: unknown) => log.warn({ error }, `cannot record ${what}`));
   const path = (guest: string, what: GuestNote): string => `${directories.run}/${guest}.${what}`;
   /** Whether the name is unusable as a file name. */
   const isInvalidName = (guest: string): boolean => guest.includes('/');

@@ -2,10 +2,12 @@
  * Keeps the state of all guests synchronized with the cluster. libvirt reports no event for a snapshot or for most
  * `--config` changes, but it rewrites its own files for each, so those files are polled.
  */
+
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
+import { createQueue, type Queue } from '#src/host/queue.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
@@ -47,7 +49,7 @@ const REFRESH_SOON: Millis = 5_000;
 const RUNNING_STATES = ['started', 'migrating', 'checking', 'stopping'];
 
 interface Tracked {
-  queue: Promise<unknown>;
+  readonly enqueue: Queue;
   isMigrating: boolean;
   isPolling: boolean;
   fingerprint: string;
@@ -63,7 +65,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
 
   function track(guest: string): Tracked {
     const state = tracked.get(guest) ?? {
-      queue: Promise.resolve(),
+      enqueue: createQueue(),
       isMigrating: false,
       isPolling: false,
       fingerprint: '',
@@ -79,7 +81,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     purpose: Purpose = 'flush',
   ): Promise<T | undefined> {
     const state = track(guest);
-    const result = state.queue.then(async () => {
+    return state.enqueue(async () => {
       const kept = deps.guests().get(guest);
       if (kept === undefined) return undefined;
       const {
@@ -104,8 +106,6 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
         runsOn: isElsewhere ? entry.owner : undefined,
       });
     });
-    state.queue = result.catch(() => undefined);
-    return result;
   }
 
   /** Returns a text that changes whenever libvirt's files or the ledger's records for the guest change. */

@@ -16,6 +16,7 @@ import {
   type LockspaceEvent,
   type Millis,
 } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
@@ -83,14 +84,8 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   /** Whether dlm_controld controls the lock manager, in which case its lockspaces are not Picket's. */
   let isForeign = false;
   let unfollow: Cancel = () => {};
-  let last: Promise<unknown> = Promise.resolve();
-
   /** Serializes the work, because the kernel and the notes must agree before the next operation reads them. */
-  function enqueue<T>(work: () => Promise<T>): Promise<T> {
-    const done = last.then(work);
-    last = done.catch(() => undefined);
-    return done;
-  }
+  const enqueue = createQueue();
 
   /** The suggested reboot also stops any other user of the lock manager, in the host's normal shutdown order. */
   function reboot(): string {

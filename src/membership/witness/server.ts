@@ -4,7 +4,9 @@
  * Replays have no effect. A request is valid only if it contains the random name that the witness chose at startup and
  * a higher sequence number than any earlier request from that incarnation.
  */
+
 import { type Host, HostError } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
@@ -36,7 +38,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   const sequences = new Map<string, number>();
   let holder: Holder | undefined = deps.initial && { ...deps.initial, heard: clock.now() };
   let name = newName();
-  let last: Promise<unknown> = Promise.resolve();
+  const enqueue = createQueue();
 
   function newName(): string {
     return Buffer.from(random.bytes(NAME_BYTES)).toString('hex');
@@ -89,11 +91,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   }
 
   return {
-    answer(packet) {
-      const mine = last.then(() => handle(packet));
-      last = mine.catch(() => undefined);
-      return mine;
-    },
+    answer: (packet) => enqueue(() => handle(packet)),
     get holder() {
       return holder && { epoch: holder.epoch, members: holder.members, lease: holder.lease };
     },

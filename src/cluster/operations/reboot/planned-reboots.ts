@@ -1,4 +1,5 @@
 /** Routes reboot plans, rolling reboots and drills to the coordinator, and keeps them advancing there. */
+
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
@@ -8,6 +9,7 @@ import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-rec
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -35,14 +37,8 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
   const { clock, config, membership } = deps;
   const ledger = (): Ledger => committedLedger(membership().agreement);
   let supervised: CoordinatorParts | undefined;
-  let queue: Promise<unknown> = Promise.resolve();
-
   /** Commands and steps read a record before they replace it, so they must not overlap. */
-  function inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = queue.then(work);
-    queue = done.catch(() => undefined);
-    return done;
-  }
+  const inTurn = createQueue();
 
   function contextOf(coordinator: CoordinatorParts): RebootContext {
     const isCurrent = (): boolean => deps.coordinator() === coordinator;

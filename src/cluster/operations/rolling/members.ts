@@ -2,6 +2,7 @@
  * Requests to the members during a change that proceeds one node at a time. No node stores the progress of such a
  * change. Each step is derived from the members' current state, so that any node can continue after an interruption.
  */
+
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -10,6 +11,7 @@ import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { listed } from '#src/conditions/format.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
 export interface RollingDeps extends NodeContext {
@@ -64,7 +66,7 @@ export function createMembers<Request, State>(
   participant: Participant<Request, State>,
 ): Members<Request, State> {
   const { self } = deps.node;
-  let last: Promise<unknown> = Promise.resolve();
+  const enqueue = createQueue();
 
   async function handle(message: Message<Request>): Promise<MemberReply<State>> {
     if (deps.membership().state === 'restarting')
@@ -81,9 +83,7 @@ export function createMembers<Request, State>(
 
   /** Requests are serialized, because each one reads a file before it replaces it. */
   function answer(message: Message<Request>): Promise<MemberReply<State>> {
-    const reply = last.then(() => handle(message));
-    last = reply.catch(() => undefined);
-    return reply;
+    return enqueue(() => handle(message));
   }
 
   async function ask(id: NodeId, message: Message<Request>): Promise<MemberReply<State>> {
