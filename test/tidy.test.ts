@@ -10,7 +10,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
-  'libvirt/': ['host/ports.ts'],
+  'libvirt/': ['host/ports.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
   'agents/': [...BASE, 'config/', 'libvirt/'],
@@ -103,7 +103,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'host/',
     'agents/registry.ts',
     'libvirt/disk-uses.ts',
-    'libvirt/xml-tree.ts',
     'preflight/',
     'resources/node/',
     'views/',

@@ -1,8 +1,8 @@
 /** The `ocf` type: runs any OCF resource agent, using the same calling convention as Pacemaker. */
 
-import { SaxesParser } from 'saxes';
 import { type Distribution, installCommand, readDistribution } from '#src/conditions/packages.ts';
 import { parseDuration } from '#src/config/duration.ts';
+import { descendants, readTree } from '#src/config/xml/tree.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type {
   Agent,
@@ -13,7 +13,7 @@ import type {
   OperationResult,
   Unable,
 } from './agent.ts';
-import { lastLine } from './attributes.ts';
+import { type Attributes, lastLine } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
 import { ocfDiskUses } from './ocf-disks.ts';
@@ -69,8 +69,6 @@ const MEANINGS: Readonly<Record<number, string>> = {
 };
 
 const REASON = 'ocf-exit-reason:';
-
-type ActionAttributes = Readonly<Record<string, string>>;
 
 const DEFAULT_INTERVAL_MS = 10_000;
 const DEFAULT_TIMEOUT_MS = 20_000;
@@ -305,8 +303,9 @@ function exitReason(stderr: string): string {
  * write to the disk.
  */
 export function timingFromMetadata(xml: string, fallback: AgentTiming): AgentTiming | undefined {
-  const actions = actionsOf(xml);
-  if (actions === undefined) return undefined;
+  const root = readTree(xml);
+  if (root?.name !== 'resource-agent') return undefined;
+  const actions = descendants(root, 'action').map(({ attributes }) => attributes);
   const timeout = (name: string, otherwise: Millis): Millis =>
     time(actions.find((action) => action['name'] === name)?.['timeout']) || otherwise;
   const monitors = actions
@@ -327,27 +326,11 @@ export function timingFromMetadata(xml: string, fallback: AgentTiming): AgentTim
 }
 
 /** Monitors for the promoted role have their own interval, and this type never promotes resources. */
-function forPromoted(action: ActionAttributes): boolean {
+function forPromoted(action: Attributes): boolean {
   return action['role'] === 'Master' || action['role'] === 'Promoted';
 }
 
 /** Returns 0 for a missing or invalid duration. */
 function time(text: string | undefined): Millis {
   return text === undefined ? 0 : (parseDuration(text.trim(), 'rgmanager') ?? 0);
-}
-
-function actionsOf(xml: string): readonly ActionAttributes[] | undefined {
-  const actions: ActionAttributes[] = [];
-  let isAgent = false;
-  let broken = false;
-  const parser = new SaxesParser();
-  parser.on('error', () => {
-    broken = true;
-  });
-  parser.on('opentag', (tag) => {
-    if (tag.name === 'resource-agent') isAgent = true;
-    if (tag.name === 'action') actions.push({ ...tag.attributes });
-  });
-  parser.write(xml).close();
-  return isAgent && !broken ? actions : undefined;
 }

@@ -1,6 +1,7 @@
 /** Reads and replaces the images that a domain's writable disks refer to. */
+
+import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
 import { diskOf } from './domain-xml.ts';
-import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
 
 export interface DiskImage {
   /** The device name in the guest, such as `vda`. */
@@ -53,7 +54,7 @@ export function withImagesOf(reference: string, xml: string, targets: readonly s
 const IMAGE_ELEMENTS = ['source', 'backingStore'];
 
 function withImage(disk: XmlNode, model: XmlNode): XmlNode {
-  const [driver = { name: 'driver', attributes: {}, children: [], text: '' }] = find(disk, 'driver');
+  const [driver = { name: 'driver', attributes: {}, children: [], text: '', line: 0 }] = find(disk, 'driver');
   const format = find(model, 'driver')[0]?.attributes['type'];
   return {
     ...disk,

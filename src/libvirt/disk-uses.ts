@@ -1,8 +1,8 @@
 /** Lists the disks that a domain opens, and whether it tolerates other users of each. */
 import type { Commands, Millis } from '#src/host/ports.ts';
+import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
 import { diskOf } from './domain-xml.ts';
 import { findSkippedBacking } from './newer-images.ts';
-import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
 
 export interface DiskUse {
   /** An absolute path, `volume:POOL/VOLUME`, or `PROTOCOL:NAME` for a network disk. */

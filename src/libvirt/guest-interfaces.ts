@@ -1,5 +1,5 @@
 /** Finds the host interfaces to which a guest is connected (https://libvirt.org/formatdomain.html#network-interfaces). */
-import { find, memoized, readTree, type XmlNode } from './xml-tree.ts';
+import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
 
 export interface GuestInterface {
   /** The host's bridge or, for macvtap, its interface. */

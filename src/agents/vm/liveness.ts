@@ -3,8 +3,9 @@
  * on this host before, and has then run for `alive_timeout` without a response or disk I/O. Any doubt restarts that time.
  * The state is kept only in memory, so a new daemon never recovers a guest that it has not seen respond.
  */
+
+import { readTree } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { readTree } from '#src/libvirt/xml-tree.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
 import { durationText } from '../attributes.ts';
 import { busyWith } from './busy.ts';

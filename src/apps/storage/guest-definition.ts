@@ -1,7 +1,7 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
 import { listed } from '#src/conditions/format.ts';
 import { escaped } from '#src/config/add-guest.ts';
-import { find, readTree, textAt } from '#src/libvirt/xml-tree.ts';
+import { find, readTree, textAt } from '#src/config/xml/tree.ts';
 import { fail, type Node, namesOf } from './node.ts';
 import { settled } from './plan.ts';
 import { MIB } from './values.ts';

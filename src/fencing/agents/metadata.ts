@@ -1,5 +1,5 @@
 /** Parses the metadata of a fence agent (`action=metadata`), which lists its actions and parameters. */
-import { SaxesParser } from 'saxes';
+import { descendants, find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 
 export interface AgentMetadata {
   readonly name: string;
@@ -24,63 +24,32 @@ export interface AgentParameter {
   readonly option: string;
 }
 
-type Draft = { -readonly [K in keyof AgentParameter]: AgentParameter[K] } & { choices: string[] };
-
 /** Returns undefined unless the input is a `<resource-agent>` document of the fence agent API. Never throws. */
 export function parseMetadata(xml: string): AgentMetadata | undefined {
-  const actions = new Set<string>();
-  const parameters = new Map<string, Draft>();
-  let root: { readonly element: string; readonly name: string } | undefined;
-  let broken = false;
-  let current: Draft | undefined;
-  const parser = new SaxesParser();
-  parser.on('error', () => {
-    broken = true;
-  });
-  parser.on('opentag', (tag) => {
-    const { attributes } = tag;
-    const name = attributes['name'] ?? '';
-    root ??= { element: tag.name, name };
-    switch (tag.name) {
-      case 'action':
-        if (name !== '') actions.add(name);
-        break;
-      case 'parameter':
-        current = parameter(name, attributes);
-        if (name !== '') parameters.set(name, current);
-        break;
-      case 'getopt':
-        if (current !== undefined) current.option = attributes['mixed'] ?? '';
-        break;
-      case 'content':
-        if (current === undefined) break;
-        current.type = attributes['type'] ?? '';
-        current.default = attributes['default'];
-        break;
-      case 'option':
-        current?.choices.push(attributes['value'] ?? '');
-        break;
-    }
-  });
-  parser.on('closetag', (tag) => {
-    if (tag.name === 'parameter') current = undefined;
-  });
-  parser.write(xml.trimStart()).close();
-  if (broken || root?.element !== 'resource-agent' || actions.size === 0) return undefined;
-  return { name: root.name, actions, parameters };
+  const root = readTree(xml.trimStart());
+  const named = (element: string): readonly XmlNode[] =>
+    descendants(root, element).filter((one) => nameOf(one) !== '');
+  const actions = new Set(named('action').map(nameOf));
+  if (root?.name !== 'resource-agent' || actions.size === 0) return undefined;
+  const parameters = new Map(named('parameter').map((one) => [nameOf(one), parameterOf(one)]));
+  return { name: nameOf(root), actions, parameters };
 }
 
-/** A parameter before its content has been read. */
-function parameter(name: string, attributes: Readonly<Record<string, string>>): Draft {
+function nameOf({ attributes }: XmlNode): string {
+  return attributes['name'] ?? '';
+}
+
+function parameterOf(element: XmlNode): AgentParameter {
+  const content = find(element, 'content').at(-1)?.attributes;
   return {
-    name,
-    required: attributes['required'] === '1',
-    type: '',
-    choices: [],
-    default: undefined,
-    obsoletes: attributes['obsoletes'],
-    deprecated: attributes['deprecated'] === '1',
-    option: '',
+    name: nameOf(element),
+    required: element.attributes['required'] === '1',
+    type: content?.['type'] ?? '',
+    choices: descendants(element, 'option').map(({ attributes }) => attributes['value'] ?? ''),
+    default: content?.['default'],
+    obsoletes: element.attributes['obsoletes'],
+    deprecated: element.attributes['deprecated'] === '1',
+    option: find(element, 'getopt').at(-1)?.attributes['mixed'] ?? '',
   };
 }
 

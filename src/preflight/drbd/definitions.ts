@@ -2,8 +2,9 @@
  * Parses a host's DRBD configuration from `drbdadm dump-xml`. Options from `common` are distinguished from those of a
  * resource. With DRBD 9, each connection may also have its own.
  */
-import { SaxesParser } from 'saxes';
+
 import { canonicalIp } from '#src/config/address.ts';
+import { descendants, find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 
 export interface DrbdDefinition {
   readonly name: string;
@@ -39,22 +40,6 @@ export interface DrbdVolume {
 
 export type DrbdOptions = ReadonlyMap<string, string>;
 
-interface HostDraft {
-  readonly names: readonly string[];
-  readonly ips: string[];
-  port?: number;
-  readonly volumes: { readonly minor: number; disk: string; hasExternalMetadata?: true }[];
-}
-
-interface Draft {
-  readonly name: string;
-  readonly file: string;
-  template?: string;
-  readonly options: Map<string, string>;
-  readonly hosts: HostDraft[];
-  readonly connections: Map<string, string>[];
-}
-
 /**
  * Returns all resources, including those of other hosts, or undefined for an unknown format. Never throws. The dump
  * omits the options of template files, so `templates` provides a separate dump of each one by its path.
@@ -63,104 +48,87 @@ export function parseDefinitions(
   xml: string,
   templates: ReadonlyMap<string, string> = new Map(),
 ): readonly DrbdDefinition[] | undefined {
-  const dump = parseDump(xml);
-  const defaults = new Map([...templates].map(([file, text]) => [file, parseDump(text)?.common]));
-  if ([...defaults.values()].includes(undefined)) return undefined;
-  return dump?.found.map((draft) =>
-    definitionOf(draft, draft.template === undefined ? dump.common : defaults.get(draft.template)),
-  );
+  const dump = readDump(xml);
+  const defaults = new Map([...templates].map(([file, text]) => [file, readDump(text)]));
+  if (dump === undefined || [...defaults.values()].includes(undefined)) return undefined;
+  return find(dump, 'resource').map((resource) => {
+    const template = find(resource, 'template').at(-1)?.attributes['file'];
+    const common = optionsOf(find(template === undefined ? dump : defaults.get(template), 'common')[0]);
+    return { ...definitionOf(resource, common), ...(template !== undefined && { template }) };
+  });
 }
 
-function parseDump(xml: string): { readonly common: DrbdOptions; readonly found: Draft[] } | undefined {
-  const common = new Map<string, string>();
-  const found: Draft[] = [];
-  const open: string[] = [];
-  let section = '';
-  let host: HostDraft | undefined;
-  let root: string | undefined;
-  let broken = false;
-  const parser = new SaxesParser();
-  parser.on('error', () => {
-    broken = true;
-  });
-  parser.on('opentag', ({ name: tag, attributes }) => {
-    root ??= tag;
-    const resource = found.at(-1);
-    const name = attributes['name'] ?? '';
-    switch (tag) {
-      case 'resource':
-        found.push({ name, file: fileOf(name, attributes), options: new Map(), hosts: [], connections: [] });
-        break;
-      case 'template':
-        if (resource !== undefined) resource.template = attributes['file'] ?? '';
-        break;
-      case 'connection':
-        resource?.connections.push(new Map());
-        break;
-      case 'host':
-        host = hostOf(resource, name, open.includes('connection'));
-        break;
-      case 'address':
-        if (host !== undefined && /^\d{1,5}$/.test(attributes['port'] ?? ''))
-          host.port ??= Number(attributes['port']);
-        break;
-      case 'device':
-        if (/^\d{1,7}$/.test(attributes['minor'] ?? ''))
-          host?.volumes.push({ minor: Number(attributes['minor']), disk: '' });
-        break;
-      case 'section':
-        section = name;
-        break;
-      case 'option': {
-        const ofResource = open.includes('connection') ? resource?.connections.at(-1) : resource?.options;
-        const options = open.includes('common') ? common : ofResource;
-        options?.set(`${section}/${name}`, attributes['value'] ?? '');
-        break;
-      }
-    }
-    open.push(tag);
-  });
-  parser.on('text', (text) => {
-    const tag = open.at(-1);
-    const volume = host?.volumes.at(-1);
-    if (tag === 'disk' && volume !== undefined) volume.disk += text.trim();
-    if (tag?.endsWith('meta-disk') && volume !== undefined && text.trim() !== 'internal')
-      volume.hasExternalMetadata = true;
-    const ip = tag === 'address' ? canonicalIp(text.trim()) : undefined;
-    if (ip !== undefined && host?.ips.includes(ip) === false) host.ips.push(ip);
-  });
-  parser.on('closetag', () => {
-    open.pop();
-  });
+function readDump(xml: string): XmlNode | undefined {
   // drbdadm never closes its template element.
-  parser.write(xml.trimStart().replaceAll(/(<template file="[^"]*")>(?!\s*<\/template>)/g, '$1/>')).close();
-  if (broken || root !== 'config' || found.some(({ name }) => name === '')) return undefined;
-  return { common, found };
+  const root = readTree(xml.trimStart().replaceAll(/(<template file="[^"]*")>(?!\s*<\/template>)/g, '$1/>'));
+  return root?.name === 'config' && find(root, 'resource').every((one) => nameOf(one) !== '')
+    ? root
+    : undefined;
 }
 
-/** Returns the host for an element. A connection lists its hosts again, because it may use its own addresses. */
-function hostOf(resource: Draft | undefined, name: string, isAgain: boolean): HostDraft | undefined {
-  const names = name.split(' ').filter((one) => one !== '');
-  if (isAgain) return resource?.hosts.find((one) => names.length > 0 && one.names.join(' ') === name);
-  const host: HostDraft = { names, ips: [], volumes: [] };
-  resource?.hosts.push(host);
-  return host;
+function nameOf({ attributes }: XmlNode): string {
+  return attributes['name'] ?? '';
 }
 
-function fileOf(name: string, attributes: Readonly<Record<string, string>>): string {
-  return attributes['conf-file-line']?.replace(/:\d+$/, '') || `/etc/drbd.d/${name}.res`;
-}
-
-function definitionOf(
-  { connections, options, ...draft }: Draft,
-  common: DrbdOptions = new Map(),
-): DrbdDefinition {
-  const own = connections.length === 0 ? [new Map<string, string>()] : connections;
+function definitionOf(resource: XmlNode, common: DrbdOptions): DrbdDefinition {
+  const name = nameOf(resource);
+  const connections = find(resource, 'connection');
+  const options = optionsOf({
+    ...resource,
+    children: resource.children.filter((one) => one.name !== 'connection'),
+  });
+  const own = connections.length === 0 ? [new Map<string, string>()] : connections.map(optionsOf);
+  // A connection lists its hosts again, because it may use its own addresses.
+  const again = connections.flatMap((one) => descendants(one, 'host')).filter((one) => nameOf(one) !== '');
   return {
-    ...draft,
+    name,
+    file: resource.attributes['conf-file-line']?.replace(/:\d+$/, '') || `/etc/drbd.d/${name}.res`,
     version: connections.length === 0 ? 8 : 9,
+    hosts: find(resource, 'host').map((host) =>
+      hostOf(
+        host,
+        again.filter((one) => nameOf(one) === nameOf(host)),
+      ),
+    ),
     connections: own.map((one) => new Map([...common, ...options, ...one])),
     own: new Set([options, ...own].flatMap((one) => [...one.keys()])),
+  };
+}
+
+/** The options of all sections at any depth below the element. */
+function optionsOf(element: XmlNode | undefined): DrbdOptions {
+  const options = new Map<string, string>();
+  for (const section of descendants(element, 'section'))
+    for (const option of find(section, 'option'))
+      options.set(`${nameOf(section)}/${nameOf(option)}`, option.attributes['value'] ?? '');
+  return options;
+}
+
+function hostOf(host: XmlNode, again: readonly XmlNode[]): DrbdHost {
+  const addresses = [host, ...again].flatMap((one) => descendants(one, 'address'));
+  const port = addresses
+    .map(({ attributes }) => attributes['port'] ?? '')
+    .find((one) => /^\d{1,5}$/.test(one));
+  return {
+    names: nameOf(host)
+      .split(' ')
+      .filter((one) => one !== ''),
+    ips: [...new Set(addresses.flatMap(({ text }) => canonicalIp(text) ?? []))],
+    ...(port !== undefined && { port: Number(port) }),
+    volumes: [host, ...find(host, 'volume')].flatMap((one) => volumeOf(one) ?? []),
+  };
+}
+
+function volumeOf(volume: XmlNode): DrbdVolume | undefined {
+  const minor = find(volume, 'device')[0]?.attributes['minor'] ?? '';
+  if (!/^\d{1,7}$/.test(minor)) return undefined;
+  const isExternal = volume.children.some(
+    ({ name, text }) => name.endsWith('meta-disk') && text !== '' && text !== 'internal',
+  );
+  return {
+    minor: Number(minor),
+    disk: textAt(volume, 'disk'),
+    ...(isExternal && { hasExternalMetadata: true }),
   };
 }
 

@@ -4,11 +4,11 @@ import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
 import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
-import { find, readTree, textAt, type XmlNode } from '#src/libvirt/xml-tree.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {

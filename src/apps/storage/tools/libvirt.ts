@@ -1,7 +1,7 @@
 /** Lists the guests of a node, with the files and devices that they use. */
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { find, readTree, type XmlNode } from '#src/libvirt/xml-tree.ts';
+import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import type { Node } from '../node.ts';
 
 export interface Guest {

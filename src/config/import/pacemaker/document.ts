@@ -1,13 +1,8 @@
 /** Parses the configuration section of a CIB, and reports findings about its elements by their IDs. */
-import { SaxesParser } from 'saxes';
+import { parseTree, type XmlNode, XmlSyntaxError } from '#src/config/xml/tree.ts';
 import type { Findings } from '../findings.ts';
 
-export interface Element {
-  readonly name: string;
-  readonly attributes: Readonly<Record<string, string | undefined>>;
-  readonly children: readonly Element[];
-  readonly line: number;
-}
+export type Element = XmlNode;
 
 /** A construct that cannot be converted. Its message never contains the value of a parameter. */
 export class Refusal extends Error {
@@ -71,34 +66,31 @@ export function isCib(text: string): boolean {
 
 /** Returns `<configuration>` with every `id-ref` resolved. Throws Refusal. */
 export function parseCib(text: string): Element {
-  const document = { name: 'cib', attributes: {}, children: [] as Element[], line: 1 };
-  if (!isCib(text))
-    throw new Refusal(document, 'the file is not a CIB in XML. Create one with: cibadmin --query > cib.xml');
-  const parser = new SaxesParser();
-  const stack = [document];
-  let [count, skipped] = [0, 0];
-  const fail = (message: string): never => {
-    throw new Refusal({ ...document, line: parser.line }, message);
-  };
-  parser.on('error', ({ message }) => {
-    // The rest of the parser's message can quote the input, which may be part of a password.
-    fail(
-      `invalid XML (${message.split(/:\s/)[1]?.replace(/\.$/, '')}). Create the file again with: cibadmin --query > cib.xml`,
-    );
-  });
-  parser.on('opentag', ({ name, attributes }) => {
-    if (skipped + stack.length > MAX_DEPTH) fail(`elements are nested more than ${MAX_DEPTH} levels deep`);
-    if (skipped > 0 || name === 'status') return void skipped++;
-    if (++count > MAX_ELEMENTS) fail(`the configuration has more than ${MAX_ELEMENTS} elements`);
-    const element = { name, attributes, children: [], line: parser.line };
-    stack.at(-1)?.children.push(element);
-    stack.push(element);
-  });
-  parser.on('closetag', () => (skipped > 0 ? skipped-- : stack.pop()));
-  parser.write(text.trimStart()).close();
-  const [root] = document.children;
+  if (!isCib(text)) fail(1, 'the file is not a CIB in XML. Create one with: cibadmin --query > cib.xml');
+  const root = readCib(text.trimStart());
   const [configuration] = root?.name === 'configuration' ? [root] : childrenOf(root, 'configuration');
-  return resolveReferences(configuration ?? fail('the CIB has no <configuration>'));
+  return resolveReferences(configuration ?? fail(1, 'the CIB has no <configuration>'));
+}
+
+function readCib(text: string): Element | undefined {
+  let count = 0;
+  try {
+    return parseTree(text, ({ name, line }, ancestors) => {
+      if (ancestors.length >= MAX_DEPTH) fail(line, `elements are nested more than ${MAX_DEPTH} levels deep`);
+      if (name === 'status' || ancestors.some((one) => one.name === 'status')) return false;
+      if (++count > MAX_ELEMENTS) fail(line, `the configuration has more than ${MAX_ELEMENTS} elements`);
+      return true;
+    });
+  } catch (error) {
+    if (!(error instanceof XmlSyntaxError)) throw error;
+    // The rest of the parser's message can quote the input, which may be part of a password.
+    const cause = error.message.split(/:\s/)[1]?.replace(/\.$/, '');
+    fail(error.line, `invalid XML (${cause}). Create the file again with: cibadmin --query > cib.xml`);
+  }
+}
+
+function fail(line: number, message: string): never {
+  throw new Refusal({ name: 'cib', attributes: {}, children: [], text: '', line }, message);
 }
 
 function resolveReferences(root: Element): Element {
