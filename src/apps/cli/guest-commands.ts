@@ -5,8 +5,8 @@ import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands
 import { oneLine } from '#src/config/harmless.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
-import { question } from './node-commands.ts';
-import { CliError } from './run.ts';
+import { isConfirmed } from './node-commands.ts';
+import { CliError, canceled } from './run.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { palette, print, printError, width } from './terminal.ts';
 import { user } from './user.ts';
@@ -123,7 +123,7 @@ export async function guestAddCommand(
   const plan = await client.guests.add({ ...wanted, dryRun: true });
   // Failed checks are printed only once, below.
   if (json !== true && plan.ok) show(plan);
-  const shouldApply = plan.ok && !dryRun && (await confirmed(yes));
+  const shouldApply = plan.ok && !dryRun && (yes || (await isConfirmed('Apply this change?')));
   const result = shouldApply
     ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
     : plan;
@@ -135,7 +135,7 @@ export async function guestAddCommand(
     for (const problem of result.problems) printError(oneLine(problem));
     throw new CliError(result.message);
   }
-  if (!shouldApply && !dryRun) throw new CliError('canceled; nothing was changed');
+  if (!shouldApply && !dryRun) throw canceled();
   print(result.message);
   return 0;
 }
@@ -157,13 +157,6 @@ function show({ report, diff }: GuestAddResult): void {
     for (const line of findingLines(report, palette())) print(line);
   }
   if (diff.length > 0) print(['cluster.xml:', ...diff].map(oneLine).join('\n'));
-}
-
-async function confirmed(yes: boolean): Promise<boolean> {
-  if (yes) return true;
-  if (!process.stdin.isTTY)
-    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
-  return /^y(?:es)?$/i.test((await question('Apply this change? [y/N] ')).trim());
 }
 
 function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (readonly Cell[])[] {

@@ -4,7 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { confirmDownWarning, fenceWarning } from './at-stake.ts';
 import { requireNode } from './given-node.ts';
 import { withProgress } from './progress.ts';
-import { CliError } from './run.ts';
+import { canceled, noTerminal } from './run.ts';
 import { type OutputOptions, report } from './service-command.ts';
 import { printError } from './terminal.ts';
 import { user } from './user.ts';
@@ -51,8 +51,9 @@ export async function askForName(node: string, { yes }: AskOptions, warning: str
   await confirm(warning, 'Type the node name to continue: ', (answer) => answer === node);
 }
 
-export function askToContinue(plan: string, prompt: string): Promise<void> {
-  return confirm(plan, `${prompt} [y/N] `, (answer) => /^y(?:es)?$/i.test(answer));
+export async function askToContinue(plan: string, prompt: string): Promise<void> {
+  printError(plan);
+  if (!(await isConfirmed(prompt))) throw canceled();
 }
 
 export async function confirm(
@@ -61,17 +62,20 @@ export async function confirm(
   accepts: (answer: string) => boolean,
 ): Promise<void> {
   printError(text);
-  if (!process.stdin.isTTY)
-    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
-  if (!accepts((await question(prompt)).trim())) throw new CliError('canceled; nothing was changed');
+  if (!accepts(await question(prompt))) throw canceled();
 }
 
-export function question(text: string): Promise<string> {
+export async function isConfirmed(prompt: string): Promise<boolean> {
+  return /^y(?:es)?$/i.test(await question(`${prompt} [y/N] `));
+}
+
+function question(text: string): Promise<string> {
+  if (!process.stdin.isTTY) throw noTerminal();
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   return new Promise((resolve) => {
     terminal.on('close', () => resolve(''));
     terminal.question(text, (answer) => {
-      resolve(answer);
+      resolve(answer.trim());
       terminal.close();
     });
   });

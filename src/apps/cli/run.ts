@@ -16,6 +16,14 @@ export class CliError extends Error {
   }
 }
 
+export function canceled(exitCode = 1): CliError {
+  return new CliError('canceled; nothing was changed', exitCode);
+}
+
+export function noTerminal(): CliError {
+  return new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
+}
+
 /**
  * Runs a command and sets the exit code. An exception is printed to standard error, prefixed with `name`, and with its
  * stack if PICKET_DEBUG=1. If standard output is closed early, as by `| head`, the program exits silently.

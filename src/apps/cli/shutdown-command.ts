@@ -8,7 +8,7 @@ import { createFiles } from '#src/host/files.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { shutdownPlanText } from '#src/views/plans.ts';
-import { type AskOptions, question } from './node-commands.ts';
+import { type AskOptions, askToContinue } from './node-commands.ts';
 import { withProgress } from './progress.ts';
 import { CliError } from './run.ts';
 import { report } from './service-command.ts';
@@ -72,8 +72,8 @@ async function shutDown(
   const isSilent = options.json === true || options.quiet === true;
   const plan = await client.shutdown.plan(poweroff);
   if (plan.refusal !== null) return { code: 'INVAL', message: plan.refusal, owner: null };
-  if (!isSilent || !yes) printError(shutdownPlanText(plan, options));
-  if (!yes) await confirm();
+  if (!yes) await askToContinue(shutdownPlanText(plan, options), 'Shut down the cluster?');
+  else if (!isSilent) printError(shutdownPlanText(plan, options));
   const begin = (): Promise<CommandResult> =>
     client.shutdown.begin({ who: user(), poweroff, wait: true, ...(within !== undefined && { within }) });
   if (isSilent) return begin();
@@ -85,13 +85,6 @@ async function shutDown(
     // The usual message ends with "to be started", which is misleading here.
     ({ name, service, message }) => (name === 'service.stopped' ? `${service} has stopped` : message),
   );
-}
-
-async function confirm(): Promise<void> {
-  if (!process.stdin.isTTY)
-    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
-  if (!/^y(es)?$/i.test((await question('Shut down the cluster? [y/N] ')).trim()))
-    throw new CliError('canceled; nothing was changed');
 }
 
 /** Resolves with the reason if the power-off did not begin. */

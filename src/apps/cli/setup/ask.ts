@@ -1,7 +1,7 @@
 /** Prompts on the terminal. Input typed between two prompts is preserved, and Ctrl-C exits immediately. */
 import { createInterface } from 'node:readline';
 import { isProblem, type Problem } from '#src/apps/setup/answers.ts';
-import { CliError } from '../run.ts';
+import { CliError, canceled } from '../run.ts';
 import { printError } from '../terminal.ts';
 
 export interface Asker {
@@ -45,7 +45,7 @@ export function terminalAsker(): Asker | undefined {
       isDone = true;
       resolve(text);
     });
-    terminal.on('close', () => reject(new CliError('canceled; nothing was changed', INTERRUPTED)));
+    terminal.on('close', () => reject(canceled(INTERRUPTED)));
     return promise.finally(() => {
       terminal.close();
       if (isSecret) process.stderr.write('\n');

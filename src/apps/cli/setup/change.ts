@@ -19,7 +19,7 @@ import { type Millis, pause } from '#src/host/ports.ts';
 import { changeConfig } from '../config-commands.ts';
 import { readConfig } from '../given-file.ts';
 import { readHostname } from '../hostname.ts';
-import { CliError } from '../run.ts';
+import { CliError, canceled, noTerminal } from '../run.ts';
 import { print, printError } from '../terminal.ts';
 import { type Asker, agrees } from './ask.ts';
 import { reachHost } from './hosts.ts';
@@ -89,9 +89,8 @@ export async function isAgreed(
 /** Throws CliError unless the user agrees or has specified --yes. */
 export async function confirmChange({ yes }: ChangeOptions, asker: Asker | undefined): Promise<void> {
   if (yes === true) return;
-  if (asker === undefined)
-    throw new CliError('cannot ask for confirmation without a terminal. Use --yes to continue', 2);
-  if (!(await agrees(asker, 'Apply this change', false))) throw new CliError('canceled; nothing was changed');
+  if (asker === undefined) throw noTerminal();
+  if (!(await agrees(asker, 'Apply this change', false))) throw canceled();
 }
 
 /** Returns exit code 0 once the text is active or, if picketd is not running, copied to all hosts. */

@@ -1,5 +1,5 @@
 /** Collects the resources of a new service from the options, this host and interactive prompts. */
-import { isProblem, type Problem, readIp, readName } from '#src/apps/setup/answers.ts';
+import { type Problem, readIp, readName } from '#src/apps/setup/answers.ts';
 import type { Offers } from '#src/apps/setup/offers.ts';
 import {
   type FileSystem,
@@ -9,7 +9,7 @@ import {
   type ServiceParts,
 } from '#src/apps/setup/service.ts';
 import { CliError } from '../run.ts';
-import { type Asker, askFor } from './ask.ts';
+import { type Asker, askFor, valid } from './ask.ts';
 import type { ChangeOptions } from './change.ts';
 
 export interface ServiceOptions extends ChangeOptions {
@@ -41,7 +41,7 @@ export async function readKind(
     asker.print(`  ${'guest'.padEnd(10)}  a libvirt guest`);
     return askFor(asker, 'Kind of service', undefined, read);
   }
-  return orFail(read(given ?? ''));
+  return valid(read(given ?? ''));
 }
 
 /** In non-interactive mode, this throws a CliError that lists all missing options. */
@@ -83,7 +83,7 @@ export async function gatherParts(
   );
   const address = await find(
     'address',
-    options.address && orFail(readAddress(options.address), '--address'),
+    options.address && valid(readAddress(options.address), '--address'),
     (one) => askForAddress(one, kind),
     '--address ADDRESS',
   );
@@ -162,10 +162,5 @@ async function askForAddress(asker: Asker, kind: ServiceKind): Promise<string | 
 }
 
 export function serviceName(text: string): string {
-  return orFail(readName(text));
-}
-
-function orFail<T>(found: T | Problem, option?: string): T {
-  if (isProblem(found)) throw new CliError(`${option === undefined ? '' : `${option}: `}${found.problem}`, 2);
-  return found;
+  return valid(readName(text));
 }
