@@ -61,6 +61,26 @@ export function pause(clock: Clock, delay: Millis, cancel?: AbortSignal): Promis
   return promise;
 }
 
+/** Resolves with undefined if `limit` expires or `cancel` is aborted before the work finishes. The work is not stopped. */
+export async function waitAtMost<T>(
+  clock: Clock,
+  limit: Millis,
+  work: Promise<T>,
+  cancel?: AbortSignal,
+): Promise<T | undefined> {
+  const { promise: late, resolve } = Promise.withResolvers<undefined>();
+  const giveUp = (): void => resolve(undefined);
+  const stop = clock.after(limit, giveUp);
+  if (cancel?.aborted === true) giveUp();
+  cancel?.addEventListener('abort', giveUp);
+  try {
+    return await Promise.race([work, late]);
+  } finally {
+    stop();
+    cancel?.removeEventListener('abort', giveUp);
+  }
+}
+
 export interface Random {
   bytes(count: number): Uint8Array;
   /** An integer in 0 .. limit-1. */

@@ -15,7 +15,7 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { diskSpace } from '#src/host/free-space.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
-import { type Host, pause } from '#src/host/ports.ts';
+import { type Host, waitAtMost } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
@@ -199,7 +199,7 @@ export async function runDaemon(
       log.info({ node: self.name }, 'restarting; the services keep running and the other nodes wait');
       await node.restarting();
       // The cleanup has a time limit, so that an unkillable fence agent cannot make the peers give up on this node.
-      await Promise.race([end(), pause(clock, END_MS)]);
+      await waitAtMost(clock, END_MS, end());
       log.info({ node: self.name }, 'picketd is exiting for a restart');
     },
     async mustLeave() {
@@ -225,7 +225,7 @@ export async function runDaemon(
         notify.stopping();
         log.info({ node: self.name }, 'left the cluster; the host is rebooting and picketd is exiting');
       } else log.error({ reason: why }, 'reboot failed; picketd will restart and rejoin the cluster');
-      await Promise.race([end(), pause(clock, END_MS)]);
+      await waitAtMost(clock, END_MS, end());
       return why === undefined ? { kind: 'reboots' } : { kind: 'failed', why };
     },
     notRebooted: (why) => void node.notRebooted(why),
@@ -235,7 +235,7 @@ export async function runDaemon(
       const reason =
         poweroff && canPowerOff ? await shutDownHost('poweroff', commands, process.env) : undefined;
       if (reason !== undefined) log.error({ reason }, 'cannot power off this host');
-      await Promise.race([end(), pause(clock, END_MS)]);
+      await waitAtMost(clock, END_MS, end());
     },
     async leave() {
       notify.stopping();

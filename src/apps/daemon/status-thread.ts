@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote } from '#src/api/remote-control.ts';
 import { programFile } from '#src/host/installation.ts';
-import { type Address, type Clock, HostError, type Log, pause } from '#src/host/ports.ts';
+import { type Address, type Clock, HostError, type Log, pause, waitAtMost } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 
 export interface StatusThread {
@@ -91,6 +91,6 @@ async function begin(control: ReadControl, task: StatusTask, clock: Clock): Prom
 async function close({ worker, ended, leave }: Running, clock: Clock): Promise<void> {
   leave();
   worker.postMessage('close');
-  await Promise.race([ended, pause(clock, CLOSE_MS)]);
+  await waitAtMost(clock, CLOSE_MS, ended);
   await worker.terminate();
 }

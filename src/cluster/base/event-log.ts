@@ -3,7 +3,7 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import type { DataField } from '#src/conditions/events/fields.ts';
-import { type Cancel, type Host, type Millis, pause } from '#src/host/ports.ts';
+import { type Cancel, type Host, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { failoverFile, previousFile, readEvents } from './event-files.ts';
 import { createEventHistory } from './event-history.ts';
 
@@ -138,14 +138,14 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
       due ??= clock.after(WRITE_AFTER_MS, () => void writeAll());
       for (const listener of listeners) listener(event, scope);
     },
-    flush: () => Promise.race([writeAll(), pause(clock, DISK_TIMEOUT)]),
+    flush: () => waitAtMost(clock, DISK_TIMEOUT, writeAll()),
     get earlier() {
       return earlier;
     },
     after: history.after,
     recalled(last) {
       if (recalling === undefined) return history.after(last);
-      return Promise.race([recalling, pause(clock, DISK_TIMEOUT)]).then(() => history.after(last));
+      return waitAtMost(clock, DISK_TIMEOUT, recalling).then(() => history.after(last));
     },
     onEvent(listener) {
       listeners.add(listener);

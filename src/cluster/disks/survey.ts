@@ -2,7 +2,7 @@
 import { askMembers } from '#src/cluster/base/ask-members.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { DISKS_QUESTION } from '#src/cluster/base/member-questions.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
   type DiskConflict,
@@ -51,9 +51,7 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
   const lastReplies = new Map<NodeId, readonly DiskUser[]>();
 
   async function briefly(...work: readonly Promise<void>[]): Promise<void> {
-    const waiting = new AbortController();
-    await Promise.race([Promise.all(work), pause(clock, REFRESH_WAIT, waiting.signal)]);
-    waiting.abort();
+    await waitAtMost(clock, REFRESH_WAIT, Promise.all(work));
   }
 
   return {

@@ -6,7 +6,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { confirmedCommands } from './confirmed-commands.ts';
 import { createFenceHelper, type FenceHelper, type FenceHelperDeps } from './helper.ts';
 
@@ -42,9 +42,7 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
   function quiet(): Promise<void> | undefined {
     if (ending === 0) return undefined;
     // The wait is shorter than the deadtime, after which the proposer treats this node as unresponsive.
-    const bound = new AbortController();
-    const timeout = pause(deps.clock, deps.deadtime() / 2, bound.signal);
-    return Promise.race([agentsGone, timeout]).then(() => bound.abort());
+    return waitAtMost(deps.clock, deps.deadtime() / 2, agentsGone);
   }
 
   return {

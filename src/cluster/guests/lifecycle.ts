@@ -8,7 +8,7 @@ import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -144,9 +144,7 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
       void synchronizer.sync(name, 'flush');
       const result = await run(operation);
       if (!result.ok) return result;
-      const waiting = new AbortController();
-      await Promise.race([synchronizer.sync(name, 'flush'), pause(clock, FLUSH_WAIT, waiting.signal)]);
-      waiting.abort();
+      await waitAtMost(clock, FLUSH_WAIT, synchronizer.sync(name, 'flush'));
       return result;
     },
     async migrate(operation, run) {

@@ -11,7 +11,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceNear } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { nearest } from '#src/config/suggest.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import { type WhyInput, whyNode } from './why-node.ts';
@@ -50,7 +50,7 @@ export async function answerWhy(
   const asked =
     first === undefined || view === undefined
       ? undefined
-      : await withTimeout(control.explain(first.instanceOf ?? first.id), clock);
+      : await waitAtMost(clock, TIMEOUT_MS, control.explain(first.instanceOf ?? first.id));
   const explained = (id: string): Explanation | undefined =>
     asked?.explanations.find(({ service }) => service === id);
   const answers: readonly Why[] = [
@@ -62,14 +62,6 @@ export async function answerWhy(
 
 /** The coordinator may be the node that has failed, so the query needs a timeout. */
 const TIMEOUT_MS: Millis = 2_000;
-
-async function withTimeout<T>(answer: Promise<T>, clock: Clock): Promise<T | undefined> {
-  const { promise, resolve } = Promise.withResolvers<undefined>();
-  const cancel = clock.after(TIMEOUT_MS, () => resolve(undefined));
-  const first = await Promise.race([answer, promise]);
-  cancel();
-  return first;
-}
 
 /** Resolves `web` to `service:web`, or else to `vm:web`. Instances also match the name of their service. */
 function servicesNamed(services: readonly ServiceConfig[], name: string): readonly ServiceConfig[] {

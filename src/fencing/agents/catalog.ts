@@ -2,7 +2,7 @@
 
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { type AgentMetadata, parseMetadata } from './metadata.ts';
 
 export interface AgentCatalog {
@@ -45,13 +45,7 @@ export function createAgentCatalog(ports: ProgramPorts): AgentCatalog {
   return {
     metadata(agent) {
       const { answer, waitUntil } = entryOf(agent);
-      const { promise, resolve } = Promise.withResolvers<AgentMetadata | undefined>();
-      const giveUp = clock.after(Math.max(0, waitUntil - clock.now()), () => resolve(undefined));
-      void answer.then((metadata) => {
-        giveUp();
-        resolve(metadata);
-      });
-      return promise;
+      return waitAtMost(clock, Math.max(0, waitUntil - clock.now()), answer);
     },
   };
 }

@@ -3,7 +3,7 @@
  * rejected credentials are not sent again for half a minute. Different credentials are tried immediately.
  */
 
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { CALLED_OFF, type Failed, failed } from './driver.ts';
 
 /** Slightly more than half a minute, so that no minute contains three failed logins. */
@@ -102,11 +102,8 @@ export function loginLimit(clock: Clock, account: Account): LoginLimit {
       // The iteration also visits logins that start during the wait.
       for (const other of running) {
         if (other.isRoutine && other.service !== service) continue;
-        const waited = new AbortController();
-        const over = cancel === undefined ? waited.signal : AbortSignal.any([cancel, waited.signal]);
         const left = other.since + maxWait - clock.now();
-        if (left > 0) await Promise.race([other.done, pause(clock, left, over)]);
-        waited.abort();
+        if (left > 0) await waitAtMost(clock, left, other.done, cancel);
       }
       if (cancel?.aborted === true) return CALLED_OFF;
       const refusal = refusals.get(service);

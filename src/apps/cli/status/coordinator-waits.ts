@@ -8,7 +8,7 @@ import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 
 /** The states in which a service may be waiting for a node, or for other services to stop. */
 const WAITING = ['stopped', 'recovering', 'starting', 'stopping'];
@@ -25,7 +25,7 @@ export async function withCoordinatorsWaits(
   const unexplained = unexplainedServices(status);
   if (unexplained.length === 0) return status;
   const answers = Promise.all(unexplained.map(({ id }) => client.explain(id).catch(() => [])));
-  const explanations = await Promise.race([answers, pause(clock, TIMEOUT_MS).then(() => [])]);
+  const explanations = (await waitAtMost(clock, TIMEOUT_MS, answers)) ?? [];
   const waits = explanations.flat().flatMap((one) => {
     const service = unexplained.find(({ id }) => id === one.service);
     return service === undefined ? [] : waitOf(service, one);

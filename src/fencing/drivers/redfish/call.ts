@@ -10,7 +10,7 @@ import {
 } from '#src/fencing/drivers/driver.ts';
 import { seconds } from '#src/fencing/drivers/output.ts';
 import { passwordOf } from '#src/fencing/drivers/password.ts';
-import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
+import { errorMessage, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { type Channel, connect } from './http.ts';
 import { type Call, logIn, logOut } from './login.ts';
 import { accountOf, type Held, recall } from './memory.ts';
@@ -61,7 +61,7 @@ export async function withCall<T>(
     return failed('timeout', `the call to ${bmc(settings)} timed out after ${seconds(device.timeout)}`);
   });
   if (call.held.session === undefined) call.held.connection?.close();
-  else await Promise.race([release(call), pause(clock, LOGOUT_WAIT, stop)]);
+  else await waitAtMost(clock, LOGOUT_WAIT, release(call), stop);
   account.calls -= 1;
   disarm();
   over.abort();
