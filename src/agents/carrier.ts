@@ -2,7 +2,7 @@
  * Carrier detection for the guests' networks, `<health carrier="..."/>` and service addresses. A bridge has carrier if any
  * of its ports does, and a guest's tap device always does. For a bridge, only the uplink ports are therefore considered.
  */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readText, readTextOrEmpty } from '#src/host/ports.ts';
 
 const NET_DIRECTORY = '/sys/class/net';
 /** The ports of Xen guests and of containers, which come and go with them. */
@@ -47,8 +47,7 @@ export async function isDetached(files: Pick<Files, 'stat'>, name: string): Prom
 
 /** Whether the bridge assigns VLANs to its ports. Never rejects. */
 export async function filtersVlans(files: Pick<Files, 'read'>, name: string): Promise<boolean> {
-  const bytes = await files.read(`${NET_DIRECTORY}/${name}/bridge/vlan_filtering`).catch(() => undefined);
-  return new TextDecoder().decode(bytes).trim() === '1';
+  return (await readTextOrEmpty(files, `${NET_DIRECTORY}/${name}/bridge/vlan_filtering`)).trim() === '1';
 }
 
 /** Never rejects. */
@@ -79,9 +78,9 @@ export async function checkBridgePorts(
 /** Reading the carrier file fails while the interface is down. */
 async function carrier(files: Pick<Files, 'read'>, name: string): Promise<string> {
   try {
-    const bytes = await files.read(`${NET_DIRECTORY}/${name}/carrier`);
-    if (bytes === undefined) return `interface ${name} does not exist`;
-    return new TextDecoder().decode(bytes).trim() === '1' ? '' : `${name} has no carrier`;
+    const text = await readText(files, `${NET_DIRECTORY}/${name}/carrier`);
+    if (text === undefined) return `interface ${name} does not exist`;
+    return text.trim() === '1' ? '' : `${name} has no carrier`;
   } catch {
     return `${name} is down`;
   }

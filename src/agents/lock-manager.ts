@@ -1,5 +1,5 @@
 /** Support for resources that use the kernel's lock manager (DLM), which either picketd or dlm_controld controls. */
-import { MANAGED_BY_CONTROLD, type Millis, pause } from '#src/host/ports.ts';
+import { MANAGED_BY_CONTROLD, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import type { Agent, Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
 
@@ -47,8 +47,7 @@ async function isReady({ ports, timeout, cancel }: Operation): Promise<boolean> 
     const known = await ports.files.list(ADDRESSES).catch(() => []);
     // The flag `local` is written last. Before that, a mount makes Linux 7.0 dereference a null pointer.
     for (const id of known) {
-      const local = await ports.files.read(`${ADDRESSES}/${id}/local`).catch(() => undefined);
-      if (new TextDecoder().decode(local).trim() === '1') return true;
+      if ((await readTextOrEmpty(ports.files, `${ADDRESSES}/${id}/local`)).trim() === '1') return true;
     }
     if (ports.clock.now() >= end || cancel.aborted) return false;
     await pause(ports.clock, POLL_MS, cancel);

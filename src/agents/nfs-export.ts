@@ -2,7 +2,7 @@
  * The nfsexport type: a container for `nfsclient` resources. It starts the kernel's NFS server but never stops it,
  * because other services may have exports. createSharing records which services use the resource.
  */
-import { HostError } from '#src/host/ports.ts';
+import { HostError, readText } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
 import { attribute, NFS_LOCK, needless } from './mapped/attribute-kinds.ts';
 import { EXPORT_FSID, EXPORT_PATH } from './mapped/nfs.ts';
@@ -70,6 +70,5 @@ async function monitor(operation: Operation): Promise<MonitorResult> {
 }
 
 async function serves({ ports }: Operation): Promise<boolean> {
-  const threads = await ports.files.read(THREADS);
-  return threads !== undefined && Number.parseInt(new TextDecoder().decode(threads), 10) > 0;
+  return Number.parseInt((await readText(ports.files, THREADS)) ?? '', 10) > 0;
 }

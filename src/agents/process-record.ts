@@ -6,7 +6,7 @@
  * ran.
  */
 
-import type { ProcessId } from '#src/host/ports.ts';
+import { type ProcessId, readText } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { instanceName } from './instance.ts';
 
@@ -33,8 +33,8 @@ export function recordedCommand(record: string, command: string): { file: string
  * Returns the resource's process, or undefined if it is stopped. Rejects with HostError if the record is unreadable.
  */
 export async function readRecord(operation: Operation): Promise<ProcessId | undefined> {
-  const data = await operation.ports.files.read(recordPath(operation));
-  return data === undefined ? undefined : parseRecord(new TextDecoder().decode(data));
+  const text = await readText(operation.ports.files, recordPath(operation));
+  return text === undefined ? undefined : parseRecord(text);
 }
 
 /** Parses /proc/PID/stat; see proc(5). The name in field 2 may contain spaces and parentheses. */

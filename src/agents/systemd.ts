@@ -1,5 +1,5 @@
 /** The `systemd` type: a systemd unit that Picket starts and stops. */
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -251,10 +251,9 @@ async function withTaskCount({ ports }: Operation, state: UnitState): Promise<Un
   const group = state.ControlGroup ?? '';
   if (group === '' || Number(state.TasksCurrent) < 2 ** 31) return state;
   for (const hierarchy of ['', '/systemd', '/unified']) {
-    const text = await ports.files
-      .read(`/sys/fs/cgroup${hierarchy}${group}/cgroup.procs`)
-      .catch(() => undefined);
-    const lines = new TextDecoder().decode(text).split('\n').length - 1;
+    const lines =
+      (await readTextOrEmpty(ports.files, `/sys/fs/cgroup${hierarchy}${group}/cgroup.procs`)).split('\n')
+        .length - 1;
     if (lines > 0) return { ...state, TasksCurrent: String(lines) };
   }
   return state;

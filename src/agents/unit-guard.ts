@@ -2,7 +2,7 @@
  * Makes systemd refuse to start a managed unit without a permit (unit-permit.ts), whatever requests the start. The
  * drop-ins are in /etc so that they also apply at boot. The package removes them (packaging/package/functions.sh).
  */
-import { type Commands, type Files, HostError, type Log } from '#src/host/ports.ts';
+import { type Commands, type Files, HostError, type Log, readText } from '#src/host/ports.ts';
 import type { ManagedUnits } from './agent.ts';
 import { systemctlReason } from './systemctl.ts';
 import { grantPermit, isUnitName, permitPath, revokePermit } from './unit-permit.ts';
@@ -51,9 +51,8 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
   /** Returns whether the drop-in was changed. */
   async function updateDropIn(unit: string, isManaged: boolean): Promise<boolean> {
     const path = `${UNITS}/${unit}.d/${DROP_IN}`;
-    const bytes = await files.read(path);
     const text = isManaged ? dropIn(permitPath(deps.runDirectory, unit)) : undefined;
-    if ((bytes && new TextDecoder().decode(bytes)) === text) return false;
+    if ((await readText(files, path)) === text) return false;
     if (text === undefined) await files.remove(path);
     else {
       await files.makeDirectory(`${UNITS}/${unit}.d`, 0o755);

@@ -1,5 +1,5 @@
 /** Builds the commands that install a package on the host's own distribution. */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 
 export const OS_RELEASE = '/etc/os-release';
 
@@ -24,7 +24,7 @@ export function parseDistribution(osRelease = ''): Distribution {
 
 /** Never rejects. */
 export async function readDistribution(files: Pick<Files, 'read'>): Promise<Distribution> {
-  return parseDistribution(new TextDecoder().decode(await files.read(OS_RELEASE).catch(() => undefined)));
+  return parseDistribution(await readTextOrEmpty(files, OS_RELEASE));
 }
 
 /** `name` is the name of the package in Debian. */

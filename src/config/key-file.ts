@@ -4,7 +4,7 @@
  */
 import { advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { type Files, HostError, type Random } from '#src/host/ports.ts';
+import { type Files, HostError, type Random, readText } from '#src/host/ports.ts';
 
 export interface Key {
   /** 0 to 255. Sent unencrypted, so that keys can be rotated while the cluster is running. */
@@ -56,9 +56,9 @@ export async function loadKey(files: Files, path: string, uid: number): Promise<
         `key file ${path} is ${stat.size} bytes, which exceeds the limit of ${SIZE_LIMIT}`,
         keygenHint(path),
       );
-    const data = await files.read(path);
-    if (data === undefined) return refuse(`key file ${path} is missing`, keygenHint(path));
-    return parseKeys(new TextDecoder().decode(data), path);
+    const text = await readText(files, path);
+    if (text === undefined) return refuse(`key file ${path} is missing`, keygenHint(path));
+    return parseKeys(text, path);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     const problem = `key file ${path} cannot be read (${error.message})`;

@@ -310,6 +310,17 @@ export interface Files {
   stat(path: string): Promise<FileStat | undefined>;
 }
 
+/** Returns undefined if the file does not exist. Rejects with HostError. */
+export async function readText(files: Pick<Files, 'read'>, path: string): Promise<string | undefined> {
+  const bytes = await files.read(path);
+  return bytes && new TextDecoder().decode(bytes);
+}
+
+/** Treats a missing or unreadable file as empty, which suits the files in /proc and /sys. */
+export async function readTextOrEmpty(files: Pick<Files, 'read'>, path: string): Promise<string> {
+  return new TextDecoder().decode(await files.read(path).catch(() => undefined));
+}
+
 /** The sizes are in bytes. */
 export interface DiskSpace {
   readonly available: number;

@@ -1,5 +1,5 @@
 /** Selects the local libvirt URI: Xen on a Xen host, and QEMU otherwise. */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 
 export const QEMU_URI = 'qemu:///system';
 export const XEN_URI = 'xen:///';
@@ -11,7 +11,7 @@ export async function hostUri(files: Pick<Files, 'read'>): Promise<string> {
 
 /** Whether Xen runs guests here. Never rejects. */
 export async function isXenHost(files: Pick<Files, 'read'>): Promise<boolean> {
-  return isXen(new TextDecoder().decode(await files.read(XEN_CAPABILITIES).catch(() => undefined)));
+  return isXen(await readTextOrEmpty(files, XEN_CAPABILITIES));
 }
 
 /** This file distinguishes a Xen host (dom0) from a Xen guest. */

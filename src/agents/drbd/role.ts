@@ -4,7 +4,7 @@
  * The promotion is attempted even if the peer still appears to be Primary. A Secondary normally takes up to 20 s to
  * detect its peer's death, but a promotion makes it check immediately.
  */
-import { type DrbdProblem, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
+import { type DrbdProblem, type DrbdResource, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { durationOf } from '../attributes.ts';
 import { agentEnvironment } from '../environment.ts';
@@ -199,7 +199,7 @@ function servesPeer({ disks, connections }: DrbdResource): boolean {
  */
 async function isKnownOff({ ports, runDirectory }: Operation, name: string): Promise<boolean> {
   const first = async (path: string): Promise<number> =>
-    Number.parseFloat(new TextDecoder().decode(await ports.files.read(path).catch(() => undefined)));
+    Number.parseFloat(await readTextOrEmpty(ports.files, path));
   return (await first('/proc/uptime')) < (await first(`${runDirectory}/drbd-off-${name}`));
 }
 

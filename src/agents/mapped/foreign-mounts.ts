@@ -5,7 +5,7 @@
 
 import { runProgram } from '#src/agents/environment.ts';
 import { catchHostError } from '#src/agents/outcome-messages.ts';
-import type { Files } from '#src/host/ports.ts';
+import { readTextOrEmpty } from '#src/host/ports.ts';
 import type { Agent, Operation } from '../agent.ts';
 import { ocfAgentName, ocfParameter } from '../ocf-disks.ts';
 import { blockDevice } from './block-device.ts';
@@ -41,9 +41,9 @@ async function findForeignMount(operation: Operation): Promise<string | undefine
   // The remaining mounts of this namespace belong to other services, such as their subvolumes.
   if ((await readMounts(files)).some(isOfDevice)) return undefined;
   for (const pid of (await files.list('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const mount = parseMounts(await readOfProcess(files, pid, 'mountinfo')).find(isOfDevice);
+    const mount = parseMounts(await readTextOrEmpty(files, `/proc/${pid}/mountinfo`)).find(isOfDevice);
     if (mount === undefined) continue;
-    const name = (await readOfProcess(files, pid, 'comm')).trim();
+    const name = (await readTextOrEmpty(files, `/proc/${pid}/comm`)).trim();
     return `${device} is still mounted on ${mount.path} in the mount namespace of process ${pid} (${name}). Stop that container or unit, and add it to the service so that it stops first`;
   }
   // After `umount --lazy`, no table lists the mount, but it remains until its last file is closed.
@@ -59,9 +59,4 @@ async function findForeignMount(operation: Operation): Promise<string | undefine
 async function fuser(operation: Operation, ...args: readonly string[]): Promise<readonly string[]> {
   const outcome = await runProgram({ ...operation, timeout: FUSER_MS }, 'fuser', args);
   return outcome.kind === 'exited' && outcome.code === 0 ? (outcome.stdout.match(/\d+/g) ?? []) : [];
-}
-
-/** The text is empty if the process has exited. */
-async function readOfProcess(files: Files, pid: string, name: string): Promise<string> {
-  return new TextDecoder().decode(await files.read(`/proc/${pid}/${name}`).catch(() => undefined));
 }

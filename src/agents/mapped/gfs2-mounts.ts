@@ -1,4 +1,5 @@
 /** Reads the state of GFS2 mounts from the kernel. This takes no locks, so it works while a file system is blocked. */
+import { readTextOrEmpty } from '#src/host/ports.ts';
 import type { Operation } from '../agent.ts';
 import { readMounts } from './mount-table.ts';
 import { directoryOf } from './unmounting.ts';
@@ -15,8 +16,7 @@ export interface Gfs2Mount {
 /** Returns the GFS2 mount at the resource's mount point, or undefined if none can be found. */
 export async function gfs2Mount(operation: Operation): Promise<Gfs2Mount | undefined> {
   const { files } = operation.ports;
-  const read = async (path: string): Promise<string> =>
-    new TextDecoder().decode(await files.read(path).catch(() => undefined)).trim();
+  const read = async (path: string): Promise<string> => (await readTextOrEmpty(files, path)).trim();
   const names = await files.list(SYSFS_DIRECTORY).catch(() => []);
   if (names.length === 0) return undefined;
   const mounts = await readMounts(files).catch(() => []);

@@ -1,5 +1,5 @@
 /** Reads this host's mounts from /proc/self/mountinfo. See proc_pid_mountinfo(5). */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readText } from '#src/host/ports.ts';
 
 export interface Mount {
   /** Device number, e.g. `8:1`; the same wherever one file system is mounted. */
@@ -16,8 +16,7 @@ export interface Mount {
 
 /** All mounts, in the order in which they were made. Rejects with HostError. */
 export async function readMounts(files: Pick<Files, 'read'>): Promise<readonly Mount[]> {
-  const bytes = await files.read('/proc/self/mountinfo');
-  return parseMounts(new TextDecoder().decode(bytes));
+  return parseMounts((await readText(files, '/proc/self/mountinfo')) ?? '');
 }
 
 export function parseMounts(text: string): readonly Mount[] {

@@ -1,5 +1,5 @@
 /** Defines a guest in libvirt before it starts, from the configured file. */
-import { HostError, type Millis } from '#src/host/ports.ts';
+import { HostError, type Millis, readText } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { DEFINE_MS } from '#src/libvirt/virsh.ts';
 import { candidateFiles, drbdDiskProblem } from './definition-files.ts';
@@ -31,9 +31,8 @@ export async function findDefinition(
   const { ownFiles } = guest.driver;
   try {
     for (const file of candidateFiles(guest.name, attributes, guest.driver, known)) {
-      const data = await files.read(file);
-      if (data === undefined) continue;
-      const text = new TextDecoder().decode(data);
+      const text = await readText(files, file);
+      if (text === undefined) continue;
       if (ownFiles === undefined || /^\s*</.test(text)) return readDefinition(file, text, guest.name);
       const translated = await translate(guest, file, text, ownFiles.formats);
       return 'xml' in translated ? readDefinition(file, translated.xml, guest.name) : translated.why;

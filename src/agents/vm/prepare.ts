@@ -2,7 +2,7 @@
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { failed } from '#src/agents/outcome-messages.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
+import { type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { findDefinition } from './definition.ts';
@@ -85,7 +85,6 @@ async function lacksMemory(guest: Guest): Promise<string | undefined> {
 
 /** The kernel's estimate of the memory available without swapping, in KiB. Undefined if unknown. */
 export async function availableKiB(files: Pick<Files, 'read'>): Promise<number | undefined> {
-  const data = await files.read('/proc/meminfo').catch(() => undefined);
-  const found = /^MemAvailable:\s*(\d+) kB$/m.exec(new TextDecoder().decode(data));
+  const found = /^MemAvailable:\s*(\d+) kB$/m.exec(await readTextOrEmpty(files, '/proc/meminfo'));
   return found === null ? undefined : Number(found[1]);
 }

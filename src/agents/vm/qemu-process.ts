@@ -1,5 +1,5 @@
 /** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readText } from '#src/host/ports.ts';
 
 export type QemuTrace =
   | { readonly kind: 'lives'; readonly pid: number }
@@ -85,13 +85,13 @@ interface Process {
 
 /** Returns undefined if the process has exited. */
 async function processOf(files: Pick<Files, 'read'>, pid: string): Promise<Process | undefined> {
-  const name = await textOf(files, `/proc/${pid}/comm`);
+  const name = await readText(files, `/proc/${pid}/comm`).catch(() => undefined);
   if (name === undefined) return undefined;
   return { program: name.trimEnd(), args: await commandLineOf(files, pid) };
 }
 
 async function commandLineOf(files: Pick<Files, 'read'>, pid: string): Promise<readonly string[]> {
-  const line = await textOf(files, `/proc/${pid}/cmdline`);
+  const line = await readText(files, `/proc/${pid}/cmdline`).catch(() => undefined);
   return (line ?? '').split('\0').filter((arg) => arg !== '');
 }
 
@@ -108,9 +108,4 @@ function isStarter({ program, args }: Process): boolean {
 
 function isQemu(program: string): boolean {
   return program.startsWith('qemu') || program === 'kvm';
-}
-
-async function textOf(files: Pick<Files, 'read'>, path: string): Promise<string | undefined> {
-  const data = await files.read(path).catch(() => undefined);
-  return data === undefined ? undefined : new TextDecoder().decode(data);
 }

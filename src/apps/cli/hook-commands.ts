@@ -8,7 +8,7 @@ import { readTree, textAt } from '#src/config/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pause } from '#src/host/ports.ts';
+import { pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
@@ -75,10 +75,8 @@ async function withoutDaemon(name: string, disks: readonly DiskUse[], list: stri
 
 /** The hook must not call libvirt. In a pool of files or logical volumes, a volume is in the pool's directory. */
 async function volumePath(pool: string, volume: string): Promise<string | undefined> {
-  const xml = await createFiles()
-    .read(`/etc/libvirt/storage/${pool}.xml`)
-    .catch(() => undefined);
-  const directory = textAt(readTree(new TextDecoder().decode(xml)), 'target', 'path');
+  const xml = await readTextOrEmpty(createFiles(), `/etc/libvirt/storage/${pool}.xml`);
+  const directory = textAt(readTree(xml), 'target', 'path');
   return directory === '' ? undefined : `${directory}/${volume}`;
 }
 

@@ -1,6 +1,6 @@
 /** Reads the state that is stored on this host: events, the ledger, cluster.xml versions and guest definitions. */
 import { parseJson } from '#src/host/json.ts';
-import { type Files, HostError } from '#src/host/ports.ts';
+import { type Files, HostError, readText } from '#src/host/ports.ts';
 import type { Cleaner } from './cleaner.ts';
 import { type Gap, type ReportFile, type Span, safeName } from './host-part.ts';
 import type { Places } from './known-secrets.ts';
@@ -40,11 +40,6 @@ export async function storedFiles(
 
 function gap(what: string, why: string): Found {
   return { files: [], gaps: [{ what, why }] };
-}
-
-async function readText(files: Reader, path: string): Promise<string | undefined> {
-  const bytes = await files.read(path);
-  return bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8');
 }
 
 async function readEvents(files: Reader, state: string, { from, to }: Span, clean: Cleaner): Promise<Found> {

@@ -2,7 +2,7 @@
 
 import { type Identity, identityOf } from '#src/fencing/drivers/identity.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
-import type { Commands, Files } from '#src/host/ports.ts';
+import { type Commands, type Files, readText } from '#src/host/ports.ts';
 
 export interface OwnIdentity {
   readonly identity: Identity;
@@ -20,8 +20,7 @@ export async function ownIdentity(
 ): Promise<OwnIdentity> {
   const read = async (name: string): Promise<string | undefined> => {
     try {
-      const data = await files.read(`${directory}/${name}`);
-      return data === undefined ? undefined : new TextDecoder().decode(data).trim();
+      return (await readText(files, `${directory}/${name}`))?.trim();
     } catch {
       return undefined;
     }

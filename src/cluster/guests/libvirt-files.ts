@@ -2,7 +2,7 @@
  * Detects changes to the files in which libvirt keeps the persistent and live definitions of guests. libvirt replaces a
  * file by renaming a new one, so the files are read only after their directory has changed.
  */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface LibvirtFiles {
@@ -35,9 +35,7 @@ export function createLibvirtFiles(files: Pick<Files, 'read' | 'stat'>): Libvirt
   }
 
   async function read(guest: string): Promise<string> {
-    const contents = DIRECTORIES.map(async (directory) =>
-      new TextDecoder().decode(await files.read(`${directory}/${guest}.xml`).catch(() => undefined)),
-    );
+    const contents = DIRECTORIES.map((directory) => readTextOrEmpty(files, `${directory}/${guest}.xml`));
     return checksum(JSON.stringify(await Promise.all(contents)));
   }
 

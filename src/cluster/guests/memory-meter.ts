@@ -2,7 +2,9 @@
  * Measures the memory that this host has for managed guests, and what each of them needs. All figures are configured
  * sizes, so they change only when an operator changes the host or a guest.
  */
+
 import type { KeptGuest } from '#src/config/guests.ts';
+import { readTextOrEmpty } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { type XenMemory, xenMemory } from '#src/libvirt/xl.ts';
@@ -81,7 +83,7 @@ export function createMemoryMeter({ ports, stored, live }: MemoryMeterDeps): Mea
 
   /** The memory that the host can give to guests, and the part of it that is set aside as huge pages. */
   async function hostMemory(): Promise<{ readonly usable: number; readonly pool: number } | undefined> {
-    const text = new TextDecoder().decode(await ports.files.read('/proc/meminfo').catch(() => undefined));
+    const text = await readTextOrEmpty(ports.files, '/proc/meminfo');
     const field = (name: string): number =>
       Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(text)?.[1] ?? 0) / 1024;
     const total = field('MemTotal');

@@ -4,7 +4,7 @@
  * often, but never to be left stopped.
  */
 import { parseJson } from '#src/host/json.ts';
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readText } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Round } from './plan.ts';
 
@@ -54,9 +54,7 @@ export function createLockspaceNotes(
 ): LockspaceNoteFile {
   return {
     async read() {
-      const bytes = await files.read(path);
-      if (bytes === undefined) return undefined;
-      const stored = parseJson<StoredNotes | null>(new TextDecoder().decode(bytes));
+      const stored = parseJson<StoredNotes | null>((await readText(files, path)) ?? '');
       return stored?.boot === boot ? { ...NO_NOTES, ...stored } : undefined;
     },
     write: (notes) =>

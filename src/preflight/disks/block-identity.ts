@@ -1,5 +1,5 @@
 /** Identifies block devices and the devices that they are stacked on. It reads only sysfs, which never hangs. */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 
 export interface DiskIdentity {
   /** Two disks are the same if they have a key in common. Only keys that start with `id` are valid on other hosts. */
@@ -26,8 +26,7 @@ export function blockIdentifier(
     const entries = ['..', ...(await list(directory))];
     const read = async (path: string): Promise<string> => {
       if (!entries.includes(path.split('/')[0] ?? '')) return '';
-      const bytes = await files.read(`${directory}/${path}`).catch(() => undefined);
-      return new TextDecoder().decode(bytes).trim();
+      return (await readTextOrEmpty(files, `${directory}/${path}`)).trim();
     };
     const parents = entries.includes('partition')
       ? ['..']

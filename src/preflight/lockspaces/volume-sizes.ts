@@ -1,5 +1,5 @@
 /** Reads the sizes of the shared volumes that are in use on this host. It reads only sysfs, so it takes no cluster lock. */
-import type { Files } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import type { SharedVolume } from '#src/preflight/host-facts.ts';
 
 const LOCKSPACES = '/sys/kernel/dlm';
@@ -19,8 +19,7 @@ interface Device {
 /** Returns the active volumes of shared volume groups and the devices of clustered GFS2 mounts. Never rejects. */
 export async function sharedVolumes(files: Pick<Files, 'read' | 'list'>): Promise<readonly SharedVolume[]> {
   const list = (path: string): Promise<readonly string[]> => files.list(path).catch(() => []);
-  const read = async (path: string): Promise<string> =>
-    new TextDecoder().decode(await files.read(path).catch(() => undefined)).trim();
+  const read = async (path: string): Promise<string> => (await readTextOrEmpty(files, path)).trim();
   const lockspaces = await list(LOCKSPACES);
   if (lockspaces.length === 0) return [];
   const tables = new Map<string, string>();

@@ -1,5 +1,12 @@
 /** Terminates the processes left by an earlier daemon's operations, before any service is probed. */
-import { type Files, type Host, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
+import {
+  type Files,
+  type Host,
+  type Millis,
+  type ProcessId,
+  pause,
+  readTextOrEmpty,
+} from '#src/host/ports.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { MARK } from './process-marks.ts';
 
@@ -80,13 +87,13 @@ async function findMarked(files: Files, marks: ReadonlySet<string>): Promise<rea
     names
       .filter((name) => /^\d+$/.test(name))
       .map(async (pid): Promise<Orphan | undefined> => {
-        const environment = await readText(files, `/proc/${pid}/environ`);
+        const environment = await readTextOrEmpty(files, `/proc/${pid}/environ`);
         const mark = environment.split('\0').find((entry) => entry.startsWith(`${MARK}=`));
         const operation = mark?.slice(MARK.length + 1);
         if (operation === undefined || !marks.has(operation)) return undefined;
-        const group = Number(statFields(await readText(files, `/proc/${pid}/stat`))[2]);
+        const group = Number(statFields(await readTextOrEmpty(files, `/proc/${pid}/stat`))[2]);
         if (!(group > 1)) return undefined;
-        const leader = statFields(await readText(files, `/proc/${group}/stat`));
+        const leader = statFields(await readTextOrEmpty(files, `/proc/${group}/stat`));
         return { operation, group: { pid: group, startTicks: Number(leader[19] ?? 0) } };
       }),
   );
@@ -96,10 +103,4 @@ async function findMarked(files: Files, marks: ReadonlySet<string>): Promise<rea
 /** Returns the fields of /proc/PID/stat, starting with field 3. */
 function statFields(text: string): readonly string[] {
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
-}
-
-/** Returns an empty string if the process has exited or belongs to another user. */
-async function readText(files: Files, path: string): Promise<string> {
-  const data = await files.read(path).catch(() => undefined);
-  return data === undefined ? '' : new TextDecoder().decode(data);
 }
