@@ -3,14 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-const BASE = ['host/ports.ts', 'host/json.ts', 'host/queue.ts', 'conditions/'];
+const BASE = ['host/ports.ts', 'host/json.ts', 'host/queue.ts', 'host/usual-path.ts', 'conditions/'];
 const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 
 /** A path below src -> the paths that it may import, in addition to its own. The longest matching path applies. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
-  'libvirt/': ['host/ports.ts', 'config/xml/tree.ts'],
+  'libvirt/': ['host/ports.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
   'agents/': [...BASE, 'config/', 'libvirt/'],
@@ -41,7 +41,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'cluster/': [
     ...CORE,
     'agents/carrier.ts',
-    'host/usual-path.ts',
     'api/types/',
     'api/operation.ts',
     'api/operations.ts',

@@ -27,8 +27,3 @@ export function lastLine(text: string): string {
   const lines = text.split('\n').map((line) => line.trim());
   return shortened(lines.findLast((line) => line !== '') ?? '', 300);
 }
-
-/** Formats a duration as `1.5 s` or `200 ms`. */
-export function durationText(duration: Millis): string {
-  return duration < 1000 ? `${Math.round(duration)} ms` : `${Math.round(duration / 100) / 10} s`;
-}

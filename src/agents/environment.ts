@@ -1,11 +1,13 @@
 /** The environment in which agents run programs: nothing is inherited from the daemon. */
+
 import type { CommandOutcome } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { Operation } from './agent.ts';
 
 /** The system PATH, the C locale, and variables that identify the resource. */
 export function agentEnvironment(operation: Operation): Readonly<Record<string, string>> {
   return {
-    PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    PATH: USUAL_PATH,
     LC_ALL: 'C',
     PICKET_CLUSTER: operation.clusterName,
     PICKET_NODE: operation.nodeName,

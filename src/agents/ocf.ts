@@ -1,5 +1,6 @@
 /** The `ocf` type: runs any OCF resource agent, using the same calling convention as Pacemaker. */
 
+import { attribute } from '#src/agents/mapped/attribute-kinds.ts';
 import { type Distribution, installCommand, readDistribution } from '#src/conditions/packages.ts';
 import { parseDuration } from '#src/config/duration.ts';
 import { descendants, readTree } from '#src/config/xml/tree.ts';
@@ -35,15 +36,15 @@ const ATTRIBUTES: readonly AttributeSpec[] = [
   attribute(
     'agent',
     'Name of the agent, optionally with its provider, such as IPaddr2 or ocf:heartbeat:IPaddr2.',
-    undefined,
   ),
-  attribute('type', 'Alias for agent.', undefined),
-  attribute('provider', 'Subdirectory of /usr/lib/ocf/resource.d that contains the agent.', 'heartbeat'),
-  attribute('class', 'Agent class. Only ocf is supported.', 'ocf'),
+  attribute('type', 'Alias for agent.'),
+  attribute('provider', 'Subdirectory of /usr/lib/ocf/resource.d that contains the agent.', {
+    default: 'heartbeat',
+  }),
+  attribute('class', 'Agent class. Only ocf is supported.', { default: 'ocf' }),
   attribute(
     'ocf_instance',
     'The ID that the resource had in Pacemaker, so that the agent finds the same state files.',
-    undefined,
   ),
 ];
 
@@ -235,10 +236,6 @@ export function originOf(provider: string, path: string, distribution: Distribut
   return provider === 'heartbeat'
     ? installCommand(distribution, 'resource-agents')
     : `install it in ${path.slice(0, path.lastIndexOf('/'))}`;
-}
-
-function attribute(name: string, doc: string, fallback: string | undefined): AttributeSpec {
-  return { name, type: 'string', required: false, default: fallback, unique: false, secret: false, doc };
 }
 
 // The exit codes below are defined in OCF RA API 1.1, section "Exit status codes".

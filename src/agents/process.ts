@@ -3,6 +3,8 @@
  * group and outlives the daemon. It is stopped only when the whole group has exited.
  */
 
+import { attribute } from '#src/agents/mapped/attribute-kinds.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
 import { type Clock, errorMessage, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
 import type {
   Agent,
@@ -12,7 +14,7 @@ import type {
   Operation,
   OperationResult,
 } from './agent.ts';
-import { durationOf, durationText } from './attributes.ts';
+import { durationOf } from './attributes.ts';
 import { catchHostError, failed } from './outcome-messages.ts';
 import { CHECK_TIMEOUT_MS, processEnvironment, runCheck, untilHealthy } from './process-check.ts';
 import { lastOutput, logPath, type ProcessLog, prepareLog } from './process-log.ts';
@@ -218,40 +220,26 @@ async function becomes(clock: Clock, within: Millis, holds: () => boolean): Prom
 }
 
 const PROCESS_ATTRIBUTES: readonly AttributeSpec[] = [
-  spec('command', 'string', 'Command line for /bin/sh. The program must stay in the foreground.', {
+  attribute('command', 'Command line for /bin/sh. The program must stay in the foreground.', {
     required: true,
   }),
-  spec('cwd', 'path', 'Working directory for command and check.'),
-  spec('env', 'string', 'Environment for command and check, as space-separated NAME=VALUE pairs.'),
-  spec(
+  attribute('cwd', 'Working directory for command and check.', { type: 'path' }),
+  attribute('env', 'Environment for command and check, as space-separated NAME=VALUE pairs.'),
+  attribute(
     'check',
-    'string',
     'Health check, as a command line for /bin/sh. Exit code 0 means healthy. A start waits until it succeeds.',
   ),
-  spec(
+  attribute(
     'log',
-    'path',
     'File to append the output to. Defaults to process/SERVICE.NAME.log in the run directory.',
+    { type: 'path' },
   ),
-  spec('start_timeout', 'duration', 'How long a start waits for check to succeed.', {
+  attribute('start_timeout', 'How long a start waits for check to succeed.', {
+    type: 'duration',
     default: '20s',
   }),
-  spec('stop_timeout', 'duration', 'Time between SIGTERM and SIGKILL during a stop.', { default: '20s' }),
+  attribute('stop_timeout', 'Time between SIGTERM and SIGKILL during a stop.', {
+    type: 'duration',
+    default: '20s',
+  }),
 ];
-
-function spec(
-  name: string,
-  type: AttributeSpec['type'],
-  doc: string,
-  rest: { readonly required?: boolean; readonly default?: string } = {},
-): AttributeSpec {
-  return {
-    name,
-    type,
-    doc,
-    required: rest.required ?? false,
-    default: rest.default,
-    unique: false,
-    secret: false,
-  };
-}

@@ -2,7 +2,9 @@
  * Makes systemd refuse to start a managed unit without a permit (unit-permit.ts), whatever requests the start. The
  * drop-ins are in /etc so that they also apply at boot. The package removes them (packaging/package/functions.sh).
  */
+
 import { type Commands, type Files, HostError, type Log, readText } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { ManagedUnits } from './agent.ts';
 import { systemctlReason } from './systemctl.ts';
 import { grantPermit, isUnitName, permitPath, revokePermit } from './unit-permit.ts';
@@ -18,7 +20,6 @@ const DROP_IN = '50-managed-by-picket.conf';
 /** The package creates this file in the run directory when it removes the drop-ins for a downgrade. */
 const REMOVED_MARKER = 'unit-guards-removed';
 const RELOAD_MS = 90_000;
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
  * Returns a function that brings drop-ins and permits up to date in the background. A failure is retried by the next
@@ -83,7 +84,12 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
     for (const unit of new Set([...managed, ...existing]))
       if (await updateDropIn(unit, managed.has(unit))) needsReload = true;
     if (needsReload) {
-      const reload = { file: 'systemctl', args: ['daemon-reload'], env: { PATH }, timeout: RELOAD_MS };
+      const reload = {
+        file: 'systemctl',
+        args: ['daemon-reload'],
+        env: { PATH: USUAL_PATH },
+        timeout: RELOAD_MS,
+      };
       const outcome = await commands.run(reload);
       if (outcome.kind !== 'exited' || outcome.code !== 0) return systemctlReason(outcome, RELOAD_MS);
     }

@@ -15,3 +15,8 @@ export function duration(ms: Millis): string {
 export function took(ms: Millis): string {
   return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : duration(ms);
 }
+
+/** Formats a timeout or another short duration as `1.5 s` or `200 ms`. */
+export function durationText(ms: Millis): string {
+  return ms < 1000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 100) / 10} s`;
+}

@@ -3,7 +3,7 @@ import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 
 export interface Failure {
   /** Empty if the failure does not concern a single device. */
@@ -149,7 +149,7 @@ export function failureOf(answer: Answer | undefined, error: unknown): Failure {
     const { device, reason, unreachable, notPassword }: Failure = answer;
     return { device, reason, ...(unreachable && { unreachable }), ...(notPassword && { notPassword }) };
   }
-  return { device: '', reason: `internal error: ${error instanceof Error ? error.message : String(error)}` };
+  return { device: '', reason: `internal error: ${errorMessage(error)}` };
 }
 
 /** Whether a power-on is needed. A target that was found off stays off, unless a reboot was requested. */

@@ -2,6 +2,7 @@
 
 import type { CommandOutcome, Commands, Log, Notify } from '#src/host/ports.ts';
 import { createQueue } from './queue.ts';
+import { USUAL_PATH } from './usual-path.ts';
 
 export interface NotifyOptions {
   /** The daemon's own environment: NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID, PATH. */
@@ -20,7 +21,6 @@ export interface NotifyOptions {
 const CALL_TIMEOUT_MS = 20_000;
 /** Attempts for one-time messages. Watchdog messages are repeated anyway. */
 const TRIES = 4;
-const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Calls reach systemd in order. A failure is logged once, and systemd's own timeouts then apply. */
 export function createNotify(options: NotifyOptions): Notify {

@@ -1,9 +1,10 @@
 /** Requests real-time scheduling, so that CPU pressure delays neither heartbeats, ledger writes nor the watchdog. */
+
 import type { Commands, Millis } from '#src/host/ports.ts';
+import { USUAL_PATH } from './usual-path.ts';
 
 const TIMEOUT: Millis = 20_000;
 const ATTEMPTS = 3;
-const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
  * Applies PICKET_REALTIME_PRIORITY, if it is set, to one thread or to all existing threads. Returns the cause of a

@@ -1,2 +1,2 @@
-/** The PATH for child processes if the daemon has none. */
+/** The PATH for child processes that do not inherit one. */
 export const USUAL_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

@@ -6,14 +6,15 @@
  * from sysfs. The device is accessed from its own thread, because the BMC's driver waits for the BMC in each write and
  * close.
  */
+
 import { constants, existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { createDeviceThread, type DeviceThread } from '#src/host/device-thread.ts';
 import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
+import { USUAL_PATH } from './usual-path.ts';
 
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const WDCTL_TIMEOUT: Millis = 5_000;
 const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
 const FEED = '\0';
@@ -141,7 +142,7 @@ async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, tim
   const outcome = await commands.run({
     file: 'wdctl',
     args: ['--settimeout', seconds, device],
-    env: { PATH, LC_ALL: 'C' },
+    env: { PATH: USUAL_PATH, LC_ALL: 'C' },
     timeout: WDCTL_TIMEOUT,
   });
   if (outcome.kind === 'exited' && outcome.code === 0) return;

@@ -1,5 +1,7 @@
 /** Calls libvirt with virsh arguments and a timeout, and distinguishes an error reply from no response. */
+
 import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { askDaemon, type DaemonOutcome } from './daemon-socket.ts';
 import { type Reading, readingOf } from './readings.ts';
 import type { Refusal } from './refusal.ts';
@@ -33,7 +35,7 @@ export const DEFINE_MS: Millis = 30_000;
 
 /** LC_ALL makes virsh's own messages English, but not the daemon's. HOME locates the keys for qemu+ssh. */
 export const VIRSH_ENVIRONMENT: Readonly<Record<string, string>> = {
-  PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+  PATH: USUAL_PATH,
   LC_ALL: 'C',
   HOME: '/root',
 };

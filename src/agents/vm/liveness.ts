@@ -4,10 +4,10 @@
  * The state is kept only in memory, so a new daemon never recovers a guest that it has not seen respond.
  */
 
+import { durationText } from '#src/config/elapsed-time.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
-import { durationText } from '../attributes.ts';
 import { busyWith } from './busy.ts';
 import { kindOf } from './domain-state.ts';
 import { type Guest, openGuest } from './guest.ts';

@@ -1,8 +1,8 @@
 /** Runs `virsh migrate`. Reports progress, switches to post-copy, and aborts the job on timeout or cancellation. */
+import { durationText } from '#src/config/elapsed-time.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { MigrationProgress } from '../agent.ts';
-import { durationText } from '../attributes.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';

@@ -1,8 +1,8 @@
 /** Shuts a guest down with its power button, or else destroys it. Succeeds only once libvirt reports it as off. */
 
 import type { Operation, OperationResult } from '#src/agents/agent.ts';
-import { durationText } from '#src/agents/attributes.ts';
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent, isJobLockTimeout, isOff } from '#src/libvirt/refusal.ts';
 import { busyWith } from './busy.ts';

@@ -17,6 +17,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { harmless, oneLine } from '#src/config/harmless.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 
 export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly nodeName: string;
@@ -95,8 +96,6 @@ const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'watchdog.starving': ['watchdog.expiring'],
   'witness.silent': ['witness.unreachable'],
 } satisfies Partial<Record<EventName, readonly Code[]>>;
-
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export function createNotifier(deps: NotifierDeps): Notifier {
   const receivers = new Map<string, Receiver>();
@@ -292,7 +291,7 @@ function environmentOf({
   };
   // Agent output is arbitrary, but a variable cannot contain NUL, and scripts pass the value on to terminals and email.
   const clean = Object.entries(variables).map(([name, value]) => [name, oneLine(value)] as const);
-  return { PATH, LC_ALL: 'C', ...Object.fromEntries(clean) };
+  return { PATH: USUAL_PATH, LC_ALL: 'C', ...Object.fromEntries(clean) };
 }
 
 /** Describes a condition with its remedies. A warning includes them in its text, but a wait lists them in `ends`. */

@@ -1,7 +1,8 @@
 /** Detects this host's firewall, so that the suggested command matches it. See Opening in conditions/firewall.ts. */
-import type { Commands } from '#src/host/ports.ts';
 
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+import type { Commands } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
+
 /** iptables may refuse to use a table that nft has modified. */
 const OWNERS: Readonly<Record<string, string>> = {
   'ip filter INPUT': 'iptables',
@@ -11,7 +12,12 @@ const OWNERS: Readonly<Record<string, string>> = {
 /** Never rejects. All current firewall tools store their rules in nftables. */
 export async function detectFirewall(commands: Pick<Commands, 'run'>): Promise<string | undefined> {
   const args = ['--terse', 'list', 'ruleset'];
-  const outcome = await commands.run({ file: 'nft', args, env: { PATH, LC_ALL: 'C' }, timeout: 3_000 });
+  const outcome = await commands.run({
+    file: 'nft',
+    args,
+    env: { PATH: USUAL_PATH, LC_ALL: 'C' },
+    timeout: 3_000,
+  });
   return outcome.kind === 'exited' ? firewallOf(outcome.stdout) : undefined;
 }
 

@@ -3,6 +3,7 @@
  * then silent too, which its peers cannot distinguish from a cut of all networks.
  */
 
+import { oneOf } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '../model.ts';
 import { type PowerSource, powerSource } from './power-sources.ts';
 
@@ -59,7 +60,7 @@ export function describePowerLoss(
   return [...groups.values()].map((group) => {
     const [{ survives, method }] = group as [PowerLoss];
     const nodes = group.map(({ node }) => node);
-    const names = nodes.length === 1 ? nodes[0] : `${nodes.slice(0, -1).join(', ')} or ${nodes.at(-1)}`;
+    const names = oneOf(nodes);
     const outcome = {
       yes: `method "${method}" fences it and its services fail over`,
       unknown: `its services fail over only if the device of method "${method}" has its own power supply, which Picket cannot determine for that agent`,

@@ -3,7 +3,6 @@
 import { oneLine } from '#src/config/harmless.ts';
 import { createRedactor, secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 const LONGEST_LINE = 300;
 
@@ -114,8 +113,4 @@ function simplifyHttpError(line: string): string {
 /** Replaces every secret value of these attributes with `***`. See createRedactor. */
 export function redact(text: string, attributes: Readonly<Record<string, string>>): string {
   return createRedactor(secretsAmong(attributes, isSecretName)).redact(text);
-}
-
-export function seconds(ms: Millis): string {
-  return ms >= 1000 ? `${Math.round(ms / 100) / 10} s` : `${Math.round(ms)} ms`;
 }

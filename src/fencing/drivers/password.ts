@@ -1,8 +1,9 @@
 /** Obtains the password of a device for the built-in drivers. */
 
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from './driver.ts';
-import { lastOutput, seconds } from './output.ts';
+import { lastOutput } from './output.ts';
 
 /** Runs password_script as fence-agents does: in a shell, with trailing whitespace removed from its output. */
 export async function passwordOf(
@@ -16,7 +17,7 @@ export async function passwordOf(
   const outcome = await runTool(ports, { file: '/bin/sh', args: ['-c', passwordScript], timeout }, cancel);
   if (outcome.kind === 'cancelled') return CALLED_OFF;
   if (outcome.kind === 'timed-out')
-    return failed('timeout', `password_script timed out after ${seconds(timeout)}`);
+    return failed('timeout', `password_script timed out after ${durationText(timeout)}`);
   const text = outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trimEnd() : '';
   if (text !== '') return { kind: 'password', text };
   const output =

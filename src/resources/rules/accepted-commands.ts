@@ -51,38 +51,17 @@ function answer(entry: ServiceEntry, event: OperatorEvent): Answer {
   if (event.type === 'freeze' && entry.frozen) return 'ok';
   if (entry.frozen && event.type !== 'thaw') return 'FROZEN';
   if (event.type === 'relocate' && entry.state === 'started' && event.target === entry.owner) return 'RUN';
-  if (event.type === 'convalesce') return convalesceAnswer(entry);
-  if (event.type === 'migrate') return migrateAnswer(entry, event.target);
+  if (event.type === 'convalesce') return answerIfRunning(entry, entry.partial === undefined);
+  if (event.type === 'migrate') return answerIfRunning(entry, event.target === entry.owner);
   const waitsForPlacement = entry.state === 'recovering' && entry.owner === 0;
   return ANSWERS[waitsForPlacement ? 'stopped' : entry.state][event.type];
 }
 
-/** Only a running service can migrate. */
-function migrateAnswer({ state, owner }: ServiceEntry, target: number): Answer {
+/** Only a running service can migrate, or have independent resources that are down. */
+function answerIfRunning({ state, owner }: ServiceEntry, isDone: boolean): Answer {
   switch (state) {
     case 'started':
-      return target === owner ? 'RUN' : 'ok';
-    case 'starting':
-    case 'migrating':
-    case 'checking':
-    case 'stopping':
-      return 'AGAIN';
-    case 'recovering':
-      return owner === 0 ? 'INVAL' : 'AGAIN';
-    case 'uninitialized':
-    case 'stopped':
-    case 'failed':
-    case 'disabled':
-    case 'error':
-      return 'INVAL';
-  }
-}
-
-/** Only a running service can have independent resources that are down. */
-function convalesceAnswer({ state, owner, partial }: ServiceEntry): Answer {
-  switch (state) {
-    case 'started':
-      return partial === undefined ? 'RUN' : 'ok';
+      return isDone ? 'RUN' : 'ok';
     case 'starting':
     case 'migrating':
     case 'checking':

@@ -9,15 +9,13 @@ import { ERRNOS, type SocketCall } from '#src/sim/interfaces.ts';
 import { WHOLE_MTU } from '#src/sim/network.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
-import { type Later, later, now, soon } from './faults.ts';
+import { type Invent, type Later, later, now, soon } from './faults.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0x4057;
 /** These range from smaller than a heartbeat to larger than any message between two nodes. */
 const MTUS: readonly number[] = [150, 300, 400, 450, 500, 600, 800, 1_200];
 const CALLS: readonly SocketCall[] = ['bind', 'connect', 'send'];
-
-type Invent = (dice: Dice, cluster: RandomCluster) => readonly Later[];
 
 export function hostFaults(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
   if (!hasFeature(seed, 'hostFaults')) return [];

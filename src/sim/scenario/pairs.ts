@@ -5,15 +5,13 @@
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned } from '#src/sim/action.ts';
-import { createDice, type Dice } from '#src/sim/random.ts';
+import { createDice } from '#src/sim/random.ts';
 import type { RandomCluster } from './cluster.ts';
-import { type Later, later, now, pair, soon } from './faults.ts';
+import { type Invent, later, now, pair, soon } from './faults.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0x2a1;
 const LATE_MS: readonly Millis[] = [500, 1_000, 2_000, 3_000, 4_000, 5_000, 8_000];
-
-type Invent = (dice: Dice, cluster: RandomCluster) => readonly Later[];
 
 export function pairFaults(seed: number, cluster: RandomCluster, length: Millis): readonly Planned[] {
   if (cluster.nodes.length !== 2 || !hasFeature(seed, 'pairFaults')) return [];

@@ -1,4 +1,5 @@
 /** Generates cluster.xml for the temporary clusters of the demo, the benchmarks and the integration tests. */
+import { escaped } from '#src/config/add-guest.ts';
 
 export interface GeneratedCluster {
   readonly name: string;
@@ -54,10 +55,7 @@ function isMethods(fence: GeneratedNode['fence']): fence is readonly GeneratedMe
 
 const attributes = (values: Attributes): string =>
   Object.entries(values)
-    .map(
-      ([name, value]) =>
-        `${name}="${value.replaceAll('&', '&amp;').replaceAll('"', '&quot;').replaceAll('<', '&lt;')}"`,
-    )
+    .map(([name, value]) => `${name}="${escaped(value)}"`)
     .join(' ');
 
 function nodeXml(node: GeneratedNode, index: number): string {

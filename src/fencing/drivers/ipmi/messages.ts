@@ -1,5 +1,6 @@
 /** The error messages of fence_ipmi, with the most likely causes. */
-import { meaningfulLines, redact, seconds } from '#src/fencing/drivers/output.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
+import { meaningfulLines, redact } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
 import { type IpmiSettings, SUITES } from './settings.ts';
@@ -92,7 +93,7 @@ export function refusal(
 
 export function silence({ host, port }: IpmiSettings, elapsed: Millis): string {
   const why = 'check the address, the cable, the power to the BMC, and that IPMI over LAN is enabled';
-  return `no answer from ${host} (UDP ${port}) within ${seconds(elapsed)}; ${why}`;
+  return `no answer from ${host} (UDP ${port}) within ${durationText(elapsed)}; ${why}`;
 }
 
 export function unsent({ host, port }: IpmiSettings, why: string): string {
@@ -115,5 +116,5 @@ export function noSuite({ host }: IpmiSettings, suites: readonly string[]): stri
 }
 
 export function stalled({ host }: IpmiSettings, waited: Millis): string {
-  return `the BMC ${host} opened a session, but then did not respond within ${seconds(waited)}`;
+  return `the BMC ${host} opened a session, but then did not respond within ${durationText(waited)}`;
 }

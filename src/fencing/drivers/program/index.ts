@@ -3,6 +3,7 @@
  * code. Passwords are only passed on standard input, and never appear in arguments, the environment or the log.
  */
 
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { withCurrentNames } from '#src/fencing/drivers/attributes.ts';
 import {
@@ -15,7 +16,7 @@ import {
   type ProgramPorts,
   runTool,
 } from '#src/fencing/drivers/driver.ts';
-import { lastOutput, meaningfulLines, seconds } from '#src/fencing/drivers/output.ts';
+import { lastOutput, meaningfulLines } from '#src/fencing/drivers/output.ts';
 import type { CommandOutcome } from '#src/host/ports.ts';
 
 export const programDriver: FenceDriver = { call: runProgram, ask: runProgram, waitsForPower: true };
@@ -49,7 +50,7 @@ export function readOutcome(outcome: CommandOutcome, device: FenceDevice, action
       const output = lastOutput(outcome, device.attributes);
       return failed(
         'timeout',
-        `${device.agent} timed out after ${seconds(device.timeout)}${output === '' ? '' : `: ${output}`}`,
+        `${device.agent} timed out after ${durationText(device.timeout)}${output === '' ? '' : `: ${output}`}`,
       );
     }
     case 'cancelled':

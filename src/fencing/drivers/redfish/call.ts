@@ -1,5 +1,6 @@
 /** Runs one call to a BMC within the device's timeout, and releases its connection and session afterwards. */
 
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import {
   type AgentPorts,
@@ -8,7 +9,6 @@ import {
   failed,
   type KeptSessions,
 } from '#src/fencing/drivers/driver.ts';
-import { seconds } from '#src/fencing/drivers/output.ts';
 import { passwordOf } from '#src/fencing/drivers/password.ts';
 import { errorMessage, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { type Channel, connect } from './http.ts';
@@ -58,7 +58,7 @@ export async function withCall<T>(
   const result = await work(call).catch((error: unknown) => {
     if (!(error instanceof CallFailure)) return failed('garbage', errorMessage(error));
     if (error.failed !== CALLED_OFF) return error.failed;
-    return failed('timeout', `the call to ${bmc(settings)} timed out after ${seconds(device.timeout)}`);
+    return failed('timeout', `the call to ${bmc(settings)} timed out after ${durationText(device.timeout)}`);
   });
   if (call.held.session === undefined) call.held.connection?.close();
   else await waitAtMost(clock, LOGOUT_WAIT, release(call), stop);
