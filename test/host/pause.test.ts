@@ -1,6 +1,6 @@
 /** The cancelable wait that all operations use. */
 import { expect, test } from 'vitest';
-import { type Clock, pause } from '#src/host/ports.ts';
+import { type Clock, pause, waitAtMost } from '#src/host/ports.ts';
 import { manualClock } from './manual-clock.ts';
 
 /** A clock that counts the timers that are armed. */
@@ -62,5 +62,25 @@ test('a canceled operation stops waiting and leaves no timer', async () => {
 test('an operation that is already canceled does not wait', async () => {
   const clock = counting();
   expect(await state(pause(clock, 100, AbortSignal.abort()))).toBe('over');
+  expect(clock.armed()).toBe(0);
+});
+
+test('waitAtMost returns the outcome of work that finishes in time, and leaves no timer', async () => {
+  const clock = counting();
+  expect(await waitAtMost(clock, 100, Promise.resolve('done'))).toBe('done');
+  await expect(waitAtMost(clock, 100, Promise.reject(new Error('broken')))).rejects.toThrow('broken');
+  expect(clock.armed()).toBe(0);
+});
+
+test('waitAtMost gives up at the limit or when it is canceled', async () => {
+  const clock = counting();
+  const endless = new Promise<string>(() => {});
+  const late = waitAtMost(clock, 100, endless);
+  clock.advance(100);
+  const cancel = new AbortController();
+  const canceled = waitAtMost(clock, 100, endless, cancel.signal);
+  cancel.abort();
+  const canceledBefore = waitAtMost(clock, 100, endless, cancel.signal);
+  expect(await Promise.all([late, canceled, canceledBefore])).toEqual([undefined, undefined, undefined]);
   expect(clock.armed()).toBe(0);
 });
