@@ -45,11 +45,10 @@ export function refused(name: string, reason: string, hint: string): MappedAttri
 }
 
 /** A timeout attribute. It can only extend the agent's own timeout. */
-export function waitAttribute(name: string, stretches: 'start' | 'stop', rest: Rest = {}): MappedAttribute {
+export function waitAttribute(name: string, stretches: 'start' | 'stop'): MappedAttribute {
   return attribute(name, `Time allowed for a ${stretches}. Can only extend the agent's own timeout.`, {
     type: 'duration',
     stretches,
-    ...rest,
   });
 }
 

@@ -72,13 +72,9 @@ export function failureStanding(
 }
 
 /** Returns the earliest retry time after `now` for a service that failed on every node, in wall-clock ms, if any. */
-export function nextRetryAt(
-  entry: ServiceEntry,
-  now: Millis,
-  failureTimeout: Millis = FAILURE_TIMEOUT,
-): Millis | undefined {
+export function nextRetryAt(entry: ServiceEntry, now: Millis): Millis | undefined {
   const ends = [...entry.failedOn, ...(entry.notTo ?? [])]
-    .map((failure) => failureStanding(entry, failure.node, now, failureTimeout, 'live')?.retryAt)
+    .map((failure) => failureStanding(entry, failure.node, now, FAILURE_TIMEOUT, 'live')?.retryAt)
     .filter((at) => at !== undefined && at > now);
   return ends.length === 0 ? undefined : Math.min(...(ends as Millis[]));
 }
