@@ -12,7 +12,7 @@ interface Declaration<Request, Args extends readonly unknown[], Result, Seen, A 
   readonly access: A;
   readonly summary: string;
   readonly description?: string;
-  /** The name under which the handler forwards its argument to the coordinator. It is part of the wire protocol. */
+  /** The call in cluster/base/calls.ts with which the handler forwards its argument to the coordinator. */
   readonly forward?: string;
   /** The fields of a POST that belong in the query instead of the body. */
   readonly query?: readonly string[];

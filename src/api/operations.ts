@@ -1,7 +1,6 @@
 /**
- * The operations of the API. The server, request validation, the client, the node's interface, the dispatch of
- * forwarded commands and docs/openapi.json all derive from this table. Handlers report failures in their results
- * and never reject.
+ * The operations of the API. The server, request validation, the client, the node's interface and
+ * docs/openapi.json all derive from this table. Handlers report failures in their results and never reject.
  */
 import * as v from 'valibot';
 import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';

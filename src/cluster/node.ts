@@ -24,9 +24,9 @@ import type { MergeInput } from '#src/membership/agreement.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
-import { runForwarded } from './calls/forwarded.ts';
 import type { NodeDoctor } from './diagnostics/doctor.ts';
 import type { Departure } from './operations/departure.ts';
+import { callHandlers } from './wiring/call-handlers.ts';
 import { coordinate } from './wiring/coordinator.ts';
 import { type Merged, mergeReports } from './wiring/merge.ts';
 import { wireParts } from './wiring/node-parts.ts';
@@ -64,7 +64,7 @@ export class Node implements ClusterControl {
       },
       coordinator: () => this.#coordinator,
       configChanged: (...next) => this.#configChanged(...next),
-      forwarded: (name, argument) => runForwarded(this, this.#parts.directives, name, argument),
+      handlers: () => callHandlers(this, this.#parts),
       // The running services must be adopted before they can be stopped.
       leave: (stays) => this.#started.promise.then(() => this.leaveWhenPossible(stays)),
       status: () => this.status(),

@@ -1,4 +1,5 @@
 /** docs/openapi.json, which the daemon serves, matches the table of operations. */
+import { CALLS } from '#src/cluster/base/calls.ts';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { OPERATIONS, ROUTES } from '#src/api/operations.ts';
@@ -43,6 +44,11 @@ test('only these operations are open to everyone on the host', () => {
     'metrics',
     'openApi',
   ]);
+});
+
+test('each forwarded operation is a call to the coordinator', () => {
+  for (const { forward } of OPERATIONS)
+    if (forward !== undefined) expect(CALLS).toHaveProperty([forward, 'to'], 'coordinator');
 });
 
 test('the coordinator accepts the command names that released daemons forward', () => {

@@ -1,6 +1,7 @@
 /** Transferring the parts of a report: one at a time, in pieces, and across view changes. */
+import { CallError } from '#src/cluster/base/call-error.ts';
 import { expect, test } from 'vitest';
-import type { GatherReport, ReportAnswer } from '#src/api/types/report.ts';
+import type { GatherReport, ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
 import {
   createReportExchange,
   PIECE_BYTES,
@@ -24,22 +25,19 @@ interface Bench {
 function bench(
   gather: GatherReport | undefined,
   ask: (argument: object) => Promise<unknown>,
-  members = [1, 2],
 ): Bench {
   const clock = manualClock();
-  const view = { members: members.map((id) => ({ id })) };
-  const handler = createReportExchange({
-    node: { self: NODES[0], ...(gather && { gatherReport: gather }) },
+  const handler: ReportExchange = createReportExchange({
+    node: { ...(gather && { gatherReport: gather }) },
     config: () => ({ nodes: NODES }),
-    membership: () => ({ agreement: { activeView: view } }),
-    rpc: () => ({ ask: (_to: unknown, _question: unknown, argument: object) => ask(argument) }),
+    rpc: () => ({ ask: (to: number, _name: unknown, request: ReportRequest) => (to === 1 ? handler.answer(request) : ask(request)) }),
     clock,
   } as unknown as ReportExchangeDeps);
   return { handler, wait: () => clock.advance(60_000) };
 }
 
 const data = (answer: ReportAnswer): Buffer => Buffer.from('data' in answer ? answer.data : '', 'base64');
-const unreachable = (): Promise<unknown> => Promise.resolve(new Error('nobody'));
+const unreachable = (): Promise<unknown> => Promise.resolve(new CallError('not-member'));
 
 test('a part is unchanged after its pieces are reassembled', async () => {
   const bytes = Buffer.alloc(2 * PIECE_BYTES + 5, 'abcdefg');
@@ -76,7 +74,7 @@ test('a request is repeated if the view ended while it was in progress', async (
   const { handler, wait } = bench(undefined, async () => {
     setImmediate(wait);
     return ++asked % 3 !== 0
-      ? new Error('the view is over')
+      ? new CallError('no-response', 'the view is over')
       : asked < 4
         ? { part: 1, pieces: 1 }
         : { data: 'eA==' };
@@ -86,16 +84,12 @@ test('a request is repeated if the view ended while it was in progress', async (
 });
 
 test('a missing part is reported with the reason', async () => {
-  const older = { code: 'INVAL', message: 'the coordinator does not know "report"', owner: null };
+  const older = new CallError('too-old');
   expect(await bench(undefined, async () => older).handler.ask('n2', SPAN)).toEqual({
-    problem: 'it runs an older version of Picket that cannot collect reports',
+    problem: 'it runs a version of Picket that does not support this request',
   });
-  expect(await bench(undefined, unreachable, [1]).handler.ask('n2', SPAN)).toEqual({
+  expect(await bench(undefined, unreachable).handler.ask('n2', SPAN)).toEqual({
     problem: 'it is not a member of the cluster',
   });
   expect(await bench(undefined, unreachable).handler.ask('n1', SPAN)).toHaveProperty('problem');
-  for (const nonsense of [{}, { from: 'x', to: 1 }, { part: 1, piece: -1 }])
-    expect(await bench(async () => Buffer.from(''), unreachable).handler.answer(nonsense)).toHaveProperty(
-      'problem',
-    );
 });

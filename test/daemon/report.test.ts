@@ -88,7 +88,7 @@ test('a peer with the released version is reported as missing, and a released lo
   };
   expect(await report('n1')).toMatchObject({
     nodes: [{ node: 'n1' }],
-    missing: [{ node: 'n2', why: 'it runs an older version of Picket that cannot collect reports' }],
+    missing: [{ node: 'n2', why: 'it runs a version of Picket that does not support this request' }],
   });
   expect(await report('n2')).toMatchObject({
     nodes: [{ node: 'n2' }],

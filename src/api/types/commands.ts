@@ -62,15 +62,15 @@ export type RestrictVerb =
   | 'maintenance-off';
 
 /** A command that restricts a node or the whole cluster. Each verb has its own route, which documents the fields. */
-export interface RestrictCommand {
-  readonly verb: RestrictVerb;
-  readonly node?: string;
-  readonly who?: string;
-  readonly wait?: boolean;
-  readonly stop?: boolean;
-  readonly stay?: boolean;
-  readonly timeout?: Millis;
-}
+export type RestrictCommand = Fields<typeof restrictFields> & { readonly verb: RestrictVerb };
+export const restrictFields = {
+  node: optional(text()),
+  who: optional(text()),
+  wait: optional(flag()),
+  stop: optional(flag()),
+  stay,
+  timeout: optional(duration()),
+};
 
 export const forcedOff = optional(
   list(text(), 'Services with a guest that was forcibly powered off during the command'),
@@ -92,15 +92,16 @@ export interface ExplainResult extends CommandResult {
   readonly explanations: readonly Explanation[];
 }
 
-export interface FenceCommand {
-  readonly node: string;
+export type FenceCommand = Fields<typeof fenceFields>;
+export const fenceFields = {
+  node: nodeName,
   /** `configured` uses each device's action from cluster.xml. The API does not accept it. */
-  readonly action: 'off' | 'reboot' | 'configured';
+  action: oneOf(['off', 'reboot', 'configured']),
   /** The reason to record if no operator requested the fence. */
-  readonly why?: string;
+  why: optional(text()),
   /** The fence is part of a drill. The API does not accept it. */
-  readonly drill?: true;
-}
+  drill: optional(onlyTrue()),
+};
 
 export type FenceTestCommand = Fields<typeof fenceTestFields>;
 export const fenceTestFields = { node: nodeName, who: optional(operatorName) };

@@ -74,7 +74,7 @@ const drbdConnection = object({
   resyncs: optional(list(object({ state: text(), done: optional(number('Percent')) }))),
 });
 
-const drbdResource = schemaOf<DrbdResource>()(
+export const drbdResource = schemaOf<DrbdResource>()(
   object({
     name: text(),
     role: text(),

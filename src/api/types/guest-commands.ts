@@ -21,7 +21,7 @@ import {
 import { absence } from './status.ts';
 import { steps } from './step.ts';
 
-const finding = schemaOf<GuestFinding>()(
+export const finding = schemaOf<GuestFinding>()(
   object({
     severity: oneOf(['error', 'warning']),
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
@@ -71,6 +71,12 @@ export const GuestsResult = object({
   guests: list(GuestReport, 'Sorted by name'),
 });
 
+export const guestDevices = {
+  running: flag(),
+  disks: list(object({ target: text(), device: text('`disk` or `cdrom`, for example'), source: text() })),
+  addresses: list(text(), "From the guest agent, or otherwise from the host's ARP table"),
+};
+
 export type GuestDevicesResult = Infer<typeof GuestDevicesResult>;
 export const GuestDevicesResult = object({
   nodes: list(
@@ -78,9 +84,7 @@ export const GuestDevicesResult = object({
       node: text(),
       problem: text('Why the node or its libvirt did not respond; otherwise empty'),
       absence: optional(absence),
-      running: flag(),
-      disks: list(object({ target: text(), device: text('`disk` or `cdrom`, for example'), source: text() })),
-      addresses: list(text(), "From the guest agent, or otherwise from the host's ARP table"),
+      ...guestDevices,
     }),
     'Every node in cluster.xml',
   ),

@@ -13,7 +13,8 @@ const stepFields = {
   problems: list(text(), 'Reasons for a refusal, and warnings'),
   forcedOff,
 };
-export type StepResult = Fields<typeof stepFields>;
+export type StepResult = Infer<typeof StepResult>;
+export const StepResult = object(stepFields);
 
 export type ConfigApplyCommand = Fields<typeof configApplyFields>;
 export const configApplyFields = {

@@ -5,7 +5,8 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
-import type { MemberQuestion } from './member-questions.ts';
+import type { CallError } from './call-error.ts';
+import type { ArgumentOf, CallTo, ReplyOf } from './calls.ts';
 
 export type FenceOrder = Extract<Request, { type: 'fence' }>;
 export type ReportRequest = Extract<Request, { type: 'report' }>;
@@ -34,11 +35,17 @@ export interface ClusterRpc {
   /** As a member, sends a report to the coordinator. Resolves with false if it was not delivered. */
   sendReport(report: ReportRequest): Promise<boolean>;
   /** As a member, forwards an operator's command to the coordinator. Never rejects. */
-  forward(command: string, argument: object): Promise<CommandResult>;
-  /** Sends a query that any member answers locally. Resolves with an Error if there is no reply. Never rejects. */
-  ask(to: Member, question: MemberQuestion, argument: object, timeout: Millis): Promise<unknown>;
-  /** Sends a configuration request to another member. Resolves with an Error if there is no reply. Never rejects. */
-  configure(to: Member, step: string, argument: object, timeout: Millis): Promise<unknown>;
+  forward<Name extends CallTo<'coordinator'>>(
+    name: Name,
+    argument: ArgumentOf<Name>,
+  ): Promise<ReplyOf<Name> | CommandResult>;
+  /** Sends a call that any member answers. An ID selects a member of the active view, or this node. Never rejects. */
+  ask<Name extends CallTo<'member'>>(
+    to: Member | NodeId,
+    name: Name,
+    argument: ArgumentOf<Name>,
+    timeout?: Millis,
+  ): Promise<ReplyOf<Name> | CallError>;
   /**
    * As coordinator, asks `member` how many ms ago it last acknowledged a heartbeat from `node`. Resolves with undefined
    * if the member does not report it. Never rejects.
@@ -47,6 +54,3 @@ export interface ClusterRpc {
   /** Handles a request from a member. Never rejects. */
   handle(from: Member, request: Request): Promise<Reply>;
 }
-
-/** Timeout of a forwarded command, slightly longer than the timeout of the command itself. */
-export const FORWARD_MS: Millis = 16 * 60_000;

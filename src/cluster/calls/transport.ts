@@ -1,39 +1,26 @@
 /** Transports requests, reports and operator commands between the coordinator and the members, including this node. */
 
-import type { CommandResult } from '#src/api/types/commands.ts';
-import {
-  type ClusterRpc,
-  type FenceOrder,
-  FORWARD_MS,
-  type ReportRequest,
-} from '#src/cluster/base/cluster-rpc.ts';
+import type { ClusterRpc, FenceOrder, ReportRequest } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { isMemberQuestion, type MemberQuestion } from '#src/cluster/base/member-questions.ts';
-import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import { isGuestKey } from '#src/cluster/ledger/guest-records.ts';
-import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/orders.ts';
+import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/manager.ts';
 import { forcedServiceOf, readForcedOff } from '#src/cluster/services/forced-off-reports.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
 import { strayServiceOf } from '#src/cluster/services/stray-watch.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { includesMember, sameEpoch, sameMember } from '#src/membership/epoch.ts';
+import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
+import { createExchange, type ExchangeDeps, refuse } from './exchange.ts';
 
-export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership' | 'nodeName'> {
-  readonly self: Member;
+export interface ClusterRpcDeps extends ExchangeDeps, Pick<NodeContext, 'nodeName'> {
   readonly orderExecutor: () => OrderExecutor;
   readonly coordinator: () => Coordinator | undefined;
-  /** Executes an operator command that a member has forwarded to this node as coordinator. */
-  readonly command: (name: string, argument: unknown) => Promise<CommandResult>;
-  /** Answers a query addressed to this node, whether or not it is the coordinator. */
-  readonly answer: (question: MemberQuestion, argument: unknown) => Promise<object>;
-  readonly configure: (from: Member, request: Extract<Request, { type: 'configure' }>) => Promise<object>;
   /** Fences a lost node on behalf of a coordinator that cannot do so; see FenceHelper. */
   readonly fence: (from: Member, order: FenceOrder) => Promise<Reply>;
   /** Handles a member's migration progress report, in the format of running-migrations.ts. */
@@ -42,13 +29,13 @@ export interface ClusterRpcDeps extends Pick<NodeContext, 'clock' | 'membership'
   readonly onGuestReport?: (key: string, text: string) => void;
   /** Handles a member's report that a lockspace is being joined or left there. Coordinator only. */
   readonly onLockspacesReport?: () => void;
-  readonly deadtime: () => Millis;
 }
 
 /** Upper bound on the wait for a reply. Commands finish earlier, because the member enforces its agents' timeouts. */
 const COMMAND_TIMEOUT_MS: Millis = 60 * 60_000;
 export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   const { self } = deps;
+  const exchange = createExchange(deps, ask);
 
   function handleReport(from: Member, { epoch, service, resource, reason, partial }: ReportRequest): Reply {
     if (isProgressKey(service)) {
@@ -106,18 +93,6 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       if (error instanceof Error) return error;
       throw error;
     }
-  }
-
-  function isMember(from: Member): boolean {
-    return includesMember(deps.membership().agreement.activeView?.members ?? [], from);
-  }
-
-  async function execute(command: string, argument: string): Promise<object> {
-    if (isMemberQuestion(command)) return deps.answer(command, JSON.parse(argument));
-    if (deps.coordinator() === undefined) return result('AGAIN', 'the coordinator changed; try again');
-    // The argument needs no validation: only members have the cluster key, and they forward only commands that their
-    // own control API has validated.
-    return deps.command(command, JSON.parse(argument));
   }
 
   return {
@@ -184,29 +159,8 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       for (const member of view.members)
         if (!sameMember(member, self)) void ask(member, request, deps.deadtime());
     },
-    async forward(command, argument) {
-      const coordinator = coordinatorMember();
-      if (coordinator === undefined) {
-        return result('QUORUM', 'this node has not joined a view yet; see picket status');
-      }
-      const request = { type: 'forward', command, argument: JSON.stringify(argument) } as const;
-      const reply = await ask(coordinator, request, FORWARD_MS);
-      if (reply instanceof Error) {
-        return result('AGAIN', `cannot reach the coordinator: ${reply.message}`);
-      }
-      if (reply.type === 'forwarded') return JSON.parse(reply.result) as CommandResult;
-      return result('AGAIN', `unexpected reply from the coordinator (${reply.type}); try again`);
-    },
-    async ask(to, question, argument, timeout) {
-      const request = { type: 'forward', command: question, argument: JSON.stringify(argument) } as const;
-      return readAnswer(await ask(to, request, timeout));
-    },
-    async configure(to, step, argument, timeout) {
-      const epoch = deps.membership().agreement.activeView?.epoch;
-      if (epoch === undefined) return new Error('this node has not joined a view');
-      const request = { type: 'configure', epoch, step, argument: JSON.stringify(argument) } as const;
-      return readAnswer(await ask(to, request, timeout));
-    },
+    forward: exchange.forward,
+    ask: exchange.ask,
     async echoAge({ epoch }, member, node) {
       const request = { type: 'silence', epoch, node } as const;
       const reply = sameMember(member, self)
@@ -223,31 +177,13 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         case 'report':
           return handleReport(from, request);
         case 'forward':
-          // A forwarded directive would be stored only in this view, so a sender in another view would never receive
-          // it.
-          if (!isMember(from)) return refuse("the sender is not a member of this node's view");
-          return {
-            type: 'forwarded',
-            result: JSON.stringify(await execute(request.command, request.argument)),
-          };
+        case 'configure':
+          return exchange.answer(from, request);
         case 'fence':
           return deps.fence(from, request);
-        case 'configure':
-          if (!isMember(from)) return refuse("the sender is not a member of this node's view");
-          return { type: 'forwarded', result: JSON.stringify(await deps.configure(from, request)) };
         default:
           return refuse(`unexpected ${request.type}`);
       }
     },
   };
-}
-
-function refuse(reason: string): Reply {
-  return { type: 'refused', reason, promised: 0 };
-}
-
-function readAnswer(reply: Reply | Error): unknown {
-  if (reply instanceof Error) return reply;
-  if (reply.type === 'forwarded') return JSON.parse(reply.result);
-  return new Error(reply.type === 'refused' ? reply.reason : `unexpected reply: ${reply.type}`);
 }

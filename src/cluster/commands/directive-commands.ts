@@ -7,7 +7,7 @@
  */
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
-import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import { type ArgumentOf, FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
@@ -40,7 +40,7 @@ export interface DirectiveCommands {
 }
 
 /** Any directive except a reboot, which operations/reboot/commands.ts handles. */
-type DirectiveCommand = RestrictCommand & { readonly verb: Exclude<RestrictCommand['verb'], 'reboot'> };
+type DirectiveCommand = ArgumentOf<'restrict'>;
 
 export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveCommands {
   const { clock } = deps;

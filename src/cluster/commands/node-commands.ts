@@ -6,7 +6,8 @@
  */
 
 import type { CommandResult, ConfirmDownCommand, FenceCommand } from '#src/api/types/commands.ts';
-import { FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import { FORWARD_MS } from '#src/cluster/base/calls.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -41,7 +42,7 @@ export interface NodeCommandsDeps
   extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'nextChange'> {
   readonly self: NodeId;
   readonly coordinator: () => Coordinator | undefined;
-  readonly forward: (command: string, argument: object) => Promise<CommandResult>;
+  readonly forward: ClusterRpc['forward'];
   readonly ports: AgentPorts;
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
   readonly fenceTimes: Pick<FenceTimes, 'of'>;

@@ -37,7 +37,7 @@ import { withStarts } from './start-results.ts';
 export interface ConfigCoordinatorDeps
   extends Pick<RolloutDeps, 'services' | 'perform' | 'retired' | 'unmanaged' | 'lost' | 'clock' | 'log'>,
     Pick<NodeContext, 'nodeName' | 'nextChange'>,
-    Pick<FirstDeps, 'path' | 'self' | 'ask' | 'deadtime'> {
+    Pick<FirstDeps, 'path' | 'self' | 'ask'> {
   readonly view: View;
   readonly localConfig: LocalConfig;
   readonly parse: ConfigurationSource['parse'];
@@ -69,8 +69,8 @@ export interface ConfigCoordinator {
   stop(): void;
 }
 
-/** Time limit for a member to check a version, allowing for a large file on a busy node. */
-const PREPARE_MS: Millis = 30_000;
+/** How long a push waits for the rollout of the previous version to pause. */
+const QUIET_MS: Millis = 30_000;
 /** How long a push waits for the services to be updated. */
 const LONGEST_WAIT_MS: Millis = 10 * 60_000;
 const RECHECK_MS: Millis = 2_000;
@@ -205,10 +205,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     command: ConfigPushCommand,
     wait: boolean,
   ): Promise<ConfigPushResult> {
-    const quiet = await Promise.race([
-      rollout.pause().then(() => true),
-      pause(clock, PREPARE_MS).then(() => false),
-    ]);
+    const quiet = await Promise.race([rollout.pause().then(() => true), pause(clock, QUIET_MS).then(() => false)]);
     const busy = record?.changing.map(({ service }) => service).join(', ');
     if (!quiet)
       return result(
@@ -287,11 +284,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const answers = await Promise.all(
       members.map(async (node) => {
         if (node === self) return localConfig.prepare(text, digest);
-        const answer = await deps.ask(node, 'prepare', { text, digest }, PREPARE_MS);
-        const name = deps.nodeName(node);
-        if (answer instanceof Error) return [`${name} did not respond: ${answer.message}`];
-        const { problems } = answer as { readonly problems?: readonly string[] };
-        return problems ?? [`${name} cannot check cluster.xml: its picketd is too old`];
+        const answer = await deps.ask(node, 'prepare', { text, digest });
+        return answer instanceof Error ? [`${deps.nodeName(node)} ${answer.clause}`] : answer.problems;
       }),
     );
     return answers.flat();
@@ -350,7 +344,6 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     log: deps.log,
     path: deps.path,
     ask: deps.ask,
-    deadtime: deps.deadtime,
     nodeName: deps.nodeName,
     settle: ({ version, digest }) => {
       const by = "the nodes' own files";

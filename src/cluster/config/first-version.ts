@@ -3,6 +3,8 @@
  * among its nodes. After a cold start, a newer file is applied if all members have the same one.
  */
 
+import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
 import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -11,17 +13,15 @@ import { picket } from '#src/conditions/picket.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import type { ConfigVersions, LocalConfig } from './local-config.ts';
+import type { LocalConfig } from './local-config.ts';
 
 export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
   /** Path of cluster.xml, the same on all nodes. */
   readonly path: string;
   readonly self: NodeId;
   readonly members: readonly NodeId[];
-  readonly localConfig: Pick<LocalConfig, 'query' | 'textOf' | 'file'>;
-  /** Sends a request to a member. Resolves with an Error if it does not respond. Never rejects. */
-  readonly ask: (node: NodeId, step: string, argument: object, timeout: Millis) => Promise<unknown>;
-  readonly deadtime: () => Millis;
+  readonly localConfig: Pick<LocalConfig, 'file'>;
+  readonly ask: ClusterRpc['ask'];
   /** Records a version that all members have, which makes it active. */
   readonly settle: (name: ConfigName) => Promise<unknown>;
   /** Applies a text in the same way as a push. */
@@ -78,10 +78,9 @@ async function queryMembers(deps: FirstDeps): Promise<readonly MemberVersions[] 
 }
 
 async function queryMember(deps: FirstDeps, node: NodeId): Promise<MemberVersions | undefined> {
-  if (node === deps.self) return { node, versions: deps.localConfig.query() };
   for (let tries = 0; tries < TRIES && !deps.stopped(); tries++) {
-    const versions = await deps.ask(node, 'look', {}, deps.deadtime());
-    if (!(versions instanceof Error)) return { node, versions: versions as ConfigVersions };
+    const versions = await deps.ask(node, 'look', {});
+    if (!(versions instanceof Error)) return { node, versions };
     deps.log.warn({ node, reason: versions.message }, 'a member did not report its cluster.xml version');
     await pause(deps.clock, RETRY_MS);
   }
@@ -105,9 +104,7 @@ function conflict(version: number, all: readonly MemberVersions[], { nodeName, p
 }
 
 async function applyFrom(deps: FirstDeps, node: NodeId, digest: string, why: string): Promise<void> {
-  const { self, localConfig, ask, nodeName } = deps;
-  const answer = node === self ? undefined : await ask(node, 'fetch', { digest }, deps.deadtime());
-  const text =
-    answer === undefined ? await localConfig.textOf(digest) : (answer as { readonly text?: string }).text;
-  if (text !== undefined && checksum(text) === digest) await deps.push(text, nodeName(node), why);
+  const answer = await deps.ask(node, 'fetch', { digest });
+  const text = answer instanceof Error ? undefined : answer.text;
+  if (text !== undefined && checksum(text) === digest) await deps.push(text, deps.nodeName(node), why);
 }

@@ -5,38 +5,33 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
-import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/report.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import type { NodeId, View } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 
 export interface NodesToCheck {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  readonly view: View | undefined;
-  readonly rpc: Pick<ClusterRpc, 'configure'>;
+  readonly rpc: Pick<ClusterRpc, 'ask'>;
 }
 
 export const HOST_CHECK_MS: Millis = 15_000;
-/** Extra time for the transfer and for parsing a large file on the member. */
-const MARGIN_MS: Millis = 5_000;
 /** How long a push waits for the concurrent host checks once its version is active. */
 const AFTER_PUSH_MS: Millis = 2_000;
 
 /** Queries all other nodes concurrently. Never rejects. */
 export async function checkOnOthers(
-  { self, nodes, view, rpc }: NodesToCheck,
+  { self, nodes, rpc }: NodesToCheck,
   what: TextToCheck,
 ): Promise<ConfigCheck> {
   const others = nodes.filter(({ id }) => id !== self);
   const checks = others.map(async (node): Promise<ConfigNodeCheck> => {
     const unknown = (reason: string): ConfigNodeCheck => ({ node: node.name, problems: null, reason });
-    const member = view?.members.find(({ id }) => id === node.id);
-    if (member === undefined) return unknown('it is not a member of the cluster');
-    const answer = await rpc.configure(member, 'check', what, HOST_CHECK_MS + MARGIN_MS);
-    if (answer instanceof Error) return unknown(`it did not respond: ${answer.message}`);
-    const { problems } = answer as { readonly problems?: readonly ConfigProblem[] };
-    if (!Array.isArray(problems)) return unknown('its picketd is too old to check the host');
+    const answer = await rpc.ask(node.id, 'check', what);
+    if (answer instanceof Error) return unknown(answer.absent.problem);
+    const { problems } = answer;
+    if (problems === undefined) return unknown('its picketd is too old to check the host');
     return { node: node.name, problems, reason: null };
   });
   return { nodes: await Promise.all(checks) };

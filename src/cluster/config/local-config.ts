@@ -4,7 +4,7 @@
  * ledger records it as active.
  */
 
-import type { ConfigName } from '#src/cluster/base/configuration.ts';
+import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import {
   type Configuration,
   type ConfigurationSource,
@@ -21,13 +21,6 @@ import type { Ledger } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
 import { atStart, restartObjections, withRunning } from './restart-parts.ts';
-
-/** A member's reply to the `query` request: versions and digests. */
-export interface ConfigVersions {
-  readonly inUse: ConfigName;
-  /** The file as read at daemon startup or at the last reload. */
-  readonly file: ConfigName | null;
-}
 
 export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly source: ConfigurationSource;

@@ -10,6 +10,7 @@ import type {
   ConfigPushCommand,
   ConfigPushResult,
 } from '#src/api/types/commands.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Configuration, HostCheck, TextToCheck } from '#src/cluster/base/configuration.ts';
@@ -28,10 +29,9 @@ import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
-import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
+import type { Ledger, Member, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
-import type { Request } from '#src/wire/frames.ts';
 import {
   type ConfigCoordinator,
   type ConfigCoordinatorDeps,
@@ -68,8 +68,7 @@ export interface ConfigManager extends HandlersOf<'config'> {
   /** Returns the services that are being removed, as defined in the last version that contained them. Never rejects. */
   removed(): Promise<readonly ServiceConfig[]>;
   earlier(digest: string, service: string): Promise<ServiceConfig | undefined>;
-  /** Handles a request from another member. Never rejects. */
-  answer(from: Member, request: Extract<Request, { type: 'configure' }>): Promise<object>;
+  readonly handlers: CallHandlers<'look' | 'fetch' | 'prepare' | 'check'>;
   /** Like `push`, but does not report missing prerequisites for new resources on the members' hosts. */
   apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
   readonly digest: string;
@@ -128,29 +127,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     const others = (view?.members ?? []).filter((member) => !sameMember(member, self));
     const first = others.toSorted(({ id }) => (id === view?.epoch.proposer ? -1 : 0));
     for (const member of first) {
-      const timeout = localConfig.config.heartbeat.deadtime;
-      const answer = await deps.rpc().configure(member, 'fetch', { digest }, timeout);
-      const text = answer instanceof Error ? undefined : (answer as { readonly text?: unknown }).text;
-      if (typeof text === 'string') return text;
+      const answer = await deps.rpc().ask(member, 'fetch', { digest });
+      if (!(answer instanceof Error) && answer.text !== undefined) return answer.text;
     }
     return undefined;
-  }
-
-  async function ask(
-    view: View,
-    node: NodeId,
-    step: string,
-    argument: object,
-    timeout: number,
-  ): Promise<unknown> {
-    const member = view.members.find(({ id }) => id === node);
-    if (member === undefined) return new Error(`node ${node} is not a member`);
-    return deps.rpc().configure(member, step, argument, timeout);
-  }
-
-  function textOf(argument: string, field: string): string {
-    const value: unknown = (JSON.parse(argument) as Readonly<Record<string, unknown>>)[field];
-    return typeof value === 'string' ? value : '';
   }
 
   async function inUse(): Promise<HistoryEntry> {
@@ -192,8 +172,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   }
 
   function checkOthers(what: TextToCheck): Promise<ConfigCheck> {
-    const view = deps.membership().agreement.activeView;
-    return checkOnOthers({ self: self.id, nodes: localConfig.config.nodes, view, rpc: deps.rpc() }, what);
+    return checkOnOthers({ self: self.id, nodes: localConfig.config.nodes, rpc: deps.rpc() }, what);
   }
 
   /** Starts the checks of this host and of the other nodes. */
@@ -207,9 +186,9 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     const command = await complete(given);
     if ('ok' in command) return command;
     if (configCoordinator !== undefined) return configCoordinator.push(command);
-    const result: object = await deps.rpc().forward('config-push', command);
+    const result = await deps.rpc().forward('config-push', command);
     // If the coordinator was unreachable, the result is a CommandResult, which lacks these fields.
-    return { ok: false, problems: [], ...result } as unknown as ConfigPushResult;
+    return { ok: false, problems: [], ...result };
   }
 
   return {
@@ -252,9 +231,8 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         retired: () => retiredServices(localConfig.config, ledger()),
         unmanaged: (service) => isUnmanaged(ledger(), service),
         lost: () => lostAmong(localConfig.config.nodes, ledger()).map(({ name }) => name),
-        ask: (node, step, argument, timeout) => ask(view, node, step, argument, timeout),
+        ask: deps.rpc().ask,
         shows: (node) => membership().peer(node)?.heartbeat?.configVersion,
-        deadtime: () => localConfig.config.heartbeat.deadtime,
         nodeName: (id) => nameOfNode(localConfig.config.nodes, id),
       });
       return configCoordinator;
@@ -286,29 +264,15 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     async earlier(digest, service) {
       return (await localConfig.earlier(digest))?.services.find(({ id }) => id === service);
     },
-    async answer(from, { epoch, step, argument }) {
-      switch (step) {
-        case 'look':
-          return localConfig.query();
-        case 'fetch': {
-          const text = await localConfig.textOf(textOf(argument, 'digest'));
-          return text === undefined ? {} : { text };
-        }
-        case 'prepare': {
-          if (!deps.membership().agreement.obeys(from, epoch))
-            return { problems: [`${nodeName}: not the coordinator of the active view`] };
-          return {
-            problems: await localConfig.prepare(textOf(argument, 'text'), textOf(argument, 'digest')),
-          };
-        }
-        case 'check': {
-          const what = JSON.parse(argument) as TextToCheck;
-          const problems = await deps.node.checkHost?.(what, localConfig.config.services);
-          return problems === undefined ? {} : { problems };
-        }
-        default:
-          return {};
-      }
+    handlers: {
+      look: () => localConfig.query(),
+      fetch: async ({ digest }) => ({ text: await localConfig.textOf(digest) }),
+      async prepare({ text, digest }, { from, epoch }) {
+        if (epoch === undefined || !deps.membership().agreement.obeys(from, epoch))
+          return { problems: [`${nodeName}: not the coordinator of the active view`] };
+        return { problems: await localConfig.prepare(text, digest) };
+      },
+      check: async (what) => ({ problems: await deps.node.checkHost?.(what, localConfig.config.services) }),
     },
     apply: push,
     restore: (command) =>

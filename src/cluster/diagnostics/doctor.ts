@@ -12,21 +12,17 @@ import type {
   MemberLook,
   StrayCopy,
 } from '#src/api/types/doctor.ts';
-import type { Absence, StatusDocument } from '#src/api/types/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { DEVICES_QUESTION, DOCTOR_QUESTION, PORTS_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
-import {
-  createPortResponder,
-  type PortReply,
-  type PortRequest,
-  testPorts,
-} from '#src/cluster/health/port-tests.ts';
+import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -49,30 +45,17 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly refreshDevices: DeviceWatch['refresh'];
 }
 
-interface DevicesReply {
-  /** The checks that timed out. Absent in the reply of an older release. */
-  readonly silent?: readonly string[];
-}
-
 export interface NodeDoctor extends HandlersOf<'doctor'> {
-  /** Answers another member. Never rejects. */
-  answer(): Promise<MemberLook>;
-  answerDevices(): Promise<DevicesReply>;
-  answerPorts(request: PortRequest): Promise<PortReply>;
+  readonly handlers: CallHandlers<'doctor' | 'check-devices' | 'ports'>;
 }
 
-/** Timeout for a member's reply: its longest check (HOST_CHECK_MS) plus the round trip. */
-const REPLY_TIMEOUT: Millis = 20_000;
 /**
  * The time limit for finding stray services. It is shorter than HOST_CHECK_MS. The periodic probes cover the services
  * that are not reached in this time.
  */
 const STRAY_SCAN_MS: Millis = 5_000;
-/** Timeout for one step of a port test. */
-const PORT_STEP_MS: Millis = 7_000;
-/** The time limit for checking the fence devices, and the timeout for a member's reply with the result. */
+/** The time limit for checking the fence devices. It is shorter than the timeout of the call. */
 const DEVICES_MS: Millis = 8_000;
-const DEVICES_REPLY_MS: Millis = 11_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
@@ -126,28 +109,17 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   async function ask(id: NodeId, name: string): Promise<DoctorNode> {
-    const unavailable = (absence: Absence, problem: string): DoctorNode => ({
-      node: name,
-      problem,
-      absence,
-      look: null,
-      clock: null,
-    });
-    if (id === node.self.id) return { node: name, problem: '', look: await answer(), clock: null };
-    const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
-    if (member === undefined) return unavailable('not-member', 'it is offline');
     const sent = clock.wall();
-    const reply = await deps.rpc().ask(member, DOCTOR_QUESTION, {}, REPLY_TIMEOUT);
-    const back = clock.wall();
-    if (reply instanceof Error) return unavailable('no-response', `it did not respond: ${reply.message}`);
-    // An older release treats the query as an unknown command.
-    if (!('came' in (reply as object)))
-      return unavailable('too-old', 'its version of Picket does not support this check');
-    const diagnostics = reply as MemberLook;
-    return { node: name, problem: '', look: diagnostics, clock: difference(sent, diagnostics, back) };
+    const reply = await deps.rpc().ask(id, 'doctor', {});
+    if (reply instanceof Error) {
+      const offline = reply.kind === 'not-member' && { problem: 'it is offline' };
+      return { node: name, ...reply.absent, ...offline, look: null, clock: null };
+    }
+    const offset = id === node.self.id ? null : difference(sent, reply, clock.wall());
+    return { node: name, problem: '', look: reply, clock: offset };
   }
 
-  async function answerDevices(): Promise<DevicesReply> {
+  async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
     const silent = (await deps.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
@@ -157,11 +129,8 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 
   /** Makes a member check the fence devices, and returns the checks that timed out. */
   async function checkDevices(id: NodeId): Promise<readonly string[]> {
-    if (id === node.self.id) return (await answerDevices()).silent ?? [];
-    const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
-    if (member === undefined) return [];
-    const reply = await deps.rpc().ask(member, DEVICES_QUESTION, {}, DEVICES_REPLY_MS);
-    return reply instanceof Error ? [] : ((reply as DevicesReply).silent ?? []);
+    const reply = await deps.rpc().ask(id, 'check-devices', {});
+    return reply instanceof Error ? [] : reply.silent;
   }
 
   const answerPorts = probes ? createPortResponder(probes, clock, portsHere) : async () => ({});
@@ -186,21 +155,18 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   async function portsOfMembers(): Promise<Pick<DoctorResult, 'ports'>> {
     const members = deps.membership().agreement.activeView?.members ?? [];
     if (probes === undefined || members.length < 2) return {};
-    const byName = new Map(members.map((member) => [deps.nodeName(member.id), member]));
+    const byName = new Map(members.map((member) => [deps.nodeName(member.id), member.id]));
     async function askMember(name: string, request: PortRequest): Promise<PortReply | undefined> {
-      const member = byName.get(name);
-      if (member === undefined || member.id === node.self.id) return answerPorts(request);
-      const reply = await deps.rpc().ask(member, PORTS_QUESTION, request, PORT_STEP_MS);
-      return reply instanceof Error ? undefined : (reply as PortReply);
+      const reply = await deps.rpc().ask(byName.get(name) ?? node.self.id, 'ports', request);
+      if (!(reply instanceof Error)) return reply;
+      return reply.kind === 'too-old' ? {} : undefined;
     }
     const isMigrating = deps.status().services.some(({ state }) => state === 'migrating');
     return { ports: await testPorts([...byName.keys()], askMember, isMigrating) };
   }
 
   return {
-    answer,
-    answerDevices,
-    answerPorts,
+    handlers: { doctor: answer, 'check-devices': answerDevices, ports: answerPorts },
     async look() {
       const all = deps.config().nodes;
       // All members check the fence devices first, so that every member's status includes all results.

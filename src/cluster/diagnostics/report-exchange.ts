@@ -6,25 +6,21 @@
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import { REPORT_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
-import type { Membership } from '#src/membership/membership.ts';
-import type { Member, NodeId } from '#src/membership/types.ts';
 
 export interface ReportExchangeDeps {
   /** `gatherReport` is absent if reports are unsupported. */
-  readonly node: Pick<NodeDeps, 'self' | 'gatherReport'>;
+  readonly node: Pick<NodeDeps, 'gatherReport'>;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
-  readonly membership: () => Pick<Membership, 'agreement'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly clock: Clock;
 }
 
 export interface ReportExchange extends HandlersOf<'report'> {
   /** Answers for this host. Never rejects. */
-  answer(request: unknown): Promise<ReportAnswer>;
+  answer(request: ReportRequest): Promise<ReportAnswer>;
 }
 
 /** Chunk size in bytes. It is small because a member's sessions also carry its commands. */
@@ -33,7 +29,6 @@ export const PIECE_BYTES = 128 * 1024;
 const KEPT_MS: Millis = 60_000;
 /** Longer than the maximum collection time. */
 const GATHER_TIMEOUT: Millis = 150_000;
-const PIECE_TIMEOUT: Millis = 5_000;
 /** Requests are retried because a reply is lost when the view ends. The next view forms within seconds. */
 const TRIES = 6;
 const PAUSE_MS: Millis = 2_000;
@@ -91,54 +86,25 @@ export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
     return { data };
   }
 
-  async function answer(request: unknown): Promise<ReportAnswer> {
-    const { from, to, part, piece: index } = request as Readonly<Record<string, unknown>>;
-    if (isCount(from) && isCount(to)) return begin(from, to);
-    if (isCount(part) && isCount(index)) return piece(part, index);
-    return { problem: 'its picketd does not understand the request' };
-  }
-
-  function memberOf(node: NodeId | undefined): Member | undefined {
-    return deps.membership().agreement.activeView?.members.find(({ id }) => id === node);
-  }
-
-  async function askMember(
-    node: NodeId | undefined,
-    request: ReportRequest,
-    within: Millis,
-  ): Promise<unknown> {
-    const member = memberOf(node);
-    if (member === undefined) return new Error('it is not a member of the cluster');
-    return deps.rpc().ask(member, REPORT_QUESTION, request, within);
+  async function answer(request: ReportRequest): Promise<ReportAnswer> {
+    return 'from' in request ? begin(request.from, request.to) : piece(request.part, request.piece);
   }
 
   return {
     answer,
     async ask(name, request) {
       const node = deps.config().nodes.find((one) => one.name === name)?.id;
-      if (node === here.self.id) return answer(request);
+      if (node === undefined) return { problem: 'it is not a member of the cluster' };
       const isPiece = 'piece' in request;
       const end = clock.now() + GATHER_TIMEOUT;
       for (let tries = 1; ; tries++) {
-        const isMember = memberOf(node) !== undefined;
-        const reply = await askMember(node, request, isPiece ? PIECE_TIMEOUT : end - clock.now());
-        const isOver = tries === TRIES || clock.now() >= end || (tries === 1 && !isMember && !isPiece);
-        if (!(reply instanceof Error) || isOver) return asAnswer(reply);
+        const reply = await deps.rpc().ask(node, 'report', request, isPiece ? undefined : end - clock.now());
+        if (!(reply instanceof Error)) return reply;
+        const mayRecover =
+          reply.kind === 'no-response' || (reply.kind === 'not-member' && (tries > 1 || isPiece));
+        if (!mayRecover || tries === TRIES || clock.now() >= end) return { problem: reply.message };
         await pause(clock, PAUSE_MS);
       }
     },
   };
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
-}
-
-function asAnswer(answer: unknown): ReportAnswer {
-  if (answer instanceof Error) return { problem: answer.message };
-  const { part, pieces, data, problem } = answer as Readonly<Record<string, unknown>>;
-  if (isCount(part) && isCount(pieces)) return { part, pieces };
-  if (typeof data === 'string') return { data };
-  if (typeof problem === 'string') return { problem };
-  return { problem: 'it runs an older version of Picket that cannot collect reports' };
 }

@@ -1,7 +1,5 @@
 /** Collects the users of disks from all nodes, and compares their disks on this host. */
-import { askMembers } from '#src/cluster/base/ask-members.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { DISKS_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
@@ -14,7 +12,7 @@ import { type DiskIdentities, portable } from '#src/preflight/disks/identity.ts'
 import type { LocalUsers } from './local-users.ts';
 import { type ConfiguredUsers, recordedOn } from './recorded-users.ts';
 
-export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'rpc'> {
+export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | 'rpc'> {
   readonly self: NodeId;
   readonly ledger: () => Ledger;
   readonly configured: ConfiguredUsers;
@@ -22,14 +20,10 @@ export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | '
   readonly identities: DiskIdentities;
 }
 
-interface Reply {
-  readonly users?: readonly DiskUser[];
-}
-
 /** `maxAge` is the age up to which an earlier result is reused. No method rejects. */
 export interface DiskSurvey {
   /** Returns this node's users to another member. */
-  answer(argument: unknown): Promise<Reply>;
+  answer(maxAge: Millis): Promise<{ readonly users: readonly DiskUser[] }>;
   /** The users that may be running anywhere. With `inHook`, the local libvirt is blocked and is not queried. */
   active(maxAge?: Millis, inHook?: boolean): Promise<readonly DiskUser[]>;
   compare(
@@ -43,7 +37,6 @@ export interface DiskSurvey {
 const RECENT: Millis = 1_000;
 /** After this, the last known state applies, so that a hung libvirt or storage blocks no other service. */
 const REFRESH_WAIT: Millis = 2_000;
-const REPLY_WAIT: Millis = 6_000;
 
 export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
   const { clock, config, configured, local, identities } = deps;
@@ -55,8 +48,7 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
   }
 
   return {
-    async answer(argument) {
-      const maxAge = Number((argument as { readonly maxAge?: unknown } | undefined)?.maxAge) || 0;
+    async answer(maxAge) {
       await briefly(configured.load(config()), local.scan(maxAge));
       await briefly(identities.refresh(sourcesOf(here()), maxAge));
       const users = here().map((user) => ({
@@ -66,18 +58,21 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
       return { users };
     },
     async active(maxAge = RECENT, inHook = false) {
-      const query = { question: DISKS_QUESTION, argument: { maxAge }, timeout: REPLY_WAIT } as const;
+      const peers = config().nodes.filter(({ id }) => id !== deps.self);
       const [replies] = await Promise.all([
-        askMembers<Reply>(deps, { ...query, empty: {}, local: async () => ({}) }),
+        Promise.all(
+          peers.map(async (node) => ({
+            node,
+            reply: await deps.rpc().ask(node.id, 'disk-users', { maxAge }),
+          })),
+        ),
         briefly(configured.load(config()), ...(inHook ? [] : [local.scan(maxAge)])),
       ]);
       const all = configured.list(config());
       const eligible = new Set(all.filter(({ isEligible }) => isEligible).map(({ service }) => service));
-      const peers = config().nodes.filter(({ id }) => id !== deps.self);
-      const elsewhere = peers.flatMap((node): readonly DiskUser[] => {
-        const { users, absence } = replies.find((reply) => reply.node === node.name) ?? {};
-        if (absence !== 'no-response') lastReplies.set(node.id, users ?? []);
-        if (users === undefined) {
+      const elsewhere = replies.flatMap(({ node, reply }): readonly DiskUser[] => {
+        if (reply instanceof Error) {
+          if (reply.absent.absence !== 'no-response') lastReplies.delete(node.id);
           // The node is lost, is not responding, or runs an earlier release.
           const unmanaged = (lastReplies.get(node.id) ?? []).filter(({ service }) => service === undefined);
           const recorded = recordedOn(all, deps.ledger(), node);
@@ -86,7 +81,8 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
             ...recorded.map((user) => (eligible.has(user.service) ? user : withoutKernelNames(user))),
           ];
         }
-        return users.map((user) => (eligible.has(user.service ?? '') ? withLocalPaths(user) : user));
+        lastReplies.set(node.id, reply.users);
+        return reply.users.map((user) => (eligible.has(user.service ?? '') ? withLocalPaths(user) : user));
       });
       return [...here(), ...elsewhere];
     },

@@ -7,9 +7,9 @@
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { YIELD_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -17,13 +17,13 @@ import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
-import { createDrbdClaims, type DrbdClaim, type DrbdClaims } from './claims.ts';
+import { createDrbdClaims, type DrbdClaims } from './claims.ts';
 import { outranks } from './host-rank.ts';
 
 export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
   readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain' | 'withdraw'>;
-  readonly forward: (command: string, argument: object) => Promise<CommandResult>;
+  readonly forward: ClusterRpc['forward'];
   readonly ask: ClusterRpc['ask'];
   /** `why` is set if the target requested its own fence. */
   readonly began: (target: NodeConfig, why?: string) => void;
@@ -44,7 +44,7 @@ export interface DrbdClaiming {
   /** False for a while after this node's own fence has been refused or has failed. */
   mayYield(): boolean;
   /** Fences a member at its own request. */
-  yielded(request: unknown): CommandResult;
+  yielded(request: { readonly node: NodeId }): CommandResult;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
 }
@@ -54,7 +54,6 @@ const LOST = 'DRBD lost its connection to the node, and I/O is suspended until t
 const YIELDED = 'it has lost its DRBD connection, and requested a fence so that its services can fail over';
 /** How long a node that could not be fenced is left alone, so that it can rejoin and settle the loss from its side. */
 const SPARE_MS: Millis = 60_000;
-const YIELD_TIMEOUT_MS: Millis = 5_000;
 
 interface Sent {
   readonly at: Millis;
@@ -175,9 +174,9 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
     if (member === undefined) return 'this node has not joined a view';
     yieldedAt = deps.clock.now();
-    const answer = await deps.ask(member, YIELD_QUESTION, { node: deps.self }, YIELD_TIMEOUT_MS);
+    const answer = await deps.ask(member, 'drbd-yield', { node: deps.self });
     if (answer instanceof Error) return answer.message;
-    const { code, message } = answer as CommandResult;
+    const { code, message } = answer;
     if (code !== 'SUCCESS') failures.set(deps.self, { at: deps.clock.now(), message });
     return message;
   }
@@ -206,7 +205,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     mayYield: () => recentFailure(deps.self) === undefined,
     yield: () => repeat(deps.self, true, sendYield),
     yielded(request) {
-      const target = deps.config().nodes.find(({ id }) => id === (request as { node?: NodeId } | null)?.node);
+      const target = deps.config().nodes.find(({ id }) => id === request.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
       const failure = hasYielded() ? 'the peer has also requested its own fence' : recentFailure(target.id);
       if (failure !== undefined) return result('FAIL', failure);

@@ -3,26 +3,9 @@
  * the other. Exactly one survives, because both claims arrive long before either node may be fenced. The state is kept
  * for one view.
  */
+import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-
-/**
- * A request to fence a peer, from a member that has up-to-date data and suspended I/O. The member repeats the request
- * for as long as both are true.
- */
-export interface DrbdClaim {
-  readonly asker: NodeId;
-  readonly target: NodeId;
-  /** Whether the grace period for the link to recover has passed. */
-  readonly ready: boolean;
-  /**
-   * Set if the target is already fenced and DRBD needs a newer proof: the `since` of the target's node record. Such a
-   * claim is never `ready`, so that older coordinators do not act on it.
-   */
-  readonly outdatedProof?: Millis;
-  /** The asker no longer needs the fence. Such a claim is never `ready` either. */
-  readonly isWithdrawn?: true;
-}
 
 export type DrbdVerdict =
   /** The asker survives: the target is to be fenced. */

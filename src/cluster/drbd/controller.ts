@@ -9,6 +9,8 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
+import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -22,7 +24,6 @@ import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
 import { drbdWaits, hold, warningsOfCall } from './call.ts';
 import { type CallRunnerDeps, createCallRunner } from './call-runner.ts';
 import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
-import type { DrbdClaim } from './claims.ts';
 import { createConnectionTimes } from './connection-times.ts';
 import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
@@ -34,7 +35,7 @@ import { createMissedCalls } from './missed-calls.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
 import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
-import { createOutdater, type OutdateReply } from './outdate.ts';
+import { createOutdater } from './outdate.ts';
 import { createProvenOff } from './proven-off.ts';
 import type { StartGuard } from './start-guard.ts';
 import { createUseData } from './use-data.ts';
@@ -66,14 +67,14 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   start(): Promise<void>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   /** Executes an operator's decision that another member has forwarded. */
-  decided(command: unknown): Promise<CommandResult>;
+  decided(command: DrbdUseDataCommand): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
   claimed(claim: DrbdClaim): CommandResult;
   /** Outdates local copies at the request of their Primary. */
-  outdate(request: unknown): Promise<OutdateReply>;
+  readonly outdate: CallHandlers['drbd-outdate'];
   readonly cutOff: LivePeerDeps['cutOff'];
   /** Fences a member that yields. */
-  yielded(request: unknown): CommandResult;
+  readonly yielded: CallHandlers['drbd-yield'];
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
   stop(): void;
@@ -268,7 +269,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         : copies.whyStale(resource),
     promotionRefused: missed.promotionRefused,
     copies: { follow, unready: copies.unready },
-    decided: (command) => choice.decide(command as DrbdUseDataCommand),
+    decided: (command) => choice.decide(command),
     claimed: (claim) => claiming.heard(claim),
     outdate,
     cutOff: deps.cutOff,

@@ -4,7 +4,6 @@
  */
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { CUT_OFF_QUESTION, OUTDATE_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
@@ -13,7 +12,6 @@ import type { DrbdCall, PeerReply } from './call.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import type { PeerCopy } from './decision.ts';
 import { canTakeOver, whyUnhealthy } from './host-rank.ts';
-import type { OutdateReply } from './outdate.ts';
 
 export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
@@ -43,7 +41,6 @@ export interface LivePeer {
  */
 const SETTLE_MS: Millis = 2_500;
 const REPEAT_MS: Millis = 500;
-const REPLY_TIMEOUT_MS: Millis = 10_000;
 /** How long a result that may still improve delays a fence. By default, an idle Secondary needs 20 s to detect a loss. */
 const PATIENCE_MS: Readonly<Partial<Record<PeerReply['state'], Millis>>> = {
   connected: 30_000,
@@ -79,16 +76,16 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const facts = { config: config(), ledger: committedLedger(agreement), view: agreement.activeView };
     const why = whyUnhealthy(facts, self) ?? sign;
     if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self)) return undefined;
-    const reply = await deps.ask(peer, CUT_OFF_QUESTION, {}, REPLY_TIMEOUT_MS);
-    if (reply instanceof Error) return silent(reply);
-    // An earlier release replies without a sign, so only the ledger counts for it.
-    return (reply as { sign?: string }).sign === undefined ? { state: 'healthier', why } : undefined;
+    const reply = await deps.ask(peer, 'cut-off', {});
+    // An earlier release cannot report a sign, so only the ledger counts for it.
+    if (reply instanceof Error) return reply.kind === 'too-old' ? { state: 'healthier', why } : silent(reply);
+    return reply.sign === undefined ? { state: 'healthier', why } : undefined;
   }
 
   async function request(peer: Member, resources: readonly string[]): Promise<(name: string) => PeerReply> {
-    const reply = await deps.ask(peer, OUTDATE_QUESTION, { resources }, REPLY_TIMEOUT_MS);
-    if (reply instanceof Error) return () => silent(reply);
-    const { copies = {} } = reply as Partial<OutdateReply>;
+    const reply = await deps.ask(peer, 'drbd-outdate', { resources });
+    if (reply instanceof Error && reply.kind !== 'too-old') return () => silent(reply);
+    const copies = reply instanceof Error ? {} : reply.copies;
     return (name) => {
       const found = Object.hasOwn(copies, name) ? copies[name] : undefined;
       if (found === undefined)

@@ -2,24 +2,12 @@
  * Marks the local copies as Outdated at the request of a peer that has lost its DRBD connection to them. DRBD stores the
  * mark in its metadata and refuses to promote such a copy, so the peer can continue without fencing this node.
  */
+
+import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
 import { isFrozen } from './decision.ts';
-
-export interface OutdateResult {
-  /**
-   * `detached`: the copy has no usable disk at the moment, so DRBD cannot store the mark. `connected`: DRBD has not
-   * detected the loss on this node yet, and ignores the command until it does.
-   */
-  readonly state: 'outdated' | 'detached' | 'connected' | 'refused';
-  /** A phrase that follows the name of the node. */
-  readonly why: string;
-}
-
-export interface OutdateReply {
-  /** By resource name. */
-  readonly copies: Readonly<Record<string, OutdateResult>>;
-}
 
 export interface OutdaterDeps {
   readonly drbd: Drbd | undefined;
@@ -33,10 +21,7 @@ const UNPROMOTABLE: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent']);
 const WITHOUT_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed']);
 
 /** Returns the handler of the peer's request, which never rejects. */
-export function createOutdater({
-  drbd,
-  objection,
-}: OutdaterDeps): (request: unknown) => Promise<OutdateReply> {
+export function createOutdater({ drbd, objection }: OutdaterDeps): CallHandlers['drbd-outdate'] {
   const slots = createSlots(() => CONCURRENCY);
 
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
@@ -58,9 +43,7 @@ export function createOutdater({
     return failure && refusal(`cannot outdate its copy (${failure.reason})`);
   }
 
-  return async (request) => {
-    const { resources } = (request ?? {}) as { readonly resources?: unknown };
-    const names = Array.isArray(resources) ? resources.filter((name) => typeof name === 'string') : [];
+  return async ({ resources: names }) => {
     const before = await inspect(names);
     const failures = await Promise.all(names.map(async (name, index) => before[index] ?? outdate(name)));
     // The command also succeeds without any effect if DRBD has just reconnected, so only the state is evidence.

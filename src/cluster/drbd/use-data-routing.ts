@@ -2,9 +2,7 @@
 
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import { USE_DATA_QUESTION } from '#src/cluster/base/member-questions.ts';
 import { findNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { UseData, UseDataDeps } from './use-data.ts';
 
@@ -12,8 +10,6 @@ interface RoutingDeps extends Pick<UseDataDeps, 'self' | 'config'> {
   readonly membership: () => Membership;
   readonly ask: ClusterRpc['ask'];
 }
-
-const TIMEOUT_MS: Millis = 120_000;
 
 export async function routeUseData(
   deps: RoutingDeps,
@@ -27,8 +23,8 @@ export async function routeUseData(
     const why = node === undefined ? 'is not a node in cluster.xml' : 'is not a member and cannot be reached';
     return { code: 'FAIL', message: `${command.node} ${why}`, owner: null };
   }
-  const answer = await deps.ask(member, USE_DATA_QUESTION, command, TIMEOUT_MS);
+  const answer = await deps.ask(member, 'drbd-use-data', command);
   return answer instanceof Error
     ? { code: 'AGAIN', message: `cannot reach ${command.node}: ${answer.message}`, owner: null }
-    : (answer as CommandResult);
+    : answer;
 }

@@ -5,9 +5,9 @@
 
 import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { FenceQuestion } from '#src/cluster/base/member-questions.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -18,12 +18,11 @@ import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { KnownIdentity } from '#src/fencing/drivers/identity.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
-import type { Member, NodeId } from '#src/membership/types.ts';
+import type { Member } from '#src/membership/types.ts';
 import { fenceTestResult, type TestsFrom } from './fence-test-report.ts';
-import { type OwnIdentity, ownIdentity } from './own-identity.ts';
+import { ownIdentity } from './own-identity.ts';
 
 export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' | 'membership' | 'emit'> {
-  readonly self: NodeId;
   readonly rpc: () => Pick<ClusterRpc, 'forward' | 'ask'>;
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts & { readonly files: Pick<Files, 'read' | 'stat'> };
@@ -36,7 +35,7 @@ export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' 
 export interface FenceTests {
   /** Runs the test, which other members forward to the coordinator. Never rejects; bounded by the devices' timeouts. */
   run(command: FenceTestCommand): Promise<FenceTestResult>;
-  answer(question: FenceQuestion, argument: unknown): Promise<object>;
+  readonly handlers: CallHandlers<'who-are-you' | 'fence-test-from-here'>;
   waits(): readonly Condition[];
 }
 
@@ -59,50 +58,20 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     return tests;
   }
 
-  async function ask<T>(
-    member: Member,
-    question: FenceQuestion,
-    argument: object,
-    timeout: Millis,
-  ): Promise<T | string> {
-    if (member.id === deps.self) return (await answer(question, argument)) as T;
-    const reply = await deps.rpc().ask(member, question, argument, timeout);
-    if (reply instanceof Error) return `${deps.nodeName(member.id)} did not respond: ${reply.message}`;
-    const isRefusal = typeof (reply as { readonly code?: string }).code === 'string';
-    return isRefusal
-      ? `${deps.nodeName(member.id)} runs a version of Picket that does not support this test`
-      : (reply as T);
-  }
-
-  async function answer(question: FenceQuestion, argument: unknown): Promise<object> {
-    switch (question) {
-      case 'who-are-you':
-        return ownIdentity(deps.ports, deps.dmiDirectory);
-      case 'fence-test-from-here': {
-        const node = deps.config().nodes.find(({ name }) => name === (argument as FenceTestCommand).node);
-        return { tests: node === undefined ? [] : await testFromHere(node) };
-      }
-    }
-  }
-
-  async function testsFrom(
-    from: NodeConfig,
-    node: NodeConfig,
-    members: readonly Member[],
-  ): Promise<TestsFrom> {
-    const member = members.find(({ id }) => id === from.id);
-    if (member === undefined) return { from: from.name, tests: `${from.name} is offline` };
-    const question = 'fence-test-from-here';
-    type Answer = { readonly tests: readonly DeviceTest[] };
-    const reply = await ask<Answer>(member, question, { node: node.name }, longest(node));
-    return { from: from.name, tests: typeof reply === 'string' ? reply : reply.tests };
+  async function testsFrom(from: NodeConfig, node: NodeConfig): Promise<TestsFrom> {
+    const reply = await deps.rpc().ask(from.id, 'fence-test-from-here', { node: node.name }, longest(node));
+    if (!(reply instanceof Error)) return { from: from.name, tests: reply.tests };
+    return {
+      from: from.name,
+      tests: `${from.name} ${reply.kind === 'not-member' ? 'is offline' : reply.clause}`,
+    };
   }
 
   async function identities(members: readonly Member[]): Promise<readonly KnownIdentity[]> {
     const known = await Promise.all(
       members.map(async (member): Promise<readonly KnownIdentity[]> => {
-        const reply = await ask<OwnIdentity>(member, 'who-are-you', {}, MARGIN_MS);
-        return typeof reply === 'string' ? [] : [{ node: deps.nodeName(member.id), ...reply }];
+        const reply = await deps.rpc().ask(member.id, 'who-are-you', {});
+        return reply instanceof Error ? [] : [{ node: deps.nodeName(member.id), ...reply }];
       }),
     );
     return known.flat();
@@ -113,7 +82,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     const known = await identities(members);
     const from: TestsFrom[] = [];
     for (const other of deps.config().nodes)
-      if (other.id !== node.id) from.push(await testsFrom(other, node, members));
+      if (other.id !== node.id) from.push(await testsFrom(other, node));
     const up = members.some(({ id }) => id === node.id);
     return fenceTestResult({ node: node.name, up, from, known });
   }
@@ -167,7 +136,13 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
       if (result.code === 'SUCCESS') await record(node, result);
       return result;
     },
-    answer,
+    handlers: {
+      'who-are-you': () => ownIdentity(deps.ports, deps.dmiDirectory),
+      async 'fence-test-from-here'(command) {
+        const node = deps.config().nodes.find(({ name }) => name === command.node);
+        return { tests: node === undefined ? [] : await testFromHere(node) };
+      },
+    },
     waits: () => [...running],
   };
 }

@@ -1,14 +1,9 @@
 /** Reads this machine's identity from its firmware and BMC, to verify that a fence device belongs to it. */
 
-import { type Identity, identityOf } from '#src/fencing/drivers/identity.ts';
+import type { OwnIdentity } from '#src/cluster/base/call-schemas.ts';
+import { identityOf } from '#src/fencing/drivers/identity.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import { type Commands, type Files, readText } from '#src/host/ports.ts';
-
-export interface OwnIdentity {
-  readonly identity: Identity;
-  /** Whether the BMC was queried in-band. */
-  readonly fromItsBmc: boolean;
-}
 
 /** Directory in which Linux exposes the firmware data (SMBIOS). */
 export const DMI_DIRECTORY = '/sys/class/dmi/id';

@@ -7,16 +7,11 @@
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
 import { askMembers } from '#src/cluster/base/ask-members.ts';
+import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import {
-  type FenceQuestion,
-  type GuestQuestion,
-  isGuestQuestion,
-} from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
-import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import { memoryWarnings } from '#src/cluster/readiness/new-guest.ts';
 import { createSurvey } from '#src/cluster/readiness/survey.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -25,21 +20,14 @@ import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
-import type { Files, Host, Millis } from '#src/host/ports.ts';
+import type { Files, Host } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fit-check.ts';
-import type {
-  FitQuestion,
-  GuestFinding,
-  GuestReport,
-  HostFits,
-  HostGuest,
-  HostGuests,
-} from '#src/preflight/guests/guest-types.ts';
+import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/preflight/guests/guest-types.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
@@ -47,44 +35,24 @@ import { type AddingDeps, addGuestToCluster } from './add.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
-    Pick<NodeContext, 'config' | 'membership' | 'log'> {
+    Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
   readonly disks: Pick<DiskManager, 'checker'>;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  /** The fence tests, which handle the remaining queries from members. */
-  readonly tests: () => Pick<FenceTests, 'answer'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
 
 export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks'> {
-  /** Handles a query from another member, including queries about fencing. Never rejects. */
-  answer(question: GuestQuestion | FenceQuestion, argument: unknown): Promise<object>;
+  readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
   waits(): readonly Condition[];
 }
 
-const LIST_TIMEOUT: Millis = 60_000;
-const DEVICES_TIMEOUT: Millis = 20_000;
-const FIT_TIMEOUT: Millis = 180_000;
+const NO_DEVICES: GuestDevices = { running: false, disks: [], addresses: [] };
 
 export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   const { clock } = deps.ports;
   const running = new Set<Condition>();
-
-  async function answerHere(question: GuestQuestion, argument: unknown): Promise<object> {
-    switch (question) {
-      case 'guests-here':
-        return { ...(await guestsHere(deps.ports)), host: await hostFindings() };
-      case 'guests-fit-here': {
-        const own = deps.config().nodes.find(({ id }) => id === deps.self)?.name;
-        return fitsHere(deps.ports, argument as FitQuestion, own ?? '');
-      }
-      case 'guest-devices': {
-        const guest = guestsOf(deps.config()).get((argument as { readonly name: string }).name)?.resource;
-        return guest === undefined ? {} : devicesHere(deps.ports, guest);
-      }
-    }
-  }
 
   async function hostFindings(): Promise<readonly GuestFinding[]> {
     const found = await checkHost(deps.ports, withPostcopy());
@@ -100,16 +68,6 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     return guests.flatMap(({ resource: { name, attributes } }) =>
       parseFlag(attributes['postcopy'] ?? '') === true ? [name] : [],
     );
-  }
-
-  function askAll<T extends object>(question: GuestQuestion, argument: object, timeout: Millis, empty: T) {
-    return askMembers(deps, {
-      question,
-      argument,
-      timeout,
-      empty,
-      local: () => answerHere(question, argument),
-    });
   }
 
   /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
@@ -141,7 +99,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   /** `added` describes a guest that is not in cluster.xml yet. */
   async function inspect(names: readonly string[], added?: GuestAddCommand): Promise<GuestsResult> {
     const planned = plannedGuest(added);
-    const replies = await askAll<HostGuests>('guests-here', {}, LIST_TIMEOUT, { problem: '', guests: [] });
+    const empty: HostGuests = { problem: '', guests: [] };
+    const replies = await askMembers(deps, 'guests-here', {}, empty);
     const hosts = replies.map((host) => ({ ...host, guests: [...host.guests, ...planned] }));
     const services = guestsOf(deps.config());
     // A guest can also be specified by its service name.
@@ -158,12 +117,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const volumes = kept?.volumes ?? added?.volumes?.map((volume) => `/dev/${volume}`) ?? [];
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
-    const fits: readonly NodeFits[] = await askAll<Partial<HostFits>>(
-      'guests-fit-here',
-      { guests },
-      FIT_TIMEOUT,
-      {},
-    );
+    const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
     const checkDisks = await deps.disks.checker();
     const conflicts = new Map<string, readonly GuestFinding[]>();
     for (const name of wanted)
@@ -196,7 +150,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     work: Promise<T>,
   ): Promise<T> {
     const since = clock.wall();
-    const until = since + LIST_TIMEOUT + FIT_TIMEOUT;
+    const until = since + CALLS['guests-here'].timeout + CALLS['guests-fit-here'].timeout;
     const wait = condition('guest.inspecting', { added, since, until });
     running.add(wait);
     try {
@@ -208,10 +162,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
 
   return {
     look: (names) => tracked(undefined, inspect(names)),
-    async devices(name) {
-      const empty: GuestDevices = { running: false, disks: [], addresses: [] };
-      return { nodes: await askAll('guest-devices', { name }, DEVICES_TIMEOUT, empty) };
-    },
+    devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
     add: (command) =>
       tracked(
         command,
@@ -224,8 +175,14 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
           command,
         ),
       ),
-    answer: async (question, argument) =>
-      isGuestQuestion(question) ? answerHere(question, argument) : deps.tests().answer(question, argument),
+    handlers: {
+      'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
+      'guests-fit-here': (question) => fitsHere(deps.ports, question, deps.nodeName(deps.self)),
+      'guest-devices'({ name }) {
+        const guest = guestsOf(deps.config()).get(name)?.resource;
+        return guest === undefined ? {} : devicesHere(deps.ports, guest);
+      },
+    },
     waits: () => [...running],
   };
 }

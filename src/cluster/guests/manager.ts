@@ -1,15 +1,8 @@
 /** Guest management on one node: operator commands, the guard for libvirt's hook, and shared definitions. */
 
 import type { HandlersOf } from '#src/api/operations.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import {
-  DEFINITION_QUESTION,
-  type FenceQuestion,
-  type GuestQuestion,
-  RUNNING_QUESTION,
-  STORE_QUESTION,
-  SYNC_QUESTION,
-} from '#src/cluster/base/member-questions.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
@@ -36,7 +29,7 @@ import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
-import { createPeers, digestsOf, type SyncAnswer } from './peers.ts';
+import { createPeers, digestsOf } from './peers.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
@@ -52,15 +45,9 @@ export interface GuestManagerDeps
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
-type StateQuestion =
-  | typeof RUNNING_QUESTION
-  | typeof DEFINITION_QUESTION
-  | typeof STORE_QUESTION
-  | typeof SYNC_QUESTION;
-
 export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits'> {
-  /** Handles a query from another member. Never rejects. */
-  answer(question: FenceQuestion | GuestQuestion | StateQuestion, argument: unknown): Promise<object>;
+  readonly handlers: GuestCommands['handlers'] &
+    CallHandlers<'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
@@ -108,9 +95,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   function askOthers(guest: string, timeout: Millis): Promise<readonly RunningReply[]> {
     return Promise.all(
       others().map(async (member) => {
-        const answer = await deps.rpc().ask(member, RUNNING_QUESTION, { guest }, timeout);
-        const runs =
-          answer instanceof Error ? undefined : (answer as { readonly runs?: unknown }).runs === true;
+        const answer = await deps.rpc().ask(member, 'guest-runs-here', { guest }, timeout);
+        const runs = answer instanceof Error ? undefined : answer.runs === true;
         return { node: deps.nodeName(member.id), runs };
       }),
     );
@@ -185,14 +171,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     return local.kind === 'known' ? local.definition : undefined;
   }
 
-  async function storeText({ part, text }: Readonly<Record<string, unknown>>): Promise<void> {
-    const known = PARTS.find((one) => one === part);
-    if (state === undefined || known === undefined || typeof text !== 'string') return;
-    await store
-      .put(known, text)
-      .catch((error: unknown) => log.warn({ error }, 'cannot store the state of a guest'));
-  }
-
   /** Removes the records of guests that are no longer managed. */
   function forget(): void {
     const guests = kept();
@@ -218,28 +196,25 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     definitionOf,
     networks: node.guestNetworks ?? networks,
     storeDiskUsers: async (users) => (state === undefined ? undefined : notes.diskUsers(users)),
-    async answer(question, argument) {
-      const fields = (argument ?? {}) as Readonly<Record<string, unknown>>;
-      const guest = String(fields['guest']);
-      switch (question) {
-        case RUNNING_QUESTION: {
-          const found = kept().get(guest)?.resource;
-          return found === undefined
-            ? {}
-            : { runs: await runsHere(await libvirtOf(ports, found.attributes), guest) };
-        }
-        case DEFINITION_QUESTION:
-          return { text: await store.read(String(fields['digest'])) };
-        case STORE_QUESTION:
-          await storeText(fields);
-          return { stores: true };
-        case SYNC_QUESTION: {
-          const { unrecorded } = await synchronizer.sync(guest, 'flush');
-          return { digests: digestsOf(ledger(), guest), unrecorded } satisfies SyncAnswer;
-        }
-        default:
-          return commands.answer(question, argument);
-      }
+    handlers: {
+      ...commands.handlers,
+      async 'guest-runs-here'({ guest }) {
+        const found = kept().get(guest)?.resource;
+        return { runs: found && (await runsHere(await libvirtOf(ports, found.attributes), guest)) };
+      },
+      'guest-definition': async ({ digest }) => ({ text: await store.read(digest) }),
+      async 'guest-store'({ part, text }) {
+        const known = PARTS.find((one) => one === part);
+        if (state !== undefined && known !== undefined && text !== undefined)
+          await store
+            .put(known, text)
+            .catch((error: unknown) => log.warn({ error }, 'cannot store the state of a guest'));
+        return { stores: true };
+      },
+      async 'guest-sync'({ guest }) {
+        const { unrecorded } = await synchronizer.sync(guest, 'flush');
+        return { digests: digestsOf(ledger(), guest), unrecorded };
+      },
     },
     lifecycle,
     async begin() {

@@ -1,6 +1,5 @@
 /** Exchanges the state of guests with the other members, and records it in the ledger. */
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import { DEFINITION_QUESTION, STORE_QUESTION, SYNC_QUESTION } from '#src/cluster/base/member-questions.ts';
 import {
   guestKey,
   guestRecord,
@@ -13,7 +12,6 @@ import {
 import { factReport } from '#src/cluster/ledger/publisher.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
-import type { HostGuests } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface PeersDeps {
@@ -28,13 +26,6 @@ export interface PeersDeps {
 
 /** The digests that a member's ledger has for a guest. */
 type Digests = { readonly [part in Part]?: string | undefined };
-
-/** A member's answer to SYNC_QUESTION. */
-export interface SyncAnswer {
-  readonly digests?: Digests;
-  /** See SyncResult. */
-  readonly unrecorded?: string | undefined;
-}
 
 /** No method rejects. */
 export interface Peers {
@@ -57,8 +48,6 @@ export interface Peers {
 }
 
 const TIMEOUT: Millis = 5_000;
-/** A member needs several calls to libvirt and a ledger write to record a change. */
-const SYNC_TIMEOUT: Millis = 15_000;
 const POLL: Millis = 10;
 
 export function digestsOf(ledger: Ledger, guest: string): Digests {
@@ -84,9 +73,9 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
     const incarnation = JSON.stringify(member.incarnation);
     const known = versions.get(member.id);
     if (known?.incarnation === incarnation) return !known.stores;
-    const answer = await rpc().ask(member, STORE_QUESTION, {}, TIMEOUT);
-    if (answer instanceof Error) return false;
-    const stores = (answer as { readonly stores?: unknown }).stores === true;
+    const answer = await rpc().ask(member, 'guest-store', {});
+    const stores = !(answer instanceof Error);
+    if (!stores && answer.kind !== 'too-old') return false;
     versions.set(member.id, { incarnation, stores });
     return !stores;
   }
@@ -94,18 +83,15 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
   return {
     async fetch(digest) {
       for (const member of members()) {
-        const answer = await rpc().ask(member, DEFINITION_QUESTION, { digest }, TIMEOUT);
-        const text = answer instanceof Error ? undefined : (answer as { readonly text?: unknown }).text;
-        if (typeof text === 'string') return text;
+        const answer = await rpc().ask(member, 'guest-definition', { digest });
+        if (!(answer instanceof Error) && answer.text !== undefined) return answer.text;
       }
       return undefined;
     },
     async publish(guest, part, text, replaces) {
       // The content is sent before its digest is recorded. Otherwise a crash of this node could leave a record whose
       // content no other node has, which would prevent the failover.
-      await Promise.all(
-        members().map((member) => rpc().ask(member, STORE_QUESTION, { part, text }, TIMEOUT)),
-      );
+      await Promise.all(members().map((member) => rpc().ask(member, 'guest-store', { part, text })));
       const fact: TextReport = { digest: checksum(text), by: nodeName, replaces };
       const recorded = (): string => guestRecord(ledger(), guest, part)?.digest ?? '';
       if (await report(guestKey(guest, part), fact)) await until(() => recorded() !== replaces);
@@ -118,13 +104,12 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
     },
     async collect(guest) {
       const before = digestsOf(ledger(), guest);
-      const ask = async (member: Member): Promise<SyncAnswer> => {
-        const answer = await rpc().ask(member, SYNC_QUESTION, { guest }, SYNC_TIMEOUT);
-        // For a member that does not respond, the record from the last stop is used.
-        return answer instanceof Error ? {} : (answer as SyncAnswer);
-      };
-      const answers = await Promise.all(members().map(ask));
-      const reported = answers.flatMap(({ digests }) => digests ?? []);
+      const replies = await Promise.all(
+        members().map((member) => rpc().ask(member, 'guest-sync', { guest })),
+      );
+      // For a member that does not respond, the record from the last stop is used.
+      const answers = replies.flatMap((reply) => (reply instanceof Error ? [] : [reply]));
+      const reported = answers.map(({ digests }) => digests);
       const changed = PARTS.filter((part) =>
         reported.some((one) => one[part] !== undefined && one[part] !== before[part]),
       );
@@ -142,8 +127,10 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
     },
     async definitionOn(node, guest) {
       const member = members().find(({ id }) => id === node);
-      const answer = member === undefined ? {} : await rpc().ask(member, 'guests-here', {}, 2 * TIMEOUT);
-      return (answer as Partial<HostGuests>).guests?.find(({ name }) => name === guest)?.definition;
+      const answer = member && (await rpc().ask(member, 'guests-here', {}, 2 * TIMEOUT));
+      return answer instanceof Error
+        ? undefined
+        : answer?.guests.find(({ name }) => name === guest)?.definition;
     },
   };
 }

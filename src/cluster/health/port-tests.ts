@@ -2,7 +2,9 @@
  * Tests the TCP ports between all members for `picket doctor`. The queried node directs the test: each member lists its
  * ports, connects to those of the others, and listens briefly where no service does.
  */
+
 import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
+import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
 import {
   type Address,
   type Cancel,
@@ -15,20 +17,7 @@ import {
 } from '#src/host/ports.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
 
-export type PortRequest =
-  | { readonly step: 'list' }
-  | { readonly step: 'listen' | 'close'; readonly at: Address }
-  | { readonly step: 'connect'; readonly at: Address; readonly from: string | undefined };
-
-/** All fields are absent in the reply of a version without this test. */
-export interface PortReply {
-  readonly needed?: readonly NeededPort[];
-  readonly firewall?: string | undefined;
-  readonly isListening?: boolean;
-  readonly result?: ProbeResult;
-}
-
-/** Resolves with undefined if the member does not reply. */
+/** Resolves with undefined if the member does not reply, and with an empty reply if its version lacks this test. */
 type AskMember = (node: string, request: PortRequest) => Promise<PortReply | undefined>;
 
 const CONNECT_MS: Millis = 2_000;

@@ -3,6 +3,7 @@
  * coordinator, and executes commands one at a time, accepting them only from the coordinator of the active view.
  */
 
+import type { Lockspace, LockspaceAnswer, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -20,8 +21,6 @@ import { createQueue } from '#src/host/queue.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
-import type { LockspaceAnswer, LockspaceOrder } from './orders.ts';
-import type { Lockspace } from './plan.ts';
 
 export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly self: NodeId;

@@ -1,16 +1,10 @@
 /** Connects the lockspaces of this node's kernel with the coordinator, which may be this node itself. */
+
+import type { LockspaceAnswer, LockspaceBoots, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { LOCKSPACES_QUESTION } from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createLockspaceKeeper, type LockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
-import {
-  LOCKSPACES_KEY,
-  type LockspaceAnswer,
-  type LockspaceBoots,
-  type LockspaceOrder,
-  readAnswer,
-} from '#src/cluster/lockspaces/orders.ts';
 import { createLockspaceRounds, type LockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
 import { createShare, type Share } from '#src/cluster/lockspaces/share.ts';
 import {
@@ -61,10 +55,8 @@ export interface LockspaceManager {
   stop(): void;
 }
 
-/**
- * The timeout of a lockspace command. It is long because a stop waits for the kernel to finish its current recovery.
- */
-const ORDER_MS: Millis = 30_000;
+/** The key of the report that announces a pending join or leave on a member. */
+export const LOCKSPACES_KEY = 'lockspaces';
 /** How long a lockspace change may delay a service start. It is short because the service may not need that storage. */
 const START_WAITS_MS: Millis = 3_000;
 const RETRY_MS: Millis = 1_000;
@@ -153,7 +145,8 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
   async function order(member: Member, what: LockspaceOrder): Promise<LockspaceAnswer> {
     await confirmed();
     if (member.id === node.self.id) return keeper?.answer(what) ?? { lockspaces: [] };
-    return readAnswer(await parts.rpc().ask(member, LOCKSPACES_QUESTION, what, ORDER_MS));
+    const reply = await parts.rpc().ask(member, 'lockspaces', what);
+    return reply instanceof Error ? { problem: reply.message } : reply;
   }
 
   async function answer(what: LockspaceOrder): Promise<LockspaceAnswer> {

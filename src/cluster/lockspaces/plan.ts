@@ -2,30 +2,11 @@
  * Decides which lockspaces need a new member list, based on the state of each node. A lockspace must never run while a
  * node that is not in its member list still has it, or with different member lists on two nodes.
  */
+import type { Lockspace } from '#src/cluster/base/call-schemas.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /** Identifies a start of a lockspace on all its members, by the view number and a counter within the view. */
 export type Round = readonly [view: number, count: number];
-
-/** The state of a lockspace on one node. */
-export interface Lockspace {
-  readonly name: string;
-  /**
-   * `joining` and `leaving` mean that a mount or an unmount is waiting. `withdrawn` means that the node has left with a
-   * dirty journal. An older coordinator rejects that phase, treats the node as unreachable, and waits for its fence.
-   */
-  readonly phase: 'joining' | 'in' | 'leaving' | 'withdrawn';
-  /** The last start on that node. Undefined before the first. */
-  readonly round: Round | undefined;
-  /** The member list of that start. */
-  readonly members: readonly NodeId[];
-  /** Whether the lockspace has been stopped since. */
-  readonly stopped: boolean;
-  /** Whether the node can replay the journal of a withdrawn node that is still up. Absent in older versions. */
-  readonly replays?: boolean;
-  /** Whether the node is leaving after a normal unmount rather than a withdrawal. Absent in older versions. */
-  readonly clean?: boolean;
-}
 
 export interface LockspacesSeen {
   /** The lockspaces of each member of the view. Undefined for a member that did not respond. */

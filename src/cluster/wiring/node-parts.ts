@@ -2,20 +2,6 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import {
-  CUT_OFF_QUESTION,
-  DEVICES_QUESTION,
-  DISKS_QUESTION,
-  DOCTOR_QUESTION,
-  LOCKSPACES_QUESTION,
-  type MemberQuestion,
-  OUTDATE_QUESTION,
-  PORTS_QUESTION,
-  REPLICATION_QUESTION,
-  REPORT_QUESTION,
-  USE_DATA_QUESTION,
-  YIELD_QUESTION,
-} from '#src/cluster/base/member-questions.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
@@ -35,7 +21,6 @@ import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
 import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import { createShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
@@ -56,7 +41,6 @@ import { createDaemonControl } from '../config/daemon-control.ts';
 import { createNodeDoctor } from '../diagnostics/doctor.ts';
 import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
-import type { PortRequest } from '../health/port-tests.ts';
 import { createLockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
@@ -76,7 +60,7 @@ export interface NodeHooks {
   >;
   readonly coordinator: () => Coordinator | undefined;
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
-  readonly forwarded: ClusterRpcDeps['command'];
+  readonly handlers: ClusterRpcDeps['handlers'];
   readonly leave: NodeParts['departure']['leaveWhenPossible'];
   readonly status: () => StatusDocument;
   readonly warn: (about: string, warning: Condition | undefined) => void;
@@ -175,10 +159,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const rpc = createClusterRpc({
     ...shared,
     self,
-    answer,
-    command: hooks.forwarded,
-    configure: (from, request) =>
-      rolling.answer(request.step, request.argument) ?? configManager.answer(from, request),
+    handlers: hooks.handlers,
     fence: (from, order) => fences.answer(from, order),
     progressed: (key, text) => migrations.onReport(key, text),
     onGuestReport: (key, text) => guests.onReport(key, text),
@@ -262,7 +243,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     configManager: () => configManager,
     disks,
-    tests: () => watches.tests,
     warn: hooks.warn,
     checked: (guest, findings) => watches.guestChecked(guest, findings),
   });
@@ -324,23 +304,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     if (event.type === 'part') orderExecutor.partsChanged();
     // The target may have begun to leave before the migration started.
     if (event.type === 'migrating') departure.abortMigrations();
-  }
-
-  /** Answers the questions that any member may be asked, whether or not it is the coordinator. */
-  async function answer(question: MemberQuestion, argument: unknown): Promise<object> {
-    if (question === USE_DATA_QUESTION) return drbd.decided(argument);
-    if (question === OUTDATE_QUESTION) return drbd.outdate(argument);
-    if (question === CUT_OFF_QUESTION) return { sign: await drbd.cutOff() };
-    if (question === YIELD_QUESTION) return drbd.yielded(argument);
-    if (question === REPLICATION_QUESTION) return replication.answer();
-    if (question === DISKS_QUESTION) return disks.answer(argument);
-    if (question === REPORT_QUESTION) return report.answer(argument);
-    // The argument needs no validation: only the coordinator sends this query, and only members have the cluster key.
-    if (question === LOCKSPACES_QUESTION) return lockspaces.answer(argument as LockspaceOrder);
-    if (question === DOCTOR_QUESTION) return doctor.answer();
-    if (question === DEVICES_QUESTION) return doctor.answerDevices();
-    if (question === PORTS_QUESTION) return doctor.answerPorts(argument as PortRequest);
-    return guests.answer(question, argument);
   }
 
   return {

@@ -1,10 +1,12 @@
 /** A member's report is valid only in the view in which it was sent, because it may be outdated in any other. */
+import type { Log } from '#src/host/ports.ts';
 import { expect, test } from 'vitest';
 import { createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
-import { entry, NOW } from '#test/resources/service-samples.ts';
+import { entry } from '#test/resources/service-samples.ts';
+
+const silentLog = { warn() {} } as unknown as Log;
 
 function never(): never {
   throw new Error('not to be asked here');
@@ -27,12 +29,10 @@ function coordinatorOf(number: number) {
     nodeName: never,
     orderExecutor: never,
     coordinator: () => coordinator,
-    command: never,
-    answer: never,
-    configure: never,
+    handlers: never,
+    log: silentLog,
     fence: never,
     deadtime: () => 5_000,
-    clock: createClock(createTimeline(), NOW, { over: false }),
   });
   const report = (sent: number) =>
     rpc.handle(member(2), {

@@ -1,11 +1,7 @@
 /** Which lockspaces must be restarted, given the state on each node. */
 import { describe, expect, it } from 'vitest';
-import {
-  type Lockspace,
-  type LockspacesSeen,
-  planLockspaces,
-  type Round,
-} from '#src/cluster/lockspaces/plan.ts';
+import type { Lockspace } from '#src/cluster/base/call-schemas.ts';
+import { type LockspacesSeen, planLockspaces, type Round } from '#src/cluster/lockspaces/plan.ts';
 
 const has = (
   round: Round,

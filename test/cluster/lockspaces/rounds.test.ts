@@ -1,6 +1,6 @@
 /** When the coordinator resumes lockspaces. */
 import { expect, test } from 'vitest';
-import type { LockspaceAnswer, LockspaceOrder } from '#src/cluster/lockspaces/orders.ts';
+import type { LockspaceAnswer, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import { createLockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { view } from '#test/membership/support/samples.ts';

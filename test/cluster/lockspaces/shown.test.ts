@@ -1,7 +1,8 @@
 /** The status of a lockspace: whether it is running, which node blocks it, and since when. */
 import { describe, expect, it } from 'vitest';
 import type { LockspaceStatus } from '#src/api/types/status.ts';
-import { type Lockspace, planLockspaces } from '#src/cluster/lockspaces/plan.ts';
+import type { Lockspace } from '#src/cluster/base/call-schemas.ts';
+import { planLockspaces } from '#src/cluster/lockspaces/plan.ts';
 import { readShown, type ShownLockspaces, showLockspaces } from '#src/cluster/lockspaces/shown.ts';
 
 const NOW = 1_000_000;

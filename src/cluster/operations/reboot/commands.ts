@@ -6,7 +6,9 @@
 
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
-import { type ClusterRpc, FORWARD_MS } from '#src/cluster/base/cluster-rpc.ts';
+import type { RebootStep } from '#src/cluster/base/call-schemas.ts';
+import { FORWARD_MS } from '#src/cluster/base/calls.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { directive, failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
@@ -27,20 +29,6 @@ import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
-
-export type RebootStep = { readonly node: string; readonly target: Incarnation } & (
-  | {
-      readonly step: 'begin';
-      readonly who: string;
-      readonly stop: boolean;
-      readonly patience: Millis;
-      /** See Reboot. */
-      readonly reset?: string;
-      readonly stay?: boolean;
-      readonly drill?: true;
-    }
-  | { readonly step: 'failed'; readonly why: string }
-);
 
 export interface RebootCommandsDeps
   extends Omit<RebootExecutorDeps, 'refuse'>,
@@ -149,7 +137,6 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   /** Retries with the next coordinator if the current one is lost. The request is idempotent. */
   async function sendWithRetry(step: RebootStep, within: Millis): Promise<CommandResult> {
     const deadline = clock.now() + within;
-    // A separate command name is used because an older release would ignore `reset` and start a shutdown, which hangs.
     const command = step.step === 'begin' && step.reset !== undefined ? 'reset' : 'reboot';
     for (;;) {
       const response = await (deps.coordinator() === undefined

@@ -3,6 +3,7 @@
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
+import type { ArgumentOf, CallTo } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
@@ -57,14 +58,22 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     };
   }
 
-  async function onCoordinator(name: string, command: object, work: Work): Promise<CommandResult> {
+  async function onCoordinator<Name extends CallTo<'coordinator'>>(
+    name: Name,
+    command: ArgumentOf<Name>,
+    work: Work,
+  ): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     return coordinator === undefined
       ? deps.rpc().forward(name, command)
       : inTurn(() => work(contextOf(coordinator)));
   }
 
-  async function planned(name: string, command: object, work: Work): Promise<PlanResult> {
+  async function planned<Name extends CallTo<'coordinator'>>(
+    name: Name,
+    command: ArgumentOf<Name>,
+    work: Work,
+  ): Promise<PlanResult> {
     const old = nodesWithout('planned-reboots', config().nodes, membership());
     const outcome =
       old.length > 0

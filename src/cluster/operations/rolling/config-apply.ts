@@ -3,12 +3,12 @@
  * every node and the daemons are restarted one at a time. The last step is an ordinary push.
  */
 import type { ConfigApplyCommand, ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import { diffConfig } from '#src/cluster/config/diff.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { withRunning } from '#src/cluster/config/restart-parts.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
-import type { ConfigRequest, ConfigState } from './config-participant.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 
 export interface ConfigApplyDeps extends RollingDeps {

@@ -1,6 +1,8 @@
 /** A member's part in `picket config apply`: it checks the new file, stores it, and restarts its daemon. */
+
 import type { RestartResult } from '#src/api/types/commands.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
+import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { LocalConfig } from '#src/cluster/config/local-config.ts';
 import { restartObjections } from '#src/cluster/config/restart-parts.ts';
@@ -16,24 +18,6 @@ export interface ConfigParticipantDeps extends RollingDeps {
   readonly startObjection: (file: Configuration) => Promise<string | undefined>;
   readonly restart: () => Promise<RestartResult>;
 }
-
-export interface ConfigState {
-  /** Whether the daemon runs with other startup settings than those of the new text. */
-  readonly needsRestart: boolean;
-  /** The digest of the version in use. */
-  readonly active: string;
-  /** The digest of the node's cluster.xml, if that is newer than the version in use. */
-  readonly pending: string | undefined;
-  /** What a daemon restart on any node must wait for. */
-  readonly busy: string | undefined;
-}
-
-export type ConfigRequest = {
-  readonly text: string;
-  /** The state on which the request is based. */
-  readonly seen: Pick<ConfigState, 'active' | 'pending'>;
-  readonly action: 'check' | 'store' | 'restart';
-};
 
 const IN_TRANSITION: readonly string[] = ['starting', 'stopping', 'migrating'];
 

@@ -2,7 +2,9 @@
  * A member's part in `picket key rotate`. The key file marks the new key until the old ones are removed. A node switches
  * only to the key that was added last, so a later rotation supersedes a concurrent one. No request returns a key.
  */
+
 import type { StepResult } from '#src/api/types/rolling.ts';
+import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
 import { formatKeys, type Key, newKeyId, parseKeys } from '#src/config/key-file.ts';
 import { sameJson } from '#src/host/json.ts';
 import { HostError } from '#src/host/ports.ts';
@@ -16,21 +18,6 @@ export interface KeyParticipantDeps extends RollingDeps {
   /** The fingerprint of the key with which the witness responds; undefined if it does not respond. */
   readonly witnessKey: () => number | undefined;
 }
-
-/** Keys are identified by their fingerprints. */
-export interface KeyState {
-  /** The first key is used for sending. */
-  readonly accepted: readonly number[];
-  readonly ids: readonly number[];
-  readonly marked: number | undefined;
-  readonly witness: number | undefined;
-  /** Whether a session that was opened with a removed key is still in use. */
-  readonly hasOldSession: boolean;
-}
-
-export type KeyRequest =
-  | { readonly action: 'add'; readonly id: number; readonly hex: string }
-  | { readonly action: 'switch' | 'retire'; readonly fingerprint: number };
 
 export function createKeyParticipant(deps: KeyParticipantDeps): Participant<KeyRequest, KeyState> {
   const { self, config, ports } = deps.node;

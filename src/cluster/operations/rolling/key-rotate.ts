@@ -3,8 +3,8 @@
  * whose forward secrecy hides it from an eavesdropper who has the old key.
  */
 import type { KeyRotateCommand, KeyRotateResult, StepResult } from '#src/api/types/rolling.ts';
+import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
 import { randomKey } from '#src/config/key-file.ts';
-import type { KeyRequest, KeyState } from './key-participant.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 
 export interface KeyRotateDeps extends RollingDeps {

@@ -10,7 +10,7 @@ import { directive, isRebootPending, rebootKey } from '#src/cluster/ledger/direc
 import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { listed } from '#src/conditions/format.ts';
-import { HostError, type Millis } from '#src/host/ports.ts';
+import { HostError } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
@@ -50,8 +50,6 @@ export interface Members<Request, State> {
   send(to: readonly { readonly id: NodeId }[], request: Request): Promise<StepResult | undefined>;
 }
 
-const REPLY_MS: Millis = 30_000;
-
 export function step(
   state: StepResult['state'],
   message: string,
@@ -62,7 +60,7 @@ export function step(
 
 export function createMembers<Request, State>(
   deps: RollingDeps,
-  topic: string,
+  call: (id: NodeId, message: Message<Request>) => Promise<MemberReply<State> | Error>,
   participant: Participant<Request, State>,
 ): Members<Request, State> {
   const { self } = deps.node;
@@ -87,10 +85,8 @@ export function createMembers<Request, State>(
   }
 
   async function ask(id: NodeId, message: Message<Request>): Promise<MemberReply<State>> {
-    if (id === self.id) return answer(message);
-    const member = deps.membership().agreement.activeView?.members.find((one) => one.id === id);
-    const reply = member && (await deps.rpc().configure(member, topic, message, REPLY_MS));
-    if (reply !== undefined && !(reply instanceof Error)) return reply as MemberReply<State>;
+    const reply = await call(id, message);
+    if (!(reply instanceof Error)) return reply;
     return { obstacle: step('waiting', `waiting for picketd on ${deps.nodeName(id)}`) };
   }
 

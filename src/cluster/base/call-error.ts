@@ -1,0 +1,26 @@
+/** Why a call to another node has no usable reply. */
+const CLAUSES = {
+  'not-member': () => 'is not a member of the cluster',
+  'no-response': (reason: string) => `did not respond: ${reason}`,
+  'too-old': () => 'runs a version of Picket that does not support this request',
+  'invalid-reply': (path: string) => `sent an invalid reply (at reply${path})`,
+};
+
+export class CallError extends Error {
+  readonly kind: keyof typeof CLAUSES;
+  /** A phrase that follows the name of the node. */
+  readonly clause: string;
+
+  constructor(kind: CallError['kind'], detail = '') {
+    const clause = CLAUSES[kind](detail);
+    super(kind === 'no-response' ? detail : `it ${clause}`);
+    this.kind = kind;
+    this.clause = clause;
+  }
+
+  /** The fields with which the API reports the node. An invalid reply is as useless as none. */
+  get absent() {
+    const absence = this.kind === 'invalid-reply' ? 'no-response' : this.kind;
+    return { problem: `it ${this.clause}`, absence };
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * The calls between nodes. Their names and fields are part of the wire protocol. Arguments and replies are validated on
+ * arrival (calls/exchange.ts), and wiring/call-handlers.ts must have a handler for each call.
+ */
+import * as v from 'valibot';
+import * as commands from '#src/api/types/commands.ts';
+import { drbdResource, MemberLook } from '#src/api/types/doctor.ts';
+import { guestDevices } from '#src/api/types/guest-commands.ts';
+import * as reboots from '#src/api/types/reboots.ts';
+import { ReportAnswer } from '#src/api/types/report.ts';
+import { StepResult } from '#src/api/types/rolling.ts';
+import {
+  count,
+  type Fields,
+  flag,
+  type Infer,
+  list,
+  number,
+  object,
+  oneOf,
+  onlyTrue,
+  optional,
+  type Schema,
+  text,
+  union,
+} from '#src/api/types/schema.ts';
+import { shutdownFields } from '#src/api/types/shutdown.ts';
+import { Explanation } from '#src/api/types/status.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Epoch, Member } from '#src/membership/types.ts';
+import * as schemas from './call-schemas.ts';
+import { strict } from './validation.ts';
+
+/** Timeout of a forwarded command, slightly longer than the timeout of the command itself. */
+export const FORWARD_MS: Millis = 16 * 60_000;
+export const DEADTIME: Millis = 0;
+
+interface Call<Argument, Reply, To extends 'member' | 'coordinator'> {
+  readonly to: To;
+  readonly argument: Schema<Argument>;
+  readonly reply: Schema<Reply>;
+  /** A caller can pass another timeout. `DEADTIME` stands for the configured deadtime. */
+  readonly timeout: Millis;
+  /** The call is sent as a `configure` request, which has the sender's epoch, instead of as a `forward` request. */
+  readonly isConfigure?: true;
+}
+
+/** Any member answers this call. */
+function member<A, R>(argument: Schema<A>, reply: Schema<R>, timeout = DEADTIME): Call<A, R, 'member'> {
+  return { to: 'member', argument, reply, timeout };
+}
+
+function configure<A, R>(argument: Schema<A>, reply: Schema<R>, timeout = DEADTIME): Call<A, R, 'member'> {
+  return { ...member(argument, reply, timeout), isConfigure: true };
+}
+
+const optionals = <E extends v.ObjectEntries>(entries: E) => v.partial(v.object(entries)).entries;
+
+/** Only the coordinator answers this call. Its reply is a CommandResult, which may have the `extra` fields. */
+function command<A, E extends v.ObjectEntries = Record<never, never>>(argument: Schema<A>, extra = {} as E) {
+  const reply = object({ ...commands.result, ...optionals(extra) });
+  return { to: 'coordinator', argument, reply, timeout: FORWARD_MS } as Call<
+    A,
+    commands.CommandResult & Partial<Fields<E>>,
+    'coordinator'
+  >;
+}
+
+const none = object({});
+const texts = list(text());
+const guest = object({ guest: text() });
+const digest = object({ digest: text() });
+const storedText = object({ text: v.optional(text()) });
+const index = strict(count('A time or an index'));
+const plan = { nodes: list(reboots.NodePlan), warnings: texts };
+const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>) =>
+  configure(
+    union(object({ subject: text() }), object({ request })),
+    object({ state: optional(state), obstacle: optional(StepResult) }),
+    30_000,
+  );
+
+export const CALLS = {
+  // The operations of the API that a member forwards to the coordinator.
+  service: command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) })),
+  explain: command(object({ service: text() }), { explanations: list(Explanation) }),
+  fence: command(object({ ...commands.fenceFields, action: strict(commands.fenceFields.action) })),
+  'fence-test': command(object(commands.fenceTestFields), { paths: list(commands.FencePath) }),
+  'confirm-down': command(object(commands.confirmDownFields)),
+  restrict: command(
+    object({
+      ...commands.restrictFields,
+      verb: strict(oneOf(['standby', 'online', 'lock', 'unlock', 'maintenance-on', 'maintenance-off'])),
+    }),
+  ),
+  'reboot-plan': command(object(reboots.rebootPlanFields), plan),
+  'rolling-reboot': command(object({ ...reboots.rollingRebootFields, last: optional(number()) }), plan),
+  'rolling-reboot-cancel': command(none),
+  drill: command(object(reboots.drillFields), plan),
+  shutdown: command(object(shutdownFields)),
+  'shutdown-cancel': command(object({ who: optional(text()) })),
+  'config-push': command(object(commands.configPushFields), { ok: flag(), problems: texts }),
+
+  reboot: command(schemas.RebootStep),
+  /** This has its own name because an older release would ignore `reset` and start a shutdown, which hangs. */
+  reset: command(schemas.RebootStep),
+
+  /** Returns the member's versions of cluster.xml. */
+  look: configure(none, schemas.ConfigVersions),
+  fetch: configure(digest, storedText),
+  /** Checks and stores a version. The timeout allows for a large file on a busy node. */
+  prepare: configure(object({ text: text(), digest: text() }), object({ problems: texts }), 30_000),
+  /** Checks a cluster.xml against the member's host. The timeout is HOST_CHECK_MS plus time for a large file. */
+  check: configure(
+    object({ text: text(), name: text(), only: optional(oneOf(['new', 'drbd'])) }),
+    object({ problems: v.optional(list(commands.configProblem)) }),
+    20_000,
+  ),
+  apply: rolling(schemas.ConfigRequest, schemas.ConfigState),
+  rotate: rolling(schemas.KeyRequest, schemas.KeyState),
+
+  /** Querying a BMC's identity takes at most 50 s. */
+  'who-are-you': member(none, schemas.OwnIdentity, 60_000),
+  'fence-test-from-here': member(object({ node: text() }), object({ tests: list(schemas.deviceTest) })),
+
+  'guests-here': member(none, schemas.hostGuests, 60_000),
+  'guests-fit-here': member(
+    object({ guests: list(schemas.guestToFit) }),
+    object({ guests: list(schemas.guestFit) }),
+    180_000,
+  ),
+  'guest-devices': member(
+    object({ name: text() }),
+    object({ ...optionals(guestDevices), problem: optional(text()) }),
+    20_000,
+  ),
+  /** Whether the member's libvirt runs the guest, regardless of who started it. */
+  'guest-runs-here': member(guest, object({ runs: v.optional(flag()) })),
+  'guest-definition': member(digest, storedText, 5_000),
+  /** Stores a guest's definition or other state. Without an argument, it tests whether the member supports that. */
+  'guest-store': member(
+    object({ part: optional(text()), text: optional(text()) }),
+    object({ stores: onlyTrue() }),
+    5_000,
+  ),
+  /** Records the member's changes to a guest now, which takes several calls to libvirt and a ledger write. */
+  'guest-sync': member(
+    guest,
+    object({ digests: v.record(v.string(), v.optional(text())), unrecorded: v.optional(text()) }),
+    15_000,
+  ),
+  'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
+
+  'drbd-claim': command(schemas.DrbdClaim),
+  /** Passes an operator's decision to the node that has the chosen copy. */
+  'drbd-use-data': member(object(commands.drbdUseDataFields), commands.CommandResult, 120_000),
+  /** Marks the member's copies as Outdated. The results are listed by resource name. */
+  'drbd-outdate': member(
+    object({ resources: texts }),
+    object({ copies: v.record(v.string(), schemas.OutdateResult) }),
+    10_000,
+  ),
+  /** Returns the evidence that the member is cut off from its clients, if there is any. */
+  'cut-off': member(none, object({ sign: v.optional(text()) }), 10_000),
+  /** Has the sender fenced, so that its services can fail over. */
+  'drbd-yield': member(object({ node: number() }), commands.CommandResult, 5_000),
+  'drbd-state': member(
+    none,
+    union(object({ resources: list(drbdResource) }), object({ problem: text() })),
+    10_000,
+  ),
+  /** The timeout is long because a stop waits for the kernel to finish its current recovery. */
+  lockspaces: member(schemas.LockspaceOrder, schemas.LockspaceAnswer, 30_000),
+
+  /** The timeout covers the member's longest check (HOST_CHECK_MS) and the round trip. */
+  doctor: member(none, MemberLook, 20_000),
+  /** Checks the fence devices now, and lists the checks that timed out. */
+  'check-devices': member(none, object({ silent: texts }), 11_000),
+  ports: member(schemas.PortRequest, schemas.PortReply, 7_000),
+  /** Collects the member's part of a report, or returns one piece of it. */
+  report: member(
+    union(object({ from: index, to: index }), object({ part: index, piece: index })),
+    ReportAnswer,
+    5_000,
+  ),
+};
+
+type Calls = typeof CALLS;
+export type CallName = keyof Calls;
+export type CallTo<To> = { [Name in CallName]: Calls[Name]['to'] extends To ? Name : never }[CallName];
+export type ArgumentOf<Name extends CallName> = Infer<Calls[Name]['argument']>;
+export type ReplyOf<Name extends CallName> = Infer<Calls[Name]['reply']>;
+
+export interface Caller {
+  readonly from: Member;
+  /** The caller's view. It is known only for a `configure` request. */
+  readonly epoch: Epoch | undefined;
+}
+
+/** Handlers report failures in their replies, and never reject. */
+export type CallHandlers<Names extends CallName = CallName> = {
+  readonly [Name in Names]: (
+    argument: ArgumentOf<Name>,
+    caller: Caller,
+  ) => ReplyOf<Name> | Promise<ReplyOf<Name>>;
+};

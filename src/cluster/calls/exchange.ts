@@ -1,0 +1,134 @@
+/** Sends and answers the calls of base/calls.ts, and validates whatever arrives. */
+import { CommandResult } from '#src/api/types/commands.ts';
+import { CallError } from '#src/cluster/base/call-error.ts';
+import {
+  type ArgumentOf,
+  CALLS,
+  type Caller,
+  type CallHandlers,
+  type CallName,
+  DEADTIME,
+  type ReplyOf,
+} from '#src/cluster/base/calls.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import { conforms, invalidPath } from '#src/cluster/base/validation.ts';
+import { parseJson, sameJson } from '#src/host/json.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { includesMember } from '#src/membership/epoch.ts';
+import type { Member } from '#src/membership/types.ts';
+import type { Reply, Request } from '#src/wire/frames.ts';
+
+export interface ExchangeDeps extends Pick<NodeContext, 'log' | 'membership'> {
+  readonly self: Member;
+  readonly handlers: () => CallHandlers;
+  readonly coordinator: () => object | undefined;
+  readonly deadtime: () => Millis;
+}
+
+export interface Exchange extends Pick<ClusterRpc, 'ask' | 'forward'> {
+  answer(from: Member, request: Extract<Request, { type: 'forward' | 'configure' }>): Promise<Reply>;
+}
+
+/** `send` resolves with an Error if there is no response. */
+export function createExchange(
+  deps: ExchangeDeps,
+  send: (to: Member, request: Request, timeout: Millis) => Promise<Reply | Error>,
+): Exchange {
+  const { self, log } = deps;
+  const view = () => deps.membership().agreement.activeView;
+
+  function run<Name extends CallName>(name: Name, argument: ArgumentOf<Name>, caller: Caller) {
+    const handler: CallHandlers[Name] = deps.handlers()[name];
+    return handler(argument, caller);
+  }
+
+  async function call<Name extends CallName>(
+    to: Member,
+    name: Name,
+    value: ArgumentOf<Name>,
+    timeout = CALLS[name].timeout,
+  ): Promise<ReplyOf<Name> | CallError> {
+    const argument = JSON.stringify(value);
+    let request: Request = { type: 'forward', command: name, argument };
+    if (CALLS[name].isConfigure) {
+      const epoch = view()?.epoch;
+      if (epoch === undefined) return new CallError('no-response', 'this node has not joined a view');
+      request = { type: 'configure', epoch, step: name, argument };
+    }
+    const response = await send(to, request, timeout === DEADTIME ? deps.deadtime() : timeout);
+    if (response instanceof Error) return new CallError('no-response', response.message);
+    if (response.type === 'refused') return new CallError('no-response', response.reason);
+    const reply = response.type === 'forwarded' ? parseJson(response.result) : undefined;
+    if (isUnsupported(name, reply)) return new CallError('too-old');
+    const path = invalidPath(CALLS[name].reply, reply);
+    if (path === undefined) return reply as ReplyOf<Name>;
+    log.warn({ peer: to.id, call: name, path }, 'ignored an invalid reply');
+    return new CallError('invalid-reply', path);
+  }
+
+  return {
+    async ask(to, name, argument, timeout) {
+      if (to === self.id) return run(name, argument, { from: self, epoch: view()?.epoch });
+      const member = typeof to === 'number' ? view()?.members.find(({ id }) => id === to) : to;
+      return member === undefined ? new CallError('not-member') : call(member, name, argument, timeout);
+    },
+    async forward(name, argument) {
+      const coordinator = view()?.members.find(({ id }) => id === view()?.epoch.proposer);
+      if (coordinator === undefined)
+        return result('QUORUM', 'this node has not joined a view yet; see picket status');
+      const reply = await call(coordinator, name, argument);
+      if (!(reply instanceof Error)) return reply;
+      // After an invalid reply the command may have been executed, so it must not be repeated automatically.
+      return reply.kind === 'no-response'
+        ? result('AGAIN', `cannot reach the coordinator: ${reply.message}`)
+        : result('FAIL', `the coordinator ${reply.clause}; see picket status for the outcome`);
+    },
+    async answer(from, request) {
+      // A forwarded directive would be stored only in this view, so a sender in another view would never receive it.
+      if (!includesMember(view()?.members ?? [], from))
+        return refuse("the sender is not a member of this node's view");
+      const isConfigure = request.type === 'configure';
+      const name = isConfigure ? request.step : request.command;
+      if (!isCall(name) || isConfigure !== (CALLS[name].isConfigure === true))
+        return replyWith(
+          isConfigure ? {} : result('INVAL', `the coordinator does not support the command "${name}"`),
+        );
+      const isCommand = CALLS[name].to === 'coordinator';
+      if (isCommand && deps.coordinator() === undefined)
+        return replyWith(result('AGAIN', 'the coordinator changed; try again'));
+      const argument = parseJson(request.argument);
+      const path = invalidPath(CALLS[name].argument, argument);
+      const caller = { from, epoch: isConfigure ? request.epoch : undefined };
+      if (path === undefined) return replyWith(await run(name, argument as ArgumentOf<CallName>, caller));
+      log.warn({ peer: from.id, call: name, path }, 'refused an invalid request');
+      const reason = `the request "${name}" is invalid (at argument${path})`;
+      // Released versions would keep repeating a command after a refusal without a result.
+      return isCommand ? replyWith(result('INVAL', reason)) : refuse(reason);
+    },
+  };
+}
+
+function isCall(name: string): name is CallName {
+  return Object.hasOwn(CALLS, name);
+}
+
+/**
+ * Recognizes the reply of a version that does not know the call. It answers a `configure` request with an empty object,
+ * and treats any other call as an unknown command for the coordinator.
+ */
+function isUnsupported(name: CallName, reply: unknown): boolean {
+  const { to, isConfigure, reply: schema } = CALLS[name];
+  if (isConfigure) return sameJson(reply, {}) && invalidPath(schema, reply) !== undefined;
+  if (to === 'coordinator' || schema === CommandResult) return false;
+  return conforms(CommandResult, reply) && (reply.code === 'INVAL' || reply.code === 'AGAIN');
+}
+
+function replyWith(value: object): Reply {
+  return { type: 'forwarded', result: JSON.stringify(value) };
+}
+
+export function refuse(reason: string): Reply {
+  return { type: 'refused', reason, promised: 0 };
+}

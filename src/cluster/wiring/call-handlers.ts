@@ -1,0 +1,39 @@
+/** Assigns a handler to each call in base/calls.ts. */
+import type { ClusterControl } from '#src/api/operations.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import type { NodeParts } from './parts.ts';
+
+export function callHandlers(control: ClusterControl, parts: NodeParts): CallHandlers {
+  const { directives, drbd, reboots, shutdownCommands } = parts;
+  return {
+    ...parts.configManager.handlers,
+    ...parts.doctor.handlers,
+    ...parts.guests.handlers,
+    ...parts.rolling.handlers,
+    ...parts.watches.tests.handlers,
+    service: control.service,
+    explain: ({ service }) => control.explain(service),
+    fence: control.fence,
+    'fence-test': control.fenceTest,
+    'confirm-down': control.confirmDown,
+    restrict: directives.handleAsCoordinator,
+    'reboot-plan': reboots.plan,
+    'rolling-reboot': reboots.all,
+    'rolling-reboot-cancel': reboots.cancel,
+    drill: reboots.drill,
+    shutdown: shutdownCommands.begin,
+    'shutdown-cancel': shutdownCommands.cancel,
+    'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
+    reboot: directives.reboots.handleAsCoordinator,
+    reset: directives.reboots.handleAsCoordinator,
+    'disk-users': ({ maxAge }) => parts.disks.answer(maxAge),
+    'drbd-claim': drbd.claimed,
+    'drbd-use-data': drbd.decided,
+    'drbd-outdate': drbd.outdate,
+    'cut-off': async () => ({ sign: await drbd.cutOff() }),
+    'drbd-yield': drbd.yielded,
+    'drbd-state': parts.replication.answer,
+    lockspaces: parts.lockspaces.answer,
+    report: parts.report.answer,
+  };
+}
