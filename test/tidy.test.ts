@@ -143,7 +143,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   commands: ['ledger', 'services', 'fencing', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
   diagnostics: ['config', 'fence-devices', 'health'],
-  calls: ['ledger', 'services', 'fencing', 'lockspaces', 'operations', 'coordinator', 'commands', 'drbd'],
+  calls: ['ledger', 'services', 'fencing', 'lockspaces', 'coordinator'],
 };
 
 /** Exceptions: imports that the table above would allow. */

@@ -1,8 +1,9 @@
 /** docs/openapi.json, which the daemon serves, matches the table of operations. */
-import { CALLS } from '#src/cluster/base/calls.ts';
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { OPERATIONS, ROUTES } from '#src/api/operations.ts';
+import { CALLS } from '#src/cluster/base/calls.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openApi } from '../../tools/reference/openapi.ts';
 

@@ -1,7 +1,8 @@
 /** Transferring the parts of a report: one at a time, in pieces, and across view changes. */
-import { CallError } from '#src/cluster/base/call-error.ts';
+
 import { expect, test } from 'vitest';
 import type { GatherReport, ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
+import { CallError } from '#src/cluster/base/call-error.ts';
 import {
   createReportExchange,
   PIECE_BYTES,
@@ -22,15 +23,15 @@ interface Bench {
   wait(): void;
 }
 
-function bench(
-  gather: GatherReport | undefined,
-  ask: (argument: object) => Promise<unknown>,
-): Bench {
+function bench(gather: GatherReport | undefined, ask: (argument: object) => Promise<unknown>): Bench {
   const clock = manualClock();
   const handler: ReportExchange = createReportExchange({
     node: { ...(gather && { gatherReport: gather }) },
     config: () => ({ nodes: NODES }),
-    rpc: () => ({ ask: (to: number, _name: unknown, request: ReportRequest) => (to === 1 ? handler.answer(request) : ask(request)) }),
+    rpc: () => ({
+      ask: (to: number, _name: unknown, request: ReportRequest) =>
+        to === 1 ? handler.answer(request) : ask(request),
+    }),
     clock,
   } as unknown as ReportExchangeDeps);
   return { handler, wait: () => clock.advance(60_000) };

@@ -1,10 +1,11 @@
 /** A cluster of a release and the current code. Both daemons and both CLIs must interoperate. */
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { run } from '#test/lab/run.ts';
 import { installReleased } from '#test/released/install.ts';
 import { bothAreMembers, createCluster, type Daemon } from './harness.ts';
+import { SERVICES } from './settings.ts';
 
 const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({ owner }) => owner);
 
@@ -15,6 +16,10 @@ test.each([
   ['member', 'd5b010b7', 'n2'],
 ] as const)('the %s runs release %s', async (_, release, old) => {
   const cluster = await createCluster();
+  const failing = `${cluster.directory}/failing`;
+  const script = `${cluster.directory}/health`;
+  await writeFile(script, `#!/bin/sh\ntest ! -e ${failing}\n`, { mode: 0o755 });
+  await cluster.configure({ rm: `<health name="san" script="${script}" interval="1s"/>${SERVICES}` });
   const released = `${cluster.directory}/released`;
   installReleased(released, release);
   const optionsOf = (node: string) => (node === old ? { picketd: `${released}/bin/picketd` } : {});
@@ -39,8 +44,37 @@ test.each([
   }
   await picket('n2', 'online', 'n1');
   await picket('n2', 'enable', 'b', 'n1');
-  for (const node of ['n1', 'n2'])
+  expect(await picket('n2', 'explain', 'b')).toContain('n1');
+  expect(await picket('n2', 'fence', 'n1', '--test')).toContain('f-n1');
+
+  // Each version queries the other.
+  for (const { node, client } of [n1, n2]) {
     expect(JSON.parse(await picket(node, 'doctor', '--json'))).toHaveProperty('findings');
+    expect((await client.doctor.look()).nodes).toMatchObject([{ problem: '' }, { problem: '' }]);
+    const check = await client.config.check(await readFile(cluster.config, 'utf8'), 'cluster.xml');
+    expect(check.nodes).toMatchObject([{ problems: expect.any(Array), reason: null }]);
+    await picket(node, 'check', '--all-nodes', cluster.config);
+    const { nodes } = await client.guests.look([]);
+    expect(nodes.map(({ absence }) => absence)).toEqual([undefined, undefined]);
+  }
+  for (const { node, client } of release === 'd5b010b7' ? [n1, n2] : []) {
+    const other = node === 'n1' ? 'n2' : 'n1';
+    const collected = await client.report.ask(other, { from: Date.now() - 60_000, to: Date.now() });
+    const part = 'part' in collected ? collected.part : expect.unreachable(JSON.stringify(collected));
+    expect(await client.report.ask(other, { part, piece: 0 })).toHaveProperty('data');
+  }
+
+  // Each version publishes its health, and reads that of the other.
+  async function bothReport(state: string): Promise<void> {
+    for (const daemon of [n1, n2])
+      await daemon.statusWhere(`the health of both nodes is ${state}`, ({ nodes }) =>
+        nodes.every(({ health }) => health?.[0]?.state === state),
+      );
+  }
+  await bothReport('ok');
+  await writeFile(failing, '');
+  await bothReport('failing');
+  await rm(failing);
 
   const next = `${cluster.directory}/next.xml`;
   const text = await readFile(cluster.config, 'utf8');
@@ -78,6 +112,8 @@ test.each([
   } else for (const node of ['n1', 'n2']) await picket(node, 'shutdown', '--dry-run');
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
+
+  for (const daemon of [n1, n2]) expect(daemon.stdout()).not.toMatch(/an invalid (request|reply|report)/);
 
   // Each version fences the other and takes over its service.
   for (const [victim, survivor] of [

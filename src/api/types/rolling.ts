@@ -4,7 +4,7 @@ import { type Fields, flag, type Infer, list, object, oneOf, optional, shortText
 
 const dryRun = optional(flag('Only check the change and return its plan'));
 
-const stepFields = {
+export const stepFields = {
   state: oneOf(
     ['planned', 'progress', 'waiting', 'done', 'refused'],
     'Repeat the request after `progress` and `waiting`',
@@ -13,8 +13,7 @@ const stepFields = {
   problems: list(text(), 'Reasons for a refusal, and warnings'),
   forcedOff,
 };
-export type StepResult = Infer<typeof StepResult>;
-export const StepResult = object(stepFields);
+export type StepResult = Fields<typeof stepFields>;
 
 export type ConfigApplyCommand = Fields<typeof configApplyFields>;
 export const configApplyFields = {

@@ -28,6 +28,9 @@ export const oneOf = <const T extends string>(values: readonly T[], description?
 export const list = <T>(item: Schema<T>, description?: string): Schema<readonly T[]> =>
   described(v.array(item), description);
 
+export const record = <T>(value: Schema<T>): Schema<Readonly<Record<string, T>>> =>
+  v.record(v.string(), value);
+
 export const object = <E extends v.ObjectEntries>(entries: E, description?: string): Schema<Fields<E>> =>
   described(v.strictObject(entries), description);
 

@@ -152,7 +152,7 @@ export const NodeHealth = object({
 });
 
 const sizes = (description: string) => described(v.record(v.string(), number()), description);
-const NodeMemory = object({
+export const nodeMemory = object({
   capacityMiB: optional(number('Memory for managed guests, without huge pages; absent if unknown')),
   hugePagesMiB: optional(number('Huge pages for managed guests')),
   needs: sizes('MiB that each service with guests needs, by service ID; 0 if unknown'),
@@ -175,7 +175,7 @@ export const NodeStatus = object({
     oneOf(['pending', 'manual'], 'A fenced node is being powered on, or an operator must power it on'),
   ),
   health: optional(list(NodeHealth, 'Only for members, and only with `<health>` or `<unfence>`')),
-  memory: optional(described(NodeMemory, 'Last reported figures; only in a cluster with guests')),
+  memory: optional(described(nodeMemory, 'Last reported figures; only in a cluster with guests')),
   watchdog: optional(WatchdogStatus),
   standby: optional(described(Said, 'The node accepts no services and moves its own away')),
   reboot: optional(RebootStatus),
@@ -199,11 +199,11 @@ export const NodeStatus = object({
   ),
 });
 
-const progress = {
+export const progressFields = {
   percent: nullable(number('0 to 100; null while unknown')),
   words: text('Remaining data and speed; empty while unknown'),
 };
-export type MigrationProgressStatus = Fields<typeof progress>;
+export type MigrationProgressStatus = Fields<typeof progressFields>;
 
 /** A live migration, as the owner reports it. */
 export type MigrationStatus = Infer<typeof MigrationStatus>;
@@ -211,7 +211,7 @@ export const MigrationStatus = object({
   to: text(),
   by: oneOf(['operator', 'picket']),
   since: time(),
-  ...progress,
+  ...progressFields,
 });
 
 /** An independent resource that is down, including all resources nested in it. */

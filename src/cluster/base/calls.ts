@@ -8,7 +8,7 @@ import { drbdResource, MemberLook } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
 import * as reboots from '#src/api/types/reboots.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
-import { StepResult } from '#src/api/types/rolling.ts';
+import { stepFields } from '#src/api/types/rolling.ts';
 import {
   count,
   type Fields,
@@ -20,6 +20,7 @@ import {
   oneOf,
   onlyTrue,
   optional,
+  record,
   type Schema,
   text,
   union,
@@ -76,7 +77,7 @@ const plan = { nodes: list(reboots.NodePlan), warnings: texts };
 const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>) =>
   configure(
     union(object({ subject: text() }), object({ request })),
-    object({ state: optional(state), obstacle: optional(StepResult) }),
+    object({ state: optional(state), obstacle: optional(object(stepFields)) }),
     30_000,
   );
 
@@ -146,7 +147,7 @@ export const CALLS = {
   /** Records the member's changes to a guest now, which takes several calls to libvirt and a ledger write. */
   'guest-sync': member(
     guest,
-    object({ digests: v.record(v.string(), v.optional(text())), unrecorded: v.optional(text()) }),
+    object({ digests: record(v.optional(text())), unrecorded: v.optional(text()) }),
     15_000,
   ),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
@@ -157,7 +158,7 @@ export const CALLS = {
   /** Marks the member's copies as Outdated. The results are listed by resource name. */
   'drbd-outdate': member(
     object({ resources: texts }),
-    object({ copies: v.record(v.string(), schemas.OutdateResult) }),
+    object({ copies: record(schemas.OutdateResult) }),
     10_000,
   ),
   /** Returns the evidence that the member is cut off from its clients, if there is any. */

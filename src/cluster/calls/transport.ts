@@ -1,34 +1,24 @@
 /** Transports requests, reports and operator commands between the coordinator and the members, including this node. */
 
-import type { ClusterRpc, FenceOrder, ReportRequest } from '#src/cluster/base/cluster-rpc.ts';
+import type { ClusterRpc, FenceOrder } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
-import { isGuestKey } from '#src/cluster/ledger/guest-records.ts';
-import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/manager.ts';
-import { forcedServiceOf, readForcedOff } from '#src/cluster/services/forced-off-reports.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
-import { sameParts } from '#src/cluster/services/part-reports.ts';
-import { isProgressKey } from '#src/cluster/services/running-migrations.ts';
-import { strayServiceOf } from '#src/cluster/services/stray-watch.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createExchange, type ExchangeDeps, refuse } from './exchange.ts';
+import { handleReport, type ReportDeps } from './reports.ts';
 
-export interface ClusterRpcDeps extends ExchangeDeps, Pick<NodeContext, 'nodeName'> {
+export interface ClusterRpcDeps
+  extends Omit<ExchangeDeps, 'coordinator'>,
+    ReportDeps,
+    Pick<NodeContext, 'nodeName'> {
   readonly orderExecutor: () => OrderExecutor;
-  readonly coordinator: () => Coordinator | undefined;
   /** Fences a lost node on behalf of a coordinator that cannot do so; see FenceHelper. */
   readonly fence: (from: Member, order: FenceOrder) => Promise<Reply>;
-  /** Handles a member's migration progress report, in the format of running-migrations.ts. */
-  readonly progressed?: (key: string, text: string) => void;
-  /** Handles a member's report that it has stored a guest definition. Coordinator only. */
-  readonly onGuestReport?: (key: string, text: string) => void;
-  /** Handles a member's report that a lockspace is being joined or left there. Coordinator only. */
-  readonly onLockspacesReport?: () => void;
 }
 
 /** Upper bound on the wait for a reply. Commands finish earlier, because the member enforces its agents' timeouts. */
@@ -36,50 +26,6 @@ const COMMAND_TIMEOUT_MS: Millis = 60 * 60_000;
 export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   const { self } = deps;
   const exchange = createExchange(deps, ask);
-
-  function handleReport(from: Member, { epoch, service, resource, reason, partial }: ReportRequest): Reply {
-    if (isProgressKey(service)) {
-      deps.progressed?.(service, reason);
-      return { type: 'done' };
-    }
-    const coordinator = deps.coordinator();
-    if (coordinator === undefined || !sameEpoch(coordinator.view.epoch, epoch)) {
-      return refuse('not the coordinator of that view');
-    }
-    if (isGuestKey(service)) {
-      deps.onGuestReport?.(service, reason);
-      return { type: 'done' };
-    }
-    if (service === LOCKSPACES_KEY) {
-      deps.onLockspacesReport?.();
-      return { type: 'done' };
-    }
-    if (coordinator.published(from.id, service, reason)) return { type: 'done' };
-    const { services } = coordinator;
-    const stray = strayServiceOf(service);
-    if (stray !== undefined) {
-      services.strayFound(stray, from.id, reason);
-      return { type: 'done' };
-    }
-    const forced = forcedServiceOf(service);
-    const entry = services.entry(forced ?? service);
-    if (entry === undefined) return refuse('no such service');
-    if (forced !== undefined) {
-      const forcedOff = readForcedOff(from.id, reason);
-      if (forcedOff === undefined) return refuse('invalid report');
-      if (forcedOff.at !== entry.forcedOff?.at) services.apply(forced, { type: 'forced-off', forcedOff });
-      return { type: 'done' };
-    }
-    if (partial !== undefined) {
-      if (!sameParts(partial, entry.partial))
-        services.apply(service, { type: 'parts', node: from.id, partial });
-      return { type: 'done' };
-    }
-    const message = resource === '' ? reason : `${resource}: ${reason}`;
-    services.apply(service, { type: 'resource-failed', node: from.id, reason: message });
-    services.evaluate();
-    return { type: 'done' };
-  }
 
   function coordinatorMember(): Member | undefined {
     const view = deps.membership().agreement.activeView;
@@ -149,7 +95,9 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       const coordinator = coordinatorMember();
       if (coordinator === undefined) return false;
       const own = sameMember(coordinator, self);
-      const reply = own ? handleReport(self, report) : await ask(coordinator, report, deps.deadtime());
+      const reply = own
+        ? handleReport(deps, self.id, report)
+        : await ask(coordinator, report, deps.deadtime());
       return !(reply instanceof Error) && reply.type === 'done';
     },
     spread(report) {
@@ -175,7 +123,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         case 'perform':
           return deps.orderExecutor().perform(from, request);
         case 'report':
-          return handleReport(from, request);
+          return handleReport(deps, from.id, request);
         case 'forward':
         case 'configure':
           return exchange.answer(from, request);

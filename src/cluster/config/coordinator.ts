@@ -205,7 +205,10 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     command: ConfigPushCommand,
     wait: boolean,
   ): Promise<ConfigPushResult> {
-    const quiet = await Promise.race([rollout.pause().then(() => true), pause(clock, QUIET_MS).then(() => false)]);
+    const quiet = await Promise.race([
+      rollout.pause().then(() => true),
+      pause(clock, QUIET_MS).then(() => false),
+    ]);
     const busy = record?.changing.map(({ service }) => service).join(', ');
     if (!quiet)
       return result(

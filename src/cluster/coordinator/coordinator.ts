@@ -12,25 +12,20 @@ import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
-import { createClusterHealth } from '#src/cluster/health/cluster-health.ts';
-import { createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
-import { createClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
-import { devicesKey, readDevices } from '#src/cluster/ledger/device-records.ts';
+import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
+import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
+import {
+  type ClusterPrerequisites,
+  createClusterPrerequisites,
+} from '#src/cluster/health/cluster-prerequisites.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
-import { drbdKey, readCopyRecords } from '#src/cluster/ledger/drbd-records.ts';
-import { fitnessKey, readFitness } from '#src/cluster/ledger/fitness-records.ts';
-import { healthKey } from '#src/cluster/ledger/health-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
-import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
-import { prerequisitesKey } from '#src/cluster/ledger/prerequisite-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
 import { fenceId } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { readWarnings, warningsKey } from '#src/cluster/ledger/warning-records.ts';
-import { publishedTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
 import { createStopFailures } from '#src/cluster/operations/reset/stop-failures.ts';
@@ -107,8 +102,13 @@ export interface CoordinatorDeps
 export interface Coordinator extends CoordinatorParts {
   /** Sends a service command to a member; see ClusterRpc.order. */
   readonly perform: CoordinatorDeps['perform'];
-  /** Stores a fact that a member publishes about itself (ledger/publisher.ts). Returns false for an unknown key. */
-  published(node: NodeId, key: string, text: string): boolean;
+  /** Receives the facts that members publish about themselves; see calls/reports.ts. */
+  readonly facts: {
+    readonly health: ClusterHealth['onReport'];
+    readonly prerequisites: ClusterPrerequisites['onReport'];
+    readonly memory: ClusterMemory['onReport'];
+    store(key: string, fact: unknown): void;
+  };
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Stops this view's work. Resolves when all of its fence agents have exited. */
@@ -443,27 +443,16 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   drain.check();
   returns.check();
 
-  /** Stores a fact, ignoring one that could not be parsed. */
-  function store(key: string, fact: unknown): void {
-    if (fact !== undefined) void deps.submit(new Map([[key, fact]]));
-  }
-
   return {
     view,
     fences,
     services,
     perform: deps.perform,
-    published(node, key, text) {
-      if (key === healthKey(node)) health.onReport(node, text);
-      else if (key === devicesKey(node)) store(key, readDevices(text));
-      else if (key === watchdogKey(node)) store(key, publishedTerms(text));
-      else if (key === prerequisitesKey(node)) prerequisites.onReport(node, text);
-      else if (key === memoryKey(node)) memory.onReport(node, text);
-      else if (key === drbdKey(node)) store(key, readCopyRecords(text));
-      else if (key === warningsKey(node)) store(key, readWarnings(text));
-      else if (key === fitnessKey(node)) store(key, readFitness(text));
-      else return false;
-      return true;
+    facts: {
+      health: health.onReport,
+      prerequisites: prerequisites.onReport,
+      memory: memory.onReport,
+      store: (key, fact) => void deps.submit(new Map([[key, fact]])),
     },
     directives,
     drain,

@@ -11,6 +11,8 @@ import {
   isGuestKey,
   nextGuestRecord,
   PARTS,
+  type TextReport,
+  type UsageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
@@ -57,7 +59,7 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   /** Call this before anything is started. Never rejects. */
   begin(): Promise<void>;
   /** On the coordinator, handles a member's report of a guest's state. */
-  onReport(key: string, text: string): void;
+  onReport(key: string, report: TextReport | UsageRecord): void;
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
   stop(): void;
@@ -223,9 +225,9 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       await notes.managed(config());
       synchronizer.start();
     },
-    onReport(key, text) {
+    onReport(key, report) {
       const done = Promise.resolve(replicating.get(key)).then(async () => {
-        const next = nextGuestRecord(ledger(), key, text, clock.wall());
+        const next = nextGuestRecord(ledger(), key, report, clock.wall());
         if (next !== undefined && kept().has(guestName(key)))
           await agreement().replicate(new Map([[key, next]]));
         if (replicating.get(key) === done) replicating.delete(key);

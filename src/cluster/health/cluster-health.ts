@@ -9,7 +9,6 @@ import {
   healthRecord,
   healthySince,
   type NetworkState,
-  readHealth,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
@@ -30,8 +29,8 @@ export interface ClusterHealthDeps {
 }
 
 export interface ClusterHealth {
-  /** Handles a member's report about itself, in the format of watch.ts. Invalid reports are ignored. */
-  onReport(node: NodeId, text: string): void;
+  /** Handles a member's report about itself, in the format of watch.ts. */
+  onReport(node: NodeId, record: HealthRecord): void;
   finding(node: NodeId, check: string): HealthFinding | undefined;
   since(node: NodeId, service: ServiceConfig): Millis;
   networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
@@ -115,9 +114,8 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
   for (const check of deps.config().health) awaitRecovery(check, 0);
 
   return {
-    onReport(node, text) {
-      const record = readHealth(text);
-      if (record === undefined || sameJson(record, recordOf(node))) return;
+    onReport(node, record) {
+      if (sameJson(record, recordOf(node))) return;
       const failing = Object.keys(record.checks).filter((check) => record.checks[check]?.ok === false);
       for (const check of Object.keys(record.checks)) {
         if (failing.includes(check)) continue;

@@ -1,13 +1,13 @@
 /** The coordinator's record of each node's memory figures, built from the ledger and the members' reports. */
-import { memoryKey, memoryOf, readMemory } from '#src/cluster/ledger/memory-records.ts';
+import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterHealthDeps } from './cluster-health.ts';
 
 export interface ClusterMemory {
-  /** Handles a member's report about itself. Invalid reports are ignored. */
-  onReport(node: NodeId, text: string): void;
+  /** Handles a member's report about itself. */
+  onReport(node: NodeId, record: NodeMemory): void;
   of(node: NodeId): NodeMemory | undefined;
   /** Whether a member has yet to report the size of a new guest, and the time limit for that report has not passed. */
   isAwaited(service: string): boolean;
@@ -37,9 +37,7 @@ export function createClusterMemory(
   }
 
   return {
-    onReport(node, text) {
-      const record = readMemory(text);
-      if (record === undefined) return;
+    onReport(node, record) {
       records.set(node, record);
       completed.clear();
       void deps.submit(new Map([[memoryKey(node), record]])).then((isCommitted) => {

@@ -2,9 +2,9 @@
 import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
 import {
   type PrerequisiteRecord,
+  prerequisiteRecord,
   prerequisiteRecordOf,
   prerequisitesKey,
-  readPrerequisites,
   unreadyBy,
 } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -21,8 +21,8 @@ export interface ClusterPrerequisitesDeps
 }
 
 export interface ClusterPrerequisites {
-  /** Handles a member's report about itself. Invalid reports are ignored. */
-  onReport(node: NodeId, text: string): void;
+  /** Handles a member's report about itself. */
+  onReport(node: NodeId, record: PrerequisiteRecord): void;
   /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
@@ -54,9 +54,8 @@ export function createClusterPrerequisites(deps: ClusterPrerequisitesDeps): Clus
   const recordOf = (node: NodeId): PrerequisiteRecord | undefined =>
     records.get(node) ?? prerequisiteRecordOf(ledger, node);
   return {
-    onReport(node, text) {
-      const record = readPrerequisites(text);
-      if (record === undefined) return;
+    onReport(node, { boot, services }) {
+      const record = prerequisiteRecord(boot, Object.entries(services));
       records.set(node, record);
       void deps.submit(new Map([[prerequisitesKey(node), record]])).then((isCommitted) => {
         if (isCommitted) deps.changed();

@@ -3,28 +3,31 @@
  * ledger (`fitness:ID`), so that every node can report them. They are advisory: placement still tries such a node,
  * because a finding can be wrong. DRBD copies, which do restrict placement, are in prerequisite-records.ts.
  */
-import type { Step } from '#src/conditions/step.ts';
-import { parseJson } from '#src/host/json.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { isStep } from './warning-records.ts';
 
-export interface FitnessFinding {
+import { type Infer, list, object, oneOf, record, text } from '#src/api/types/schema.ts';
+import { steps as stepList } from '#src/api/types/step.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+
+export type FitnessFinding = Infer<typeof FitnessFinding>;
+const FitnessFinding = object({
   /** `start` also prevents a live migration to the node. */
-  readonly prevents: 'start' | 'migration';
+  prevents: oneOf(['start', 'migration']),
   /** A clause such as `unit shop.service does not exist`. */
-  readonly cause: string;
+  cause: text(),
   /** An instruction in lowercase, including the commands of `steps`. Empty if none is known. */
-  readonly fix: string;
-  readonly steps: readonly Step[];
-}
+  fix: text(),
+  steps: stepList,
+});
 
 /** A node that has never had a finding publishes no record, and neither does an earlier release. */
-export interface FitnessRecord {
+export type FitnessRecord = Infer<typeof FitnessRecord>;
+export const FitnessRecord = object({
   /** The node's boot ID. The record does not apply to a later boot. */
-  readonly boot: string;
+  boot: text(),
   /** The findings by service ID. Services without findings are omitted. */
-  readonly services: Readonly<Record<string, readonly FitnessFinding[]>>;
-}
+  services: record(list(FitnessFinding)),
+});
 
 /** These limits keep the ledger small. Every affected service is listed, however many there are. */
 const MAX_FINDINGS = 5;
@@ -40,24 +43,23 @@ export function fitnessRecord(
   found: Iterable<readonly [service: string, findings: readonly FitnessFinding[]]>,
 ): FitnessRecord {
   const services = [...found]
+    .map(([id, findings]) => [id, limited(findings)] as const)
     .filter(([, findings]) => findings.length > 0)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([id, findings]) => [id, limited(findings)] as const);
+    .toSorted(([a], [b]) => (a < b ? -1 : 1));
   return { boot, services: Object.fromEntries(services) };
 }
 
 /** The findings of a node with the given boot ID, by service ID. Those that prevent a start come first. */
 export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined): FitnessRecord['services'] {
-  const record = read(ledger.get(fitnessKey(node))?.value);
-  return record !== undefined && record.boot === boot ? record.services : {};
+  const value = ledger.get(fitnessKey(node))?.value;
+  if (!conforms(FitnessRecord, value) || value.boot !== boot) return {};
+  return fitnessRecord(value.boot, Object.entries(value.services)).services;
 }
 
-export function readFitness(text: string): FitnessRecord | undefined {
-  return parseJson(text, read);
-}
-
+/** Omits the kinds of findings that only a newer version knows. */
 function limited(findings: readonly FitnessFinding[]): readonly FitnessFinding[] {
   return findings
+    .filter(({ prevents }) => prevents === 'start' || prevents === 'migration')
     .toSorted((a, b) => Number(b.prevents === 'start') - Number(a.prevents === 'start'))
     .slice(0, MAX_FINDINGS)
     .map(({ prevents, cause, fix, steps }) => ({
@@ -66,21 +68,4 @@ function limited(findings: readonly FitnessFinding[]): readonly FitnessFinding[]
       fix: fix.slice(0, MAX_LENGTH),
       steps,
     }));
-}
-
-/** Checks each field, because another version may have written the record. */
-function read(value: unknown): FitnessRecord | undefined {
-  const { boot, services } = (value ?? {}) as Partial<FitnessRecord>;
-  if (typeof boot !== 'string' || typeof services !== 'object' || services === null) return undefined;
-  const valid = Object.entries(services).map(
-    ([id, findings]) => [id, Array.isArray(findings) ? findings.filter(isFinding) : []] as const,
-  );
-  return fitnessRecord(boot, valid);
-}
-
-function isFinding(value: unknown): value is FitnessFinding {
-  const { prevents, cause, fix, steps } = (value ?? {}) as Partial<FitnessFinding>;
-  const hasTexts = typeof cause === 'string' && typeof fix === 'string';
-  const hasSteps = Array.isArray(steps) && steps.every(isStep);
-  return (prevents === 'start' || prevents === 'migration') && hasTexts && hasSteps;
 }

@@ -1,5 +1,8 @@
 /** The ledger records of a guest: the digests of its current state, and the disk images that it used last. */
-import { parseJson } from '#src/host/json.ts';
+
+import * as v from 'valibot';
+import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
+import { conforms, strict } from '#src/cluster/base/validation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
@@ -20,28 +23,30 @@ export interface GuestRecord {
   readonly by: string;
 }
 
-export interface UsedDisk {
-  readonly target: string;
+export type UsedDisk = Infer<typeof UsedDisk>;
+const UsedDisk = object({
+  target: text(),
   /** The image that the guest wrote to. */
-  readonly source: string;
-  readonly backing: readonly string[];
+  source: text(),
+  backing: list(text()),
   /** Images that the disk was switched away from while the guest ran. They lack its later writes. */
-  readonly former: readonly string[];
+  former: list(text()),
   /** The destination of a block job that was in progress. */
-  readonly mirror?: string;
-}
+  mirror: optional(text()),
+});
 
 /** What the guest used when it last ran. */
-export interface UsageRecord {
-  readonly by: string;
+export type UsageRecord = Infer<typeof UsageRecord>;
+export const UsageRecord = object({
+  by: text(),
   /** When the guest started on that node, or last switched a disk to another image (wall-clock ms). */
-  readonly since: Millis;
-  readonly disks: readonly UsedDisk[];
+  since: number(),
+  disks: list(UsedDisk),
   /** The kinds of consoles that had a password. */
-  readonly consoles: readonly string[];
+  consoles: list(text()),
   /** During a block job, the digest of the definition. A later edit shows that an operator has chosen the image. */
-  readonly jobDefinition?: string;
-}
+  jobDefinition: optional(text()),
+});
 
 /** Earlier releases use only the `guest:` records, and pass the others on unchanged. */
 const PREFIXES = {
@@ -74,27 +79,27 @@ export function guestRecord(
 
 export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefined {
   const value = ledger.get(guestKey(guest, 'usage'))?.value;
-  return isUsage(value) ? value : undefined;
+  return conforms(UsageRecord, value) ? value : undefined;
 }
 
-export interface TextReport extends Pick<GuestRecord, 'digest' | 'by'> {
+export type TextReport = Infer<typeof TextReport>;
+export const TextReport = object({
+  digest: strict(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/))),
+  by: text(),
   /** The digest of the version that this one replaces, or empty for the first version. Earlier releases omit it. */
-  readonly replaces?: string;
-}
+  replaces: optional(text()),
+});
 
-/** The value of the record after a member's report; undefined when the report is invalid, redundant or outdated. */
+/** The value of the record after a member's report; undefined when the report is redundant or outdated. */
 export function nextGuestRecord(
   ledger: Ledger,
   key: string,
-  text: string,
+  report: TextReport | UsageRecord,
   at: Millis,
 ): GuestRecord | UsageRecord | undefined {
-  const report = parseJson(text);
-  if (key.startsWith(PREFIXES.usage)) return isUsage(report) ? report : undefined;
+  if (isUsage(key, report)) return report;
   const before = (ledger.get(key)?.value ?? undefined) as GuestRecord | undefined;
-  const { digest, by, replaces } = (report ?? {}) as Partial<TextReport>;
-  if (typeof digest !== 'string' || !/^[0-9a-f]{64}$/.test(digest) || typeof by !== 'string')
-    return undefined;
+  const { digest, by, replaces } = report;
   if (digest === before?.digest || (replaces !== undefined && replaces !== (before?.digest ?? '')))
     return undefined;
   const hasHistory = before !== undefined && key.startsWith(PREFIXES.definition);
@@ -102,9 +107,6 @@ export function nextGuestRecord(
   return { digest, by, at, earlier: earlier.filter((one) => one !== digest).slice(0, EARLIER_KEPT) };
 }
 
-function isUsage(value: unknown): value is UsageRecord {
-  const { by, since, disks, consoles } = (value ?? {}) as Partial<UsageRecord>;
-  return (
-    typeof by === 'string' && typeof since === 'number' && Array.isArray(disks) && Array.isArray(consoles)
-  );
+function isUsage(key: string, _report: TextReport | UsageRecord): _report is UsageRecord {
+  return key.startsWith(PREFIXES.usage);
 }

@@ -1,39 +1,52 @@
 /** The health of each node, kept in the ledger (`health:ID`). It decides whether a node meets a service's `needs`. */
+import {
+  flag,
+  type Infer,
+  list,
+  number,
+  object,
+  oneOf,
+  optional,
+  record,
+  text,
+} from '#src/api/types/schema.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-export interface HealthState {
-  readonly ok: boolean;
+export type HealthState = Infer<typeof HealthState>;
+const HealthState = object({
+  ok: flag(),
   /** Wall-clock ms. */
-  readonly since: Millis;
+  since: number(),
   /** Why the check failed. Empty if it passed. */
-  readonly why: string;
-}
+  why: text(),
+});
 
 /** A bridge or interface that guests use. See network-records.ts. */
-export interface NetworkState {
-  readonly name: string;
+export type NetworkState = Infer<typeof NetworkState>;
+const NetworkState = object({
+  name: text(),
   /**
    * The uplink is missing in `down` and `lost`, and `lost` has lasted long enough to move guests. The uplink works in
    * the other states, but has just come back in `returning`, and has failed repeatedly in `flapping`.
    */
-  readonly state: 'up' | 'down' | 'lost' | 'returning' | 'flapping';
+  state: oneOf(['up', 'down', 'lost', 'returning', 'flapping']),
   /** Why the uplink is missing. Empty if it works. */
-  readonly why: string;
+  why: text(),
   /** When the uplink last failed or came back, wall-clock ms. */
-  readonly since: Millis;
-  readonly services: readonly string[];
-}
+  since: number(),
+  services: list(text()),
+});
 
 /** The value of the record `health:ID`. A check that is not listed has not run yet. */
-export interface HealthRecord {
+export type HealthRecord = Infer<typeof HealthRecord>;
+export const HealthRecord = object({
   /** The boot ID at the time of the checks. The record does not apply to a later boot. */
-  readonly boot: string;
-  readonly checks: Readonly<Record<string, HealthState>>;
-  readonly networks?: readonly NetworkState[];
-}
+  boot: text(),
+  checks: record(HealthState),
+  networks: optional(list(NetworkState)),
+});
 
 /**
  * A health problem on a node. `known` is false if the check has not run yet, or if the other nodes have not had time to
@@ -73,11 +86,4 @@ export function healthFinding(
 /** Since when the node has met all of the service's needs, wall-clock ms. 0 if the service has none. */
 export function healthySince(record: HealthRecord | undefined, service: ServiceConfig): Millis {
   return Math.max(0, ...service.needs.map((check) => record?.checks[check]?.since ?? 0));
-}
-
-export function readHealth(text: string): HealthRecord | undefined {
-  const value = parseJson<Partial<HealthRecord> | null>(text);
-  const isRecord =
-    typeof value?.boot === 'string' && typeof value.checks === 'object' && value.checks !== null;
-  return isRecord ? (value as HealthRecord) : undefined;
 }

@@ -2,16 +2,22 @@
  * The unmet prerequisites of services on a node, such as a disk that is not up to date. They are kept in the ledger
  * (`ready:ID`), so that every coordinator can use them for placement.
  */
+
 import { COPY_FAULTS, type Unready } from '#src/agents/agent.ts';
-import { parseJson } from '#src/host/json.ts';
+import { type Infer, object, oneOf, optional, record, text } from '#src/api/types/schema.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
+const reason = optional(text());
+const copy = optional(object({ resource: text(), fault: oneOf(COPY_FAULTS) }));
+
 /** The value of the record. A service that is not listed has all its prerequisites. */
-export interface PrerequisiteRecord {
+export type PrerequisiteRecord = Infer<typeof PrerequisiteRecord>;
+export const PrerequisiteRecord = object({
   /** The node's boot ID. The record does not apply to a later boot. */
-  readonly boot: string;
-  readonly services: Readonly<Record<string, Unready>>;
-}
+  boot: text(),
+  services: record<Unready>(object({ start: reason, move: reason, leave: reason, copy })),
+});
 
 const READY = 'ready:';
 const FIELDS = ['start', 'move', 'leave'] as const;
@@ -22,7 +28,10 @@ export function prerequisitesKey(node: NodeId): string {
 }
 
 /** Builds the record in a fixed order, so that equal records serialize identically. */
-export function prerequisiteRecord(boot: string, found: ReadonlyMap<string, Unready>): PrerequisiteRecord {
+export function prerequisiteRecord(
+  boot: string,
+  found: Iterable<readonly [string, Unready]>,
+): PrerequisiteRecord {
   const lacking = [...found].filter(([, unready]) => FIELDS.some((field) => unready[field] !== undefined));
   const sorted = lacking.toSorted(([a], [b]) => (a < b ? -1 : 1));
   return { boot, services: Object.fromEntries(sorted.map(([id, unready]) => [id, inOrder(unready)])) };
@@ -39,7 +48,9 @@ export function unreadyBy(
 }
 
 export function prerequisiteRecordOf(ledger: Ledger, node: NodeId): PrerequisiteRecord | undefined {
-  return readRecord(ledger.get(prerequisitesKey(node))?.value);
+  const value = ledger.get(prerequisitesKey(node))?.value;
+  if (!conforms(PrerequisiteRecord, value)) return undefined;
+  return prerequisiteRecord(value.boot, Object.entries(value.services));
 }
 
 /** Ignores `copy`, because the record would otherwise be resent forever to an older coordinator, which drops that field. */
@@ -50,24 +61,10 @@ export function arePrerequisitesStored(ledger: Ledger, node: NodeId, mine: Prere
   return stored === current;
 }
 
-export function readPrerequisites(text: string): PrerequisiteRecord | undefined {
-  return parseJson(text, readRecord);
-}
-
-function readRecord(value: unknown): PrerequisiteRecord | undefined {
-  const { boot, services } = (value ?? {}) as Partial<PrerequisiteRecord>;
-  if (typeof boot !== 'string' || typeof services !== 'object' || services === null) return undefined;
-  const read = Object.entries(services).map(([id, unready]) => [id, inOrder(unready)] as const);
-  return { boot, services: Object.fromEntries(read) };
-}
-
+/** Omits a fault of the copy that only a newer version knows. */
 function inOrder(unready: Unready): Unready {
-  const reasons = FIELDS.flatMap((field) => {
-    const why: unknown = (unready as Unready | null)?.[field];
-    return typeof why === 'string' ? [[field, why] as const] : [];
-  });
-  const { resource, fault } = (unready as Unready | null)?.copy ?? {};
+  const reasons = FIELDS.flatMap((field) => (unready[field] === undefined ? [] : [[field, unready[field]]]));
+  const { resource = '', fault } = unready.copy ?? {};
   const known = COPY_FAULTS.find((one) => one === fault);
-  const hasCopy = typeof resource === 'string' && known !== undefined;
-  return { ...Object.fromEntries(reasons), ...(hasCopy && { copy: { resource, fault: known } }) };
+  return { ...Object.fromEntries(reasons), ...(known && { copy: { resource, fault: known } }) };
 }

@@ -3,26 +3,34 @@
  * (`warnings:ID`), so that every node can report them.
  */
 
-import type { Advice } from '#src/conditions/advise.ts';
+import * as v from 'valibot';
+import { type Infer, list, number, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
+import { Step, steps as stepList } from '#src/api/types/step.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import { legacySubject } from '#src/conditions/legacy.ts';
-import type { Step } from '#src/conditions/step.ts';
-import type { Condition } from '#src/conditions/types.ts';
-import { parseJson } from '#src/host/json.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
-/** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
-export interface StoredWarning
-  extends Pick<
-    Condition,
-    'text' | 'steps' | 'since' | 'node' | 'summary' | 'action' | 'service' | 'resource' | 'cause' | 'ends'
-  > {
-  readonly code?: string;
-  readonly subject?: string;
-}
+const label = v.optional(text());
 
-export interface WarningsRecord {
-  readonly warnings: readonly StoredWarning[];
-}
+/** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
+export type StoredWarning = Infer<typeof StoredWarning>;
+const StoredWarning = object({
+  text: text(),
+  steps: stepList,
+  since: v.optional(number()),
+  subject: optional(text()),
+  code: optional(text()),
+  node: label,
+  summary: optional(text()),
+  service: label,
+  resource: label,
+  cause: label,
+  action: optional(Step),
+  ends: optional(list(object({ text: text(), steps: stepList, manual: optional(onlyTrue()) }))),
+});
+
+export type WarningsRecord = Infer<typeof WarningsRecord>;
+export const WarningsRecord = object({ warnings: list(StoredWarning) });
 
 /** These limits keep the ledger small however many problems a node detects. */
 const MAX_WARNINGS = 20;
@@ -38,7 +46,7 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
     .map(({ text, steps, since, subject, code, node, summary, action, service, resource, cause, ends }) => ({
       text: text.slice(0, MAX_LENGTH),
       steps,
-      ...(typeof since === 'number' && { since }),
+      ...(since !== undefined && { since }),
       ...Object.fromEntries(
         Object.entries({
           subject: subject ?? legacySubject(code, node),
@@ -52,22 +60,21 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
           typeof value === 'string' ? [[name, value.slice(0, MAX_LENGTH)] as const] : [],
         ),
       ),
-      ...(isStep(action) && { action }),
-      ...(Array.isArray(ends) && {
-        ends: ends
-          .filter(isAdvice)
-          .map((end) => ({ text: end.text.slice(0, MAX_LENGTH), steps: end.steps, manual: true as const })),
+      ...(action && { action }),
+      ...(ends && {
+        ends: ends.map((end) => ({
+          text: end.text.slice(0, MAX_LENGTH),
+          steps: end.steps,
+          manual: true as const,
+        })),
       }),
     }));
   return { warnings: stored };
 }
 
 export function warningsOf(ledger: Ledger, node: NodeId): readonly StoredWarning[] {
-  return read(ledger.get(warningsKey(node))?.value)?.warnings ?? [];
-}
-
-export function readWarnings(text: string): WarningsRecord | undefined {
-  return parseJson(text, read);
+  const value = ledger.get(warningsKey(node))?.value;
+  return conforms(WarningsRecord, value) ? warningsRecord(value.warnings).warnings : [];
 }
 
 /**
@@ -79,20 +86,4 @@ export function sameWarnings(a: readonly StoredWarning[], b: readonly StoredWarn
     JSON.stringify(all.map(({ text, steps, since }) => [text, steps, since])),
   );
   return first === second;
-}
-
-/** Checks each field, because another version may have written the record. */
-function read(value: unknown): WarningsRecord | undefined {
-  const { warnings } = (value ?? {}) as { readonly warnings?: unknown };
-  return Array.isArray(warnings) ? warningsRecord(warnings.filter(isAdvice)) : undefined;
-}
-
-function isAdvice(value: unknown): value is Advice {
-  const { text, steps } = (value ?? {}) as { readonly text?: unknown; readonly steps?: unknown };
-  return typeof text === 'string' && Array.isArray(steps) && steps.every(isStep);
-}
-
-export function isStep(value: unknown): value is Step {
-  const { command } = (value ?? {}) as { readonly command?: unknown };
-  return Array.isArray(command) && command.every((argument) => typeof argument === 'string');
 }

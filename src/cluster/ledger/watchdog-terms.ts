@@ -3,29 +3,35 @@
  * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax
  * them.
  */
+
+import * as v from 'valibot';
+import { flag, type Infer, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
+import { conforms, strict } from '#src/cluster/base/validation.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { parseJson } from '#src/host/json.ts';
 import type { Millis, Watchdog } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
+const span = strict(v.pipe(v.number(), v.minValue(0)));
+
 /** Value of the record `watchdog:ID`. */
-export interface WatchdogTerms {
+export type WatchdogTerms = Infer<typeof WatchdogTerms>;
+export const WatchdogTerms = object({
   /** The node's boot ID. The record does not apply to a later boot. */
-  readonly boot: string;
-  readonly armed: boolean;
+  boot: text(),
+  armed: flag(),
   /** How long the node may keep feeding the watchdog after sending a heartbeat that a majority has acknowledged. */
-  readonly patience: Millis;
+  patience: span,
   /** The longest time from the last feeding until the reset. */
-  readonly timeout: Millis;
+  timeout: span,
   /** Whether the node needs a majority to feed the watchdog while it runs anything. See watchdog-policy.ts. */
-  readonly strict: boolean;
+  strict: flag(),
   /**
    * The `strict` rule also covers the node's DRBD devices, and the node takes them down before it announces that it has
    * left.
    */
-  readonly guardsDisks?: true;
-}
+  guardsDisks: optional(onlyTrue()),
+});
 
 const WATCHDOG = 'watchdog:';
 
@@ -34,28 +40,8 @@ export function watchdogKey(node: NodeId): string {
 }
 
 export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
-  return readTerms(ledger.get(watchdogKey(node))?.value);
-}
-
-/** Reads the terms that a member reported or stored. Undefined if the value is invalid. */
-export function readTerms(value: unknown): WatchdogTerms | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { boot, armed, patience, timeout, strict, guardsDisks } = value as Partial<WatchdogTerms>;
-  const numbers = [patience, timeout].every((one) => typeof one === 'number' && one >= 0);
-  if (typeof boot !== 'string' || !numbers) return undefined;
-  return {
-    boot,
-    armed: armed === true,
-    patience: patience ?? 0,
-    timeout: timeout ?? 0,
-    strict: strict === true,
-    ...(guardsDisks === true && { guardsDisks }),
-  };
-}
-
-/** Parses the terms that a member published. Undefined if the text is invalid. */
-export function publishedTerms(text: string): WatchdogTerms | undefined {
-  return parseJson(text, readTerms);
+  const value = ledger.get(watchdogKey(node))?.value;
+  return conforms(WatchdogTerms, value) ? value : undefined;
 }
 
 /** Whether the node has `<method name="self">`, so that the other nodes treat it as off after a timeout. */

@@ -6,7 +6,6 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { factReport, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { parseJson } from '#src/host/json.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -26,19 +25,7 @@ export interface ForcedOffReports {
   follow(): void;
 }
 
-const PREFIX = 'forced-off:';
-
-/** The service that a report with this key refers to, or undefined for any other report. */
-export function forcedServiceOf(key: string): string | undefined {
-  return key.startsWith(PREFIX) ? key.slice(PREFIX.length) : undefined;
-}
-
-export function readForcedOff(node: NodeId, text: string): ForcedOff | undefined {
-  return parseJson(text, (value) => {
-    const { at, reason } = (value ?? {}) as Partial<ForcedOff>;
-    return typeof at === 'number' && typeof reason === 'string' ? { node, at, reason } : undefined;
-  });
-}
+export const FORCED_OFF_PREFIX = 'forced-off:';
 
 export function forcedOffEvent(service: string, node: string, reason: string): EventFields {
   const message = `${service} was forcibly powered off on ${node}: ${reason}`;
@@ -53,7 +40,7 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps): ForcedOffRep
     const epoch = deps.agreement().activeView?.epoch;
     if (epoch === undefined) return Promise.resolve(false);
     const sent = deps
-      .sendReport(factReport(epoch, PREFIX + service, fact))
+      .sendReport(factReport(epoch, FORCED_OFF_PREFIX + service, fact))
       .finally(() => sending.delete(service));
     sending.set(service, sent);
     return sent;

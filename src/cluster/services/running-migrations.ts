@@ -23,18 +23,14 @@ export interface RunningMigrations {
   /** Handles a progress report from the local agent. */
   progress(service: string, progress: MigrationProgress): void;
   /** Handles a progress report from another node. */
-  onReport(key: string, text: string): void;
+  onReport(service: string, progress: MigrationProgressStatus): void;
   /** The progress of a migration that began at `since` (wall-clock ms). Undefined until the first report. */
   of(service: string, since: Millis): MigrationProgressStatus | undefined;
 }
 
-const KEY = 'journey:';
+export const PROGRESS_PREFIX = 'journey:';
 /** The minimum interval between two reports about one migration. */
 const REPORT_INTERVAL_MS: Millis = 500;
-
-export function isProgressKey(key: string): boolean {
-  return key.startsWith(KEY);
-}
 
 export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps): RunningMigrations {
   const known = new Map<string, MigrationProgressStatus & { readonly at: Millis }>();
@@ -47,12 +43,12 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
       const last = spreadAt.get(service);
       if (last !== undefined && clock.now() - last < REPORT_INTERVAL_MS) return;
       spreadAt.set(service, clock.now());
-      spread({ service: `${KEY}${service}`, reason: JSON.stringify({ percent: percent ?? null, words }) });
+      spread({
+        service: `${PROGRESS_PREFIX}${service}`,
+        reason: JSON.stringify({ percent: percent ?? null, words }),
+      });
     },
-    onReport(key, text) {
-      const read = readProgress(text);
-      if (read !== undefined) known.set(key.slice(KEY.length), { ...read, at: clock.wall() });
-    },
+    onReport: (service, { percent, words }) => void known.set(service, { percent, words, at: clock.wall() }),
     of(service, since) {
       const found = known.get(service);
       return found === undefined || found.at < since
@@ -96,14 +92,4 @@ export function migrationTarget(
     return up === false || silentFor - (peer?.silentFor ?? 0) >= config.heartbeat.warntime;
   };
   return node && { nodeName: node.name, addresses: migrationAddresses(config, node, isDown) };
-}
-
-function readProgress(text: string): MigrationProgressStatus | undefined {
-  try {
-    const { percent, words } = JSON.parse(text) as MigrationProgressStatus;
-    const isValid = (percent === null || typeof percent === 'number') && typeof words === 'string';
-    return isValid ? { percent, words } : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -37,12 +37,7 @@ const SHORTEST_PAUSE_MS: Millis = 500;
 const MAX_PARALLEL = 4;
 
 /** The report uses a key in place of the service id, so that a coordinator of an earlier version ignores it. */
-const KEY_PREFIX = 'stray:';
-
-/** Returns the service that a report is about, if the report is a finding of this watch. */
-export function strayServiceOf(key: string): string | undefined {
-  return key.startsWith(KEY_PREFIX) ? key.slice(KEY_PREFIX.length) : undefined;
-}
+export const STRAY_PREFIX = 'stray:';
 
 export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
   const { clock } = deps;
@@ -65,7 +60,13 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
     const epoch = deps.agreement().activeView?.epoch;
     if (resources.length === 0 || epoch === undefined) return;
     const reason = resources.join(', ');
-    await deps.sendReport({ type: 'report', epoch, service: KEY_PREFIX + service.id, resource: '', reason });
+    await deps.sendReport({
+      type: 'report',
+      epoch,
+      service: STRAY_PREFIX + service.id,
+      resource: '',
+      reason,
+    });
   }
 
   async function run(): Promise<void> {

@@ -161,8 +161,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     handlers: hooks.handlers,
     fence: (from, order) => fences.answer(from, order),
-    progressed: (key, text) => migrations.onReport(key, text),
-    onGuestReport: (key, text) => guests.onReport(key, text),
+    onProgress: (service, progress) => migrations.onReport(service, progress),
+    onGuestReport: (key, report) => guests.onReport(key, report),
     onLockspacesReport: () => lockspaces.onReport(),
     deadtime: () => config().heartbeat.deadtime,
   });

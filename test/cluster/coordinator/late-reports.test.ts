@@ -1,8 +1,9 @@
 /** A member's report is valid only in the view in which it was sent, because it may be outdated in any other. */
-import type { Log } from '#src/host/ports.ts';
+
 import { expect, test } from 'vitest';
 import { createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import type { Log } from '#src/host/ports.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
@@ -16,7 +17,6 @@ function coordinatorOf(number: number) {
   const applied: unknown[] = [];
   const coordinator = {
     view: view(number, 1, 1, 2),
-    published: () => false,
     services: {
       entry: () => entry('started', { owner: 2 }),
       apply: (_: string, event: unknown) => void applied.push(event),
@@ -30,6 +30,9 @@ function coordinatorOf(number: number) {
     orderExecutor: never,
     coordinator: () => coordinator,
     handlers: never,
+    onProgress: never,
+    onGuestReport: never,
+    onLockspacesReport: never,
     log: silentLog,
     fence: never,
     deadtime: () => 5_000,

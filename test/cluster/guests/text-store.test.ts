@@ -1,7 +1,10 @@
 /** The texts of guests on a node's disk, and their records in the ledger. */
+
 import { expect, test } from 'vitest';
+import { conforms } from '#src/cluster/base/validation.ts';
 import { createTextStore } from '#src/cluster/guests/text-store.ts';
-import { guestKey, nextGuestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { nextGuestRecord, TextReport, UsageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { parseJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -67,8 +70,8 @@ test('a text waits for its record, and is removed with its guest', async () => {
 });
 
 test('a report replaces only the digest that it names, and a released version names none', () => {
-  const next = (report: object): unknown =>
-    nextGuestRecord(ledgerOf({ 'guest:web': A }), 'guest:web', JSON.stringify(report), 7);
+  const next = (report: TextReport): unknown =>
+    nextGuestRecord(ledgerOf({ 'guest:web': A }), 'guest:web', report, 7);
   const record = { digest: B, by: 'n1', at: 7, earlier: [A] };
   expect(next({ digest: B, by: 'n1', replaces: A })).toEqual(record);
   expect(next({ digest: B, by: 'n1' })).toEqual(record);
@@ -78,7 +81,7 @@ test('a report replaces only the digest that it names, and a released version na
 test.each(['', '[]', 'null', '{"digest":"x","by":"n1"}', '{"digest":1}'])(
   '%j is not a valid report',
   (text) => {
-    for (const kind of ['definition', 'usage'] as const)
-      expect(nextGuestRecord(new Map(), guestKey('web', kind), text, 0)).toBeUndefined();
+    expect(conforms(TextReport, parseJson(text))).toBe(false);
+    expect(conforms(UsageRecord, parseJson(text))).toBe(false);
   },
 );

@@ -1,11 +1,6 @@
 /** Warnings reach the other members through the ledger, also in a cluster with released daemons. */
 import { expect, test } from 'vitest';
-import {
-  readWarnings,
-  sameWarnings,
-  warningsKey,
-  warningsRecord,
-} from '#src/cluster/ledger/warning-records.ts';
+import { sameWarnings, warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
 import { publishedByPeers } from '#src/cluster/status/warnings.ts';
 import { condition, outline } from '#src/conditions/catalog.ts';
 
@@ -28,7 +23,7 @@ const FROM_RELEASE = {
 
 function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
-  const ledger = new Map([[warningsKey(2), { value: readWarnings(JSON.stringify(record)) }]]);
+  const ledger = new Map([[warningsKey(2), { value: JSON.parse(JSON.stringify(record)) }]]);
   const input = { config: { nodes }, self: 1, view: { members: nodes }, ledger };
   return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]);
 }
@@ -45,7 +40,7 @@ test.each([
 
 test('released peers find the subject that they match, and their copy needs no update', () => {
   expect(CURRENT.warnings[0]?.subject).toBe('restarts of n2');
-  expect(sameWarnings(CURRENT.warnings, readWarnings(JSON.stringify(RELEASED))?.warnings ?? [])).toBe(true);
+  expect(sameWarnings(CURRENT.warnings, JSON.parse(JSON.stringify(RELEASED.warnings)))).toBe(true);
 });
 
 test("a peer's warning keeps its cause, impact and remedies", () => {

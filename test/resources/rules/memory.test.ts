@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readMemory } from '#src/cluster/ledger/memory-records.ts';
+import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { memoryShortage, memoryText, type NodeMemory } from '#src/resources/rules/memory.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -56,7 +56,9 @@ test('memoryText chooses the unit', () => {
 });
 
 test('an invalid record is ignored', () => {
+  const readMemory = (text: string) =>
+    memoryOf(new Map([[memoryKey(1), { value: JSON.parse(text) }]]) as never, 1);
   expect(readMemory(JSON.stringify(MEMORY))).toEqual(MEMORY);
-  for (const text of ['null', '{}', '{"needs":{"a":"1"}}', '{"needs":{},"capacityMiB":null}', '['])
+  for (const text of ['null', '{}', '{"needs":{"a":"1"}}', '{"needs":{},"capacityMiB":null}'])
     expect(readMemory(text)).toBeUndefined();
 });
