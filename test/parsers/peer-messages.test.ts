@@ -146,9 +146,11 @@ test('a caller receives only valid replies, with their unknown fields', async ()
 });
 
 test('the coordinator receives only valid facts', async () => {
-  const facts = reportKinds({} as never, 2, {} as never).filter(({ schema }) => schema.type !== 'string').map(({ key, schema }) =>
-    fc.tuple(fc.constant(key.endsWith(':') ? `${key}web` : key), messagesOf(schema)),
-  );
+  const facts = reportKinds({} as never, 2, {} as never)
+    .filter(({ schema }) => schema.type !== 'string')
+    .map(({ key, schema }) =>
+      fc.tuple(fc.constant(key.endsWith(':') ? `${key}web` : key), messagesOf(schema)),
+    );
   await forAllAsync(fc.oneof(...facts), async ([service, { valid, invalid, garbled }]) => {
     const send = async (reason: string) =>
       (await receive({ type: 'report', epoch: epoch(4), service, resource: '', reason })).outcome;

@@ -47,10 +47,18 @@ interface Kind<T = unknown> {
 const PLAIN_TEXT = text();
 const NO_SERVICE = refuse('no such service');
 
-const kind = <T>(key: string, schema: Schema<T>, handle: Kind<T>['handle']): Kind => ({ key, schema, handle });
+const kind = <T>(key: string, schema: Schema<T>, handle: Kind<T>['handle']): Kind => ({
+  key,
+  schema,
+  handle,
+});
 
 /** The reports that this node accepts from `node`, which may publish facts only about itself (ledger/publisher.ts). */
-export function reportKinds(deps: ReportDeps, node: NodeId, coordinator: Coordinator | undefined): readonly Kind[] {
+export function reportKinds(
+  deps: ReportDeps,
+  node: NodeId,
+  coordinator: Coordinator | undefined,
+): readonly Kind[] {
   const progress = kind(PROGRESS_PREFIX, object(progressFields), (value, id) => deps.onProgress(id, value));
   if (coordinator === undefined) return [progress];
   const { facts, services } = coordinator;
@@ -87,7 +95,9 @@ export function handleReport(deps: ReportDeps, from: NodeId, report: ReportReque
   const matches = (one: Kind): boolean => (one.key.endsWith(':') ? key.startsWith(one.key) : key === one.key);
   const found = reportKinds(deps, from, coordinator).find(matches);
   if (found === undefined)
-    return coordinator ? handleFailure(coordinator, from, report) : refuse('not the coordinator of that view');
+    return coordinator
+      ? handleFailure(coordinator, from, report)
+      : refuse('not the coordinator of that view');
   const value = found.schema === PLAIN_TEXT ? reason : parseJson(reason);
   const path = invalidPath(found.schema, value);
   if (path === undefined)
