@@ -10,6 +10,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
+  'conditions/derived/': [...BASE, 'api/types/', 'views/times.ts'],
   'libvirt/': ['host/ports.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
@@ -63,6 +64,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/',
     'resources/',
     'cluster/',
+    'views/status/check.ts',
   ],
   'apps/daemon/': [''],
   'apps/witness/': ['host/', 'config/', 'wire/', 'membership/witness/', 'apps/cli/version.ts'],

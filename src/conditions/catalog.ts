@@ -1,6 +1,7 @@
 /** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
 import type { Millis } from '#src/host/ports.ts';
 import { advise, alternatives, capitalized, joined } from './advise.ts';
+import { STATES, type StateCode } from './states.ts';
 import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';
 import { WAITS } from './waits.ts';
 import { WARNINGS } from './warnings.ts';
@@ -60,6 +61,7 @@ export interface Outline {
 }
 /** The parts of a condition that `picket status` prints on separate lines. The condition must include its facts. */
 export function outline(one: Condition): Outline {
+  if (one.kind === 'state') return { title: one.summary ?? one.text, cause: one.cause };
   const definition: Definition | undefined = isCode(one.code) ? CATALOG[one.code] : undefined;
   if (definition?.title === undefined) return { title: one.summary ?? one.text };
   return { title: definition.title(one), cause: one.cause, impact: definition.impact?.(one) };
@@ -71,10 +73,11 @@ export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severit
   return { code, kind, severity: severity === 'critical' ? 'error' : severity, area };
 }
 
-/** Whether the warning makes the status CRITICAL, even while all services are running. */
+/** Whether the condition makes `picket status --check` CRITICAL. */
 export function isCritical({ code }: Pick<Condition, 'code'>): boolean {
   const definition: Definition | undefined = isCode(code) ? CATALOG[code] : undefined;
-  return definition?.severity === 'critical';
+  const severity = Object.hasOwn(STATES, code) ? STATES[code as StateCode][0] : definition?.severity;
+  return severity === 'critical';
 }
 
 export function isCode(code: unknown): code is Code {
@@ -82,7 +85,7 @@ export function isCode(code: unknown): code is Code {
 }
 
 /** Compares codes so that the compiler detects a misspelled one. */
-export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly Code[]): boolean {
+export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly (Code | StateCode)[]): boolean {
   return codes.some((one) => one === code);
 }
 

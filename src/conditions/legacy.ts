@@ -23,7 +23,7 @@ export function warningsOf(status: Status): readonly Condition[] {
   return conditionsOf(status).filter(({ kind }) => kind === 'warning');
 }
 
-/** The conditions of a status document of any version. */
+/** The waits and warnings of a status document of any version. */
 export function conditionsOf({
   conditions,
   waits,
@@ -32,7 +32,7 @@ export function conditionsOf({
   node,
   nodes,
 }: Status): readonly Condition[] {
-  if (conditions !== undefined) return conditions;
+  if (conditions !== undefined) return conditions.filter(({ kind }) => kind !== 'state');
   const names = nodes.map(({ name }) => name);
   return [
     ...waits.map((wait) => legacyWait(wait, names)),

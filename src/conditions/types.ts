@@ -1,4 +1,4 @@
-/** A condition is a warning or a wait that a daemon reports. The catalog (warnings.ts and waits.ts) defines each code. */
+/** A condition is a warning, a wait or a state. The catalogs (warnings.ts, waits.ts and states.ts) define each code. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Advice } from './advise.ts';
 import type { Step } from './step.ts';
@@ -48,7 +48,7 @@ export interface Facts {
 export interface Condition extends Facts {
   /** Stable identifier, such as `fence.device-failed`. A newer daemon may report codes that this version does not define. */
   readonly code: string;
-  readonly kind: 'warning' | 'wait';
+  readonly kind: 'warning' | 'wait' | 'state';
   /** `error`: something is wrong now, or will be at the next failure. `info`: a wait that normally ends automatically. */
   readonly severity: 'error' | 'warning' | 'info';
   readonly area: Area;
@@ -62,7 +62,7 @@ export interface Condition extends Facts {
   readonly action?: Step;
   /** The alternative ways in which a wait ends, or the remedies of a warning. */
   readonly ends?: readonly Ending[];
-  /** The member that published the warning; absent if the answering node detected it. */
+  /** The member that published the warning; absent if the answering node detected it, except in a state. */
   readonly reportedBy?: string;
 }
 

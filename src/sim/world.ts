@@ -48,6 +48,7 @@ import { createFrameInvariants } from './rules/frame-invariants.ts';
 import { createInvariants, Violation } from './rules/invariants.ts';
 import { createPeerInvariants } from './rules/peer-invariants.ts';
 import { createRelationInvariants } from './rules/relation-invariants.ts';
+import { createStatusInvariants, STATUS_EVERY_MS } from './rules/status-invariants.ts';
 import { createStopInvariants } from './rules/stop-invariants.ts';
 import { createViewInvariants } from './rules/view-invariants.ts';
 import { createSharedSealers } from './sealers.ts';
@@ -569,6 +570,7 @@ export function createWorldFrom(
         }),
       );
       directives.end();
+      checkStatus();
       judge();
     },
     where: (service) => invariants.where(service),
@@ -593,6 +595,12 @@ export function createWorldFrom(
     after: timeline.after,
     report: world.report,
   };
+  const checkStatus = createStatusInvariants(world, report);
+  function sampleStatus(): void {
+    checkStatus();
+    timeline.after(STATUS_EVERY_MS, sampleStatus);
+  }
+  if (judged) sampleStatus();
   return world;
 }
 

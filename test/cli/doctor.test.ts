@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { wellOf } from '#src/apps/cli/doctor/command.ts';
+import { areasWithoutErrors } from '#src/apps/cli/doctor/command.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -110,7 +110,7 @@ test.each([
 });
 
 test('the same problem on two hosts is merged only if the remedy is the same', () => {
-  const about = { severity: 'warning', text: 'it is late' } as const;
+  const about = { code: 'link.late', severity: 'warning', text: 'it is late' } as const;
   const on = (node: string, area: Finding['area'], command: string): Finding => {
     return { ...about, area, nodes: [node], steps: [{ command: [command], on: node }] };
   };
@@ -275,8 +275,10 @@ describe('a node', () => {
 test('guests are not reported as able to start on every node while their storage has an error', () => {
   const well = [{ area: 'guests', text: 'one guest can start on every node' }] as const;
   const shownWith = (severity: 'error' | 'warning') =>
-    wellOf({
-      findings: [{ area: 'storage', severity, nodes: ['node2'], text: '', steps: [] }],
+    areasWithoutErrors({
+      findings: [
+        { code: 'drbd.resyncing', area: 'storage', severity, nodes: ['node2'], text: '', steps: [] },
+      ],
       notes: [],
       well,
     });
@@ -416,8 +418,8 @@ describe('the cluster', () => {
       advice,
     });
     expect(judged(status, status)).toEqual([
-      'warning node2: node2 was put in standby by root and accepts no services, even if another node fails | picket online node2',
       'warning node1: service:db is frozen by root; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
+      'warning node2: node2 was put in standby by root and accepts no services, even if another node fails | picket online node2',
     ]);
   });
 
@@ -459,7 +461,7 @@ describe('the cluster', () => {
     const condition = { kind: 'service-is-stopped', service: 'service:old', nodes: ['node1'] } as const;
     const services = [
       service('service:flaky', { unsteady }),
-      service('service:down', { unsteady, state: 'stopped', owner: null }),
+      service('service:down', { unsteady, state: 'stopped', owner: null, why: 'crashed' }),
       service('service:old', {
         state: 'failed',
         why: 'stop timed out; stop by hand what of it runs on node1, then: picket disable service:old; picket enable service:old',
@@ -475,9 +477,10 @@ describe('the cluster', () => {
       service('service:past', { state: 'disabled', owner: null, why: 'disabled by root', since: NOW - 9e8 }),
     ];
     expect(judged(healthy({ services }))).toEqual([
+      'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
+      'error : service:down is not running: crashed | picket why service:down',
       'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket relocate service:flaky',
       'error node1: service:down keeps failing on node1 (57 times): too many open files | picket enable service:down',
-      'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
       'warning node1: service:db is frozen; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
       'warning : service:past is disabled: disabled by root | picket enable service:past',
     ]);
@@ -582,7 +585,12 @@ services:     1 started
       nodes: [{ node: 'node1', problem: '' }],
       guests: [],
       findings: expect.arrayContaining([
-        expect.objectContaining({ area: 'fencing', severity: 'error', command: 'picket fence node2 --test' }),
+        expect.objectContaining({
+          code: 'fence.unarmed',
+          area: 'fencing',
+          severity: 'error',
+          command: 'picket fence node2 --test',
+        }),
       ]),
     });
   });

@@ -3,11 +3,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
+import { palette } from '#src/apps/cli/terminal.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { change, simAgent } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
+import { problemSections } from '#src/views/status/problems.ts';
 import {
   asked,
   confirmDown,
@@ -309,7 +311,10 @@ test('a failed stop blocks the shutdown until an operator has cleaned up', async
 
 test('the status does not report the stopped services as a problem', async () => {
   const world = await blocked();
-  for (const node of [1, 2]) expect(JSON.stringify(statusOf(world, node).conditions)).not.toContain(DB);
+  for (const node of [1, 2])
+    expect(problemSections(statusOf(world, node), { palette: palette(), width: 120 }).join()).not.toContain(
+      DB,
+    );
 });
 
 test('a blocked shutdown can be canceled, which also ends its deadline', async () => {

@@ -24,6 +24,7 @@ test('the lost node comes first with its remedy, followed by earlier failures', 
     'node2 is lost and not fenced yet (1 service waiting)',
     '1 service failed: service:old',
     expect.stringMatching(/^no redundancy: node2 offline since/),
+    'node2 cannot be fenced',
   ]);
   expect(view.troubles.map(reports)).toEqual([
     [

@@ -1,12 +1,12 @@
 /** The pages in docs/ that have generated sections. Each section is delimited by two markers. */
-import { waitTable, warningTable } from './conditions.ts';
+import { findingTable, stateTable, waitTable, warningTable } from './conditions.ts';
 import { eventTables } from './events.ts';
 import { metricTable } from './metrics.ts';
 import { routeTable } from './routes.ts';
 
 /** The generators for each page, by marker name. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  'docs/conditions.md': { warnings: warningTable, waits: waitTable },
+  'docs/conditions.md': { warnings: warningTable, waits: waitTable, states: stateTable, findings: findingTable },
   'docs/events.md': { events: eventTables },
   'docs/monitoring.md': { metrics: metricTable },
   'docs/http-api.md': { routes: routeTable },

@@ -13,6 +13,7 @@ import { ORDERS } from './orders.ts';
 import { READINESS } from './readiness.ts';
 import { REPORTS } from './reports.ts';
 import type { Sabotage } from './sabotage.ts';
+import { STATUS } from './status.ts';
 import { STRAYS } from './strays.ts';
 import { WAITING } from './waiting.ts';
 import { WATCHDOGS } from './watchdogs.ts';
@@ -34,6 +35,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...EVIDENCE,
   ...HARM,
   ...READINESS,
+  ...STATUS,
 ];
 
 /** Throws if no sabotage has this name. */

@@ -5,9 +5,9 @@
 
 /**
  * The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services, `memory` is the
- * limit of `overcommit`, and `readiness` is the accuracy of the failover readiness.
+ * limit of `overcommit`, `readiness` is the accuracy of the failover readiness, and `status` that of the conditions.
  */
-export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order' | 'memory' | 'readiness';
+export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order' | 'memory' | 'readiness' | 'status';
 
 export interface Patch {
   /** Path relative to src. */

@@ -38,7 +38,7 @@ export const METRICS = {
   status_timestamp_seconds: gauge("Time of this response, by this node's clock."),
   warnings: gauge('Number of current warnings; see picket status.'),
   waits: gauge('Number of current waits; see picket status.'),
-  conditions: gauge('Number of current warnings and waits with this condition code.', {
+  conditions: gauge('Number of current conditions with this code.', {
     code: null,
     severity: ['error', 'warning', 'info'],
     area: null,

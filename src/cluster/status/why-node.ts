@@ -29,7 +29,7 @@ export interface WhyInput extends Observation {
 }
 
 /** An answer without its subject. */
-export interface Finding extends Pick<Why, 'is' | 'since' | 'because'> {
+export interface Answer extends Pick<Why, 'is' | 'since' | 'because'> {
   readonly next: readonly Advice[];
 }
 
@@ -59,7 +59,7 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
   };
 }
 
-function explainNode(node: NodeConfig, input: WhyInput): Finding {
+function explainNode(node: NodeConfig, input: WhyInput): Answer {
   const { ledger, view, self } = input;
   const { id, name } = node;
   const { standing, since: at, why } = nodeRecord(ledger, id);
@@ -116,8 +116,8 @@ function explainNode(node: NodeConfig, input: WhyInput): Finding {
 function member(
   { id, name }: NodeConfig,
   { ledger, status }: WhyInput,
-  found: Pick<Finding, 'since' | 'because'>,
-): Finding {
+  found: Pick<Answer, 'since' | 'because'>,
+): Answer {
   const shown = status.nodes.find((one) => one.id === id);
   const warnings = warningsOf(status).filter((warning) => concerns(warning, name));
   const advised = warnings.filter(({ steps }) => steps.length > 0);
@@ -153,7 +153,7 @@ function member(
  * Why this node cannot report the current state: without a view or quorum, its ledger may be outdated. Undefined if it
  * has both.
  */
-export function whyStateUnknown({ view, status }: WhyInput): Pick<Finding, 'because' | 'next'> | undefined {
+export function whyStateUnknown({ view, status }: WhyInput): Pick<Answer, 'because' | 'next'> | undefined {
   if (view !== undefined && status.view?.quorate !== false) return undefined;
   const reason = status.view?.reason ?? '';
   const why = view === undefined ? 'has no view of the cluster' : `has no quorum (${reason})`;

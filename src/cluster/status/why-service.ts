@@ -19,7 +19,7 @@ import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entr
 import { flappingText } from './flapping.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
 import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
-import { type Finding, type WhyInput, whyStateUnknown } from './why-node.ts';
+import { type Answer, type WhyInput, whyStateUnknown } from './why-node.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 
 type Facts = Why['known'];
@@ -39,7 +39,7 @@ interface Case {
   readonly explained: Explanation | undefined;
 }
 
-function explainState(given: Case): Finding {
+function explainState(given: Case): Answer {
   const { entry, input } = given;
   const { owner, state, told } = entry;
   const where = owner === 0 ? '' : ` on ${nameOf(owner, input)}`;
@@ -65,7 +65,7 @@ function explainState(given: Case): Finding {
 }
 
 /** An operator has stopped or disabled the service. */
-function off({ service, entry, input }: Case, is: string, why: string): Finding {
+function off({ service, entry, input }: Case, is: string, why: string): Answer {
   const { id } = service;
   const restricted = restrictions(id, entry, input.ledger, true);
   const start = advise`to start it, run: ${picket('enable', id)}`;
@@ -73,7 +73,7 @@ function off({ service, entry, input }: Case, is: string, why: string): Finding 
   return { is, since: entry.since, because: [why, ...restricted.map((one) => one.why)], next };
 }
 
-function flapping({ service: { id }, entry, explained, input }: Case, series: Flapping): Finding {
+function flapping({ service: { id }, entry, explained, input }: Case, series: Flapping): Answer {
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
   const { where, why, everywhere } = flappingText(entry, series, nodeName, members);
@@ -96,7 +96,7 @@ function flapping({ service: { id }, entry, explained, input }: Case, series: Fl
 }
 
 /** A failed stop or a duplicate copy, which requires an operator. */
-function stuck({ service: { id }, entry, input }: Case, where: string): Finding {
+function stuck({ service: { id }, entry, input }: Case, where: string): Answer {
   const { nodes } = input.config;
   // The state is passed as `stopped` so that whyOf omits the remedy, which belongs in `next`.
   const why = whyOf(id, { ...entry, state: 'stopped' }, nodes).text;
@@ -114,7 +114,7 @@ function stuck({ service: { id }, entry, input }: Case, where: string): Finding 
 }
 
 /** The service may still be running on a lost node, so it cannot start elsewhere until that node is confirmed off. */
-function orphaned({ service: { id }, entry, input, explained }: Case): Finding {
+function orphaned({ service: { id }, entry, input, explained }: Case): Answer {
   const lost =
     mayRunOn(entry).find((node) => nodeRecord(input.ledger, node).standing === 'lost') ?? entry.owner;
   const name = nameOf(lost, input);
@@ -150,7 +150,7 @@ function noEligibleNode(explained: Explanation | undefined, lost: string): reado
 }
 
 /** The service should be running but has no node. */
-function waiting(given: Case): Finding {
+function waiting(given: Case): Answer {
   const { service, entry, input, explained } = given;
   const { id } = service;
   const { ledger, config } = input;
@@ -186,7 +186,7 @@ function waiting(given: Case): Finding {
   };
 }
 
-function running({ service, entry, input, explained }: Case, where: string): Finding {
+function running({ service, entry, input, explained }: Case, where: string): Answer {
   const { id } = service;
   const { since } = entry;
   const { partial = [], choice } = entry;

@@ -6,6 +6,7 @@ import { buildStatus } from '#src/cluster/status/builder.ts';
 import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
 import { speedups } from '#src/cluster/status/speedups.ts';
 import { timingStatus } from '#src/cluster/status/timing.ts';
+import { publishedStates } from '#src/conditions/derived/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
@@ -94,12 +95,20 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     }),
     doubtSince: membership.stallCheck.since === undefined ? undefined : wallOf(membership.stallCheck.since),
   });
+  let conditions: readonly Condition[] | undefined;
   return {
     ...document,
     eventsAfter: node.events.earlier,
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),
     // Computed only on access.
+    get conditions() {
+      conditions ??= [
+        ...(document.conditions ?? []),
+        ...publishedStates({ ...document, readiness: this.readiness, lastFailover: this.lastFailover }),
+      ];
+      return conditions;
+    },
     get timing() {
       const { timings: links, traffic } = membership;
       const feedsBmc = (id: NodeId): boolean =>

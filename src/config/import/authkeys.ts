@@ -1,9 +1,9 @@
 /** Reads Heartbeat's authkeys only to explain why it is replaced. Its keys are never imported or shown. */
-import type { Finding } from './findings.ts';
+import type { Remark } from './findings.ts';
 import { readGroups, type SourceText } from './ha-cf-lines.ts';
 
 /** Explains why Picket generates a new key instead of reusing Heartbeat's signing key. */
-export function explainAuthkeys(source: SourceText): Finding {
+export function explainAuthkeys(source: SourceText): Remark {
   const groups = readGroups(source);
   const auth = groups.find(({ args }) => args[0] === 'auth');
   const used = groups.find(({ args }) => args[0] === auth?.args[1]);

@@ -7,16 +7,16 @@ export interface Place {
   readonly line: number | undefined;
 }
 
-export interface Finding extends Place {
+export interface Remark extends Place {
   /** A sentence or two. Never contains a password. */
   readonly message: string;
 }
 
 export interface Findings {
   /** Informational notes about assumptions and differences. */
-  readonly notes: readonly Finding[];
+  readonly notes: readonly Remark[];
   /** If there are any problems, nothing is written. */
-  readonly problems: readonly Finding[];
+  readonly problems: readonly Remark[];
   note(place: Place, message: string): void;
   problem(place: Place, message: string): void;
 }
@@ -24,8 +24,8 @@ export interface Findings {
 export const COMMENT_HINT = 'if this is the start of a comment, put # before it';
 
 export function createFindings(): Findings {
-  const notes: Finding[] = [];
-  const problems: Finding[] = [];
+  const notes: Remark[] = [];
+  const problems: Remark[] = [];
   return {
     notes,
     problems,
@@ -35,7 +35,7 @@ export function createFindings(): Findings {
 }
 
 /** Formats a finding as `ha.cf:12: message`. */
-export function formatFinding({ file, line, message }: Finding): string {
+export function formatRemark({ file, line, message }: Remark): string {
   return `${file}${line === undefined ? '' : `:${line}`}: ${message}`;
 }
 

@@ -4,7 +4,7 @@ import { formatDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type AddressTable, assignAddresses, type GivenAddress } from './addresses.ts';
 import { type ConvertedFencing, convertFencing, type FencingOptions, type SecretFile } from './fencing.ts';
-import { createFindings, type Finding, type Findings } from './findings.ts';
+import { createFindings, type Findings, type Remark } from './findings.ts';
 import { type HaCf, readHaCf, TIMES } from './ha-cf.ts';
 import { readDirectives, type SourceText } from './ha-cf-lines.ts';
 import { convertServices } from './services.ts';
@@ -31,8 +31,8 @@ export interface ImportResult {
   /** Whether `xml` contains a secret that cannot be stored elsewhere. */
   readonly secretInside: boolean;
   /** Assumptions, skipped directives, and differences between Heartbeat and Picket. */
-  readonly notes: readonly Finding[];
-  readonly problems: readonly Finding[];
+  readonly notes: readonly Remark[];
+  readonly problems: readonly Remark[];
 }
 
 const DEFAULT_NAME = 'ha-cluster';

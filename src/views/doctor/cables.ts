@@ -101,6 +101,7 @@ function cableFinding(
   const [node = status.node] = nodes;
   const impact = effects.length === 0 ? '' : `. Likely effects: ${effects.join('; ')}`;
   return {
+    code: 'link.no-carrier',
     area: 'links',
     severity: 'error',
     nodes,

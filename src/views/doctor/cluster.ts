@@ -3,22 +3,32 @@
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
+import { addsDetail } from '#src/conditions/derived/readiness.ts';
+import type { State } from '#src/conditions/derived/state.ts';
+import { explains, statesOf } from '#src/conditions/derived/states.ts';
 import { by, listed } from '#src/conditions/format.ts';
-import { conditionsOf, legacy, legacyIdentity } from '#src/conditions/legacy.ts';
+import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { offlineReason } from '../status/nodes.ts';
-import { detailedReadinessNote, readinessProblems } from '../status/readiness.ts';
+import { detailedReadinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
-import { asStep, type Finding, FORGOTTEN, NOT_REPLICATED, type Symptom, type Well } from './finding.ts';
+import {
+  asStep,
+  codeOf,
+  type Finding,
+  FORGOTTEN,
+  type HealthyArea,
+  NOT_REPLICATED,
+  type Symptom,
+} from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
 import { survivedPowerLosses } from './power-loss.ts';
-import { healthyServices, serviceFindings } from './services.ts';
+import { disabledFindings, healthyServices } from './services.ts';
 
 /** A wait that ends automatically within this time is not reported. */
 const TRANSIENT_MS: Millis = 60_000;
@@ -34,13 +44,11 @@ export function clusterFindings(
     hasCode(one, 'link.tcp-blocked') &&
     ports?.tests.some(({ from, to }) => to === one.node && from === one.nodes?.[0]) === true;
   return [
-    ...status.nodes.flatMap((node) => missing(node, status)),
-    ...quorumFindings(status),
-    ...status.nodes.flatMap(fencing),
+    ...statesOf(status).flatMap((one) => (isShown(one, status) ? stateFinding(one) : [])),
+    ...status.nodes.flatMap(untested),
     ...drillFindings(status),
     ...status.nodes.flatMap((node) => standby(node, status)),
-    ...serviceFindings(status),
-    ...readinessFindings(status),
+    ...disabledFindings(status),
     ...linkFindings(all),
     ...distinct(all).flatMap(([one, reporter]) => {
       if (hasOwnFinding(one, reporter, status, all) || isRetested(one)) return [];
@@ -85,64 +93,55 @@ function hasOwnFinding(
   return one.link !== undefined || hasCode(one, 'service.frozen', 'service.flapping', 'node.standby');
 }
 
-/** Reports a node that is not a member. Lost nodes are skipped, because the wait for their fence has more detail. */
-function missing(node: NodeStatus, { view }: StatusDocument): readonly Finding[] {
-  const { name, local, standing, peer, since } = node;
-  if (local || view === null || view.members.includes(name) || standing === 'lost' || standing === 'held')
-    return [];
-  const isUp = peer === 'up' || peer === 'late';
-  const cause = offlineReason(node);
-  const text = isUp
-    ? `${name} is up but has not joined yet`
-    : `${name} is offline${cause === '' ? '' : ` (${cause})`}, so services cannot fail over to it`;
-  // The node may still be booting or powered off.
-  const condition = { kind: 'repaired', what: `${name} has booted but does not join automatically` } as const;
-  const start = {
-    ...startDaemon(name),
-    ...((standing === 'fenced' || isRebootPending(node)) && { condition }),
-  };
-  const steps = [isUp ? asStep('picket status', name) : start];
-  return [{ area: 'daemon', severity: 'error', nodes: [name], text, since, steps }];
+/** Omits the states that are transient, or that a wait or another state reports in more detail. */
+function isShown(one: State, status: StatusDocument): boolean {
+  if (
+    hasCode(
+      one,
+      'node.lost',
+      'redundancy.lost',
+      'redundancy.reduced',
+      'service.unknown',
+      'service.in-transition',
+    )
+  )
+    return false;
+  if (hasCode(one, 'service.down') && status.at - (one.since ?? 0) < TRANSIENT_MS) return false;
+  return (
+    hasCode(one, 'quorum.missing') ||
+    (addsDetail(one) && !waitsOf(status).some((wait) => explains(wait, one)))
+  );
 }
 
-/** Reports a loss of quorum, or that this node has no membership view and no wait explains why. */
-function quorumFindings({ view, waits, node, nodes }: StatusDocument): readonly Finding[] {
-  if (view?.quorate === true || (view === null && waits.length > 0)) return [];
-  const text =
-    view === null
-      ? `${node} has no view of the cluster yet`
-      : `no quorum, so no services are started: ${view.reason}`;
-  const offline = nodes.find(({ name }) => name !== node && view?.members.includes(name) !== true);
-  const start = offline === undefined ? asStep('picket status', node) : startDaemon(offline.name);
-  const since = offline === undefined ? {} : { since: offline.since };
-  return [{ area: 'quorum', severity: 'error', nodes: [], text, ...since, steps: [start] }];
-}
-
-function fencing({ name, fencing: state }: NodeStatus): readonly Finding[] {
-  // If the node is alone, the problem is the missing peer and not a fence device.
-  if (state === undefined || state.armed === 'unknown' || (state.alone ?? legacy.isAlone(state.why)))
-    return [];
-  const about = { area: 'fencing', nodes: [name], steps: [picket('fence', name, '--test')] } as const;
-  const symptom = deviceSymptom(name);
-  if (state.armed === 'no')
-    return [{ ...about, symptom, severity: 'error', text: `${name} cannot be fenced: ${state.why}` }];
-  if (state.armed === 'partly')
-    return [{ ...about, symptom, severity: 'error', text: `not every node can fence ${name}: ${state.why}` }];
-  if (state.proven === null)
-    return [{ ...about, severity: 'warning', text: `fencing of ${name} has never been tested` }];
-  return [];
-}
-
-/** These are warnings, because cluster.xml may intend the result, as with `keep_apart` on two nodes. */
-function readinessFindings(status: StatusDocument): readonly Finding[] {
-  return readinessProblems(status).map(({ text, causes: [first, ...others] }) => ({
-    area: 'services',
-    severity: 'warning',
+function stateFinding(one: State): Finding {
+  const { area, node, text, since, steps, causes } = one;
+  const severity = one.severity === 'error' ? 'error' : 'warning';
+  const about = { code: codeOf(one), area, severity, ...(since !== undefined && { since }) } as const;
+  if (!hasCode(one, 'failover.not-ready', 'failover.unknown')) {
+    const isFencing = node !== undefined && hasCode(one, 'fence.unarmed', 'fence.partly-armed');
+    return {
+      ...about,
+      nodes: node === undefined ? [] : [node],
+      text,
+      steps,
+      ...(isFencing && { symptom: deviceSymptom(node) }),
+    };
+  }
+  const fix = causes?.[0]?.steps === undefined ? causes?.[0]?.fix : undefined;
+  return {
+    ...about,
     nodes: [],
-    text: first?.fix === undefined || first.steps !== undefined ? text : `${text} (${first.fix})`,
-    steps: oneLine(first?.steps ?? [], picket('status')),
-    symptom: [first, ...others].every((cause) => cause?.kind === 'data') ? NOT_REPLICATED : undefined,
-  }));
+    text: fix === undefined ? text : `${text} (${fix})`,
+    steps: oneLine(steps, picket('status')),
+    symptom: causes?.every(({ kind }) => kind === 'data') ? NOT_REPLICATED : undefined,
+  };
+}
+
+function untested({ name, fencing }: NodeStatus): readonly Finding[] {
+  if (fencing?.armed !== 'yes' || fencing.proven !== null) return [];
+  const text = `fencing of ${name} has never been tested`;
+  const steps = [picket('fence', name, '--test')];
+  return [{ code: 'fence.untested', area: 'fencing', severity: 'warning', nodes: [name], text, steps }];
 }
 
 function isRebootPending({ reboot }: NodeStatus): boolean {
@@ -161,7 +160,9 @@ function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Find
   const severity = at - directive.since < FORGOTTEN ? 'warning' : 'error';
   const text = `${name} was put in standby${by(directive.who)} and accepts no services, even if another node fails`;
   const steps = [picket('online', name)];
-  return [{ area: 'services', severity, nodes: [name], text, since: directive.since, steps }];
+  return [
+    { code: 'node.standby', area: 'services', severity, nodes: [name], text, since: directive.since, steps },
+  ];
 }
 
 function waitFindings(wait: Condition, status: StatusDocument): readonly Finding[] {
@@ -171,6 +172,7 @@ function waitFindings(wait: Condition, status: StatusDocument): readonly Finding
   if (isComplete && steps.length === 0 && (until !== null || at - since < TRANSIENT_MS)) return [];
   // A wait that an operator caused is only a warning, until it has lasted so long that it was probably forgotten.
   const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
+  const about = { code: codeOf(wait), severity, since } as const;
   const lines = steps.map(commandLine);
   const rebooting = nodes.find(
     (one) => isRebootPending(one) && lines.includes(commandLine(picket('online', one.name))),
@@ -178,12 +180,12 @@ function waitFindings(wait: Condition, status: StatusDocument): readonly Finding
   // The suggested commands are not shown, because they would cancel the reboot or fence the node before it is drained.
   if (rebooting !== undefined) {
     const { name } = rebooting;
-    return [{ area: 'services', severity, nodes: [name], text: what, since, steps: [picket('why', name)] }];
+    return [{ ...about, area: 'services', nodes: [name], text: what, steps: [picket('why', name)] }];
   }
   const text = steps.length === 0 ? `${what} (${endingText(ends)})` : `${what}${firstTry(wait, status)}`;
   const offline = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && concerns(wait, name));
   const otherwise = offline === undefined ? fallback(area, node) : startDaemon(offline.name);
-  return [{ area, severity, nodes: [], text, since, steps: oneLine(steps, otherwise) }];
+  return [{ ...about, area, nodes: [], text, steps: oneLine(steps, otherwise) }];
 }
 
 /** A node that is missing at startup may only need its daemon started, which is worth trying before a power-off. */
@@ -198,6 +200,7 @@ function warningFindings(warning: Condition, status: StatusDocument): readonly F
   const severity = warning.severity === 'error' ? 'error' : 'warning';
   return [
     {
+      code: codeOf(warning),
       area,
       severity,
       nodes: [node],
@@ -264,12 +267,12 @@ function fallback(area: Area, node: string): Step {
   }
 }
 
-function withReadiness(well: Well, status: StatusDocument): Well {
+function withReadiness(well: HealthyArea, status: StatusDocument): HealthyArea {
   const note = status.readiness?.state === 'ready' ? detailedReadinessNote(status) : undefined;
   return note === undefined ? well : { ...well, text: `${well.text}. ${note}` };
 }
 
-export function healthyClusterAreas(status: StatusDocument): readonly Well[] {
+export function healthyClusterAreas(status: StatusDocument): readonly HealthyArea[] {
   const { nodes, view, at, configVersion } = status;
   if (view === null) return [];
   const armed = nodes.filter(({ fencing: state }) => state?.armed === 'yes');

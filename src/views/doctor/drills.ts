@@ -12,6 +12,7 @@ export function drillFindings({ nodes }: StatusDocument): readonly Finding[] {
     const text = drillText(name, drill);
     return [
       {
+        code: 'drill.failed',
         area: 'fencing',
         severity: 'warning',
         nodes: [name],

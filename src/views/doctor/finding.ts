@@ -1,8 +1,10 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 
+import type { Code } from '#src/conditions/catalog.ts';
+import type { FINDINGS } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { AREAS, type Area } from '#src/conditions/types.ts';
+import { AREAS, type Area, type Condition } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 
@@ -10,6 +12,7 @@ import type { Millis } from '#src/host/ports.ts';
 export const FORGOTTEN: Millis = 86_400_000;
 
 export interface Finding {
+  readonly code: Code | keyof typeof FINDINGS;
   readonly area: Area;
   /** `error`: something is wrong now, or would be at the next failure. */
   readonly severity: 'error' | 'warning';
@@ -38,7 +41,7 @@ export const NOT_REPLICATED: Symptom = {
 };
 
 /** An area without problems. */
-export interface Well {
+export interface HealthyArea {
   readonly area: Area;
   readonly text: string;
 }
@@ -57,7 +60,12 @@ export interface Note {
 export interface Report {
   readonly notes?: readonly Note[];
   readonly findings: readonly Finding[];
-  readonly well: readonly Well[];
+  readonly well: readonly HealthyArea[];
+}
+
+/** A finding keeps the code of its condition, which may come from a newer daemon. */
+export function codeOf({ code }: Condition): Finding['code'] {
+  return code as Code;
 }
 
 /** A step for one node, or for any node if `on` is absent. Pass a list if an argument may contain spaces. */

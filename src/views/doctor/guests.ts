@@ -5,7 +5,7 @@ import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
-import { asStep, type Finding, type Note, type Well, withRemedy } from './finding.ts';
+import { asStep, type Finding, type HealthyArea, type Note, withRemedy } from './finding.ts';
 
 export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
   // Another check reports a node that is offline or does not respond.
@@ -22,14 +22,26 @@ export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding
 
 function unavailable(node: string, problem: string): Finding {
   const steps = [asStep('virsh list --all', node)];
-  return { area: 'guests', severity: 'error', nodes: [node], text: problem, steps };
+  return {
+    code: 'check.unavailable',
+    area: 'guests',
+    severity: 'error',
+    nodes: [node],
+    text: problem,
+    steps,
+  };
 }
 
 /** `guest` is the name of any guest, for the suggested `picket doctor GUEST` command that shows the details. */
 function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
   const { severity, text: message, fix: hint, steps = legacyFixSteps(hint) } = finding;
   const details = guest === '' ? picket('guest', 'list') : picket('doctor', guest);
-  return { area: 'guests', severity, ...withRemedy(node, { message, hint, steps }, details) };
+  return {
+    code: 'guest.check-failed',
+    area: 'guests',
+    severity,
+    ...withRemedy(node, { message, hint, steps }, details),
+  };
 }
 
 /** Reports only the worst finding for each guest and node. `picket doctor GUEST` shows all, with their remedies. */
@@ -40,7 +52,9 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
     if (worst === undefined) return [];
     const more = all.length === 1 ? '' : ` (and ${all.length - 1} more)`;
     const text = `${name}: ${worst.text}${more}`;
-    return [{ area: 'guests', severity: worst.severity, nodes: about, text, steps }];
+    return [
+      { code: 'guest.check-failed', area: 'guests', severity: worst.severity, nodes: about, text, steps },
+    ];
   };
   return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
 }
@@ -59,7 +73,7 @@ export function uplinkNotes({ guests }: GuestsResult): readonly Note[] {
   ];
 }
 
-export function healthyGuests({ guests }: GuestsResult): readonly Well[] {
+export function healthyGuests({ guests }: GuestsResult): readonly HealthyArea[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
   const unwatched = guests.filter((guest) => guest.unwatched === true).map(({ name }) => name);

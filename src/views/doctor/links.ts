@@ -6,7 +6,7 @@ import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { asStep, type Finding, type Well } from './finding.ts';
+import { asStep, codeOf, type Finding, type HealthyArea } from './finding.ts';
 
 /** The most specific fault comes first, because one end of a broken link often only detects that it is down. */
 const MOST_SPECIFIC: readonly Code[] = [
@@ -28,6 +28,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
       const symptom = { kind: 'link', link } as const;
       return [
         {
+          code: codeOf(best.fault),
           area: 'links',
           severity: 'error',
           nodes: [],
@@ -84,6 +85,7 @@ function lateness({ timing, node }: StatusDocument): readonly Finding[] {
   const text = `heartbeats reach ${node} too late for a deadtime of ${deadtime / 1_000} s; use at least ${Math.ceil(proposal.deadtime / 100) / 10} s`;
   return [
     {
+      code: 'link.late',
       area: 'links',
       severity: 'warning',
       nodes: [node],
@@ -93,7 +95,7 @@ function lateness({ timing, node }: StatusDocument): readonly Finding[] {
   ];
 }
 
-export function healthyLinks({ nodes }: StatusDocument): readonly Well[] {
+export function healthyLinks({ nodes }: StatusDocument): readonly HealthyArea[] {
   const others = nodes.filter(({ local, peer }) => !local && peer === 'up');
   const names = others[0]?.links.map(({ name }) => name) ?? [];
   if (names.length === 0) return [];

@@ -11,7 +11,7 @@ import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../times.ts';
-import { asStep, bytes, type Finding, type Well, withRemedy } from './finding.ts';
+import { asStep, bytes, type Finding, type HealthyArea, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings } from './storage.ts';
 
@@ -63,7 +63,16 @@ function withoutReport({
   const isOld = absence === 'too-old';
   const text = isOld ? `cannot check the host of ${node}: its picketd is too old` : `${node}: ${problem}`;
   const steps = [isOld ? asStep('picket --version', node) : asStep('systemctl status picket', node)];
-  return [{ area: 'daemon', severity: isOld ? 'warning' : 'error', nodes: [node], text, steps }];
+  return [
+    {
+      code: 'check.unavailable',
+      area: 'daemon',
+      severity: isOld ? 'warning' : 'error',
+      nodes: [node],
+      text,
+      steps,
+    },
+  ];
 }
 
 /** The host checks, which also work when the daemon is not running. */
@@ -74,6 +83,7 @@ export function hostFindings(
 ): readonly Finding[] {
   const found: Finding[] = [];
   const add = (
+    code: Finding['code'],
     area: Area,
     severity: Finding['severity'],
     text: string,
@@ -81,36 +91,54 @@ export function hostFindings(
     since?: Millis | null,
   ): void => {
     const when = since === undefined || since === null ? {} : { since };
-    found.push({ area, severity, nodes: [node], text, steps: [asStep(command, node)], ...when });
+    found.push({ code, area, severity, nodes: [node], text, steps: [asStep(command, node)], ...when });
   };
   for (const [index, text] of silent.entries()) {
     const area = silentAreas?.[index] ?? legacy.silentArea(text);
-    add(area, area === 'disk' ? 'error' : 'warning', text, AFTER_TIMEOUT[area] ?? 'picket check');
+    add(
+      'check.unavailable',
+      area,
+      area === 'disk' ? 'error' : 'warning',
+      text,
+      AFTER_TIMEOUT[area] ?? 'picket check',
+    );
   }
   if (unit !== undefined && !unit.atBoot)
-    add('daemon', 'error', 'picketd is not enabled at boot', 'systemctl enable picket');
+    add('daemon.not-enabled', 'daemon', 'error', 'picketd is not enabled at boot', 'systemctl enable picket');
   if (unit !== undefined && unit.restarts > 0) {
     const last = unit.since === null ? '' : `, most recently at ${clockTime(unit.since, now)}`;
     const text = `picketd exited with an error and was restarted ${times(unit.restarts)}${last}`;
-    add('daemon', 'warning', text, 'journalctl -u picket -p warning -n 50');
+    add('daemon.crashed', 'daemon', 'warning', text, 'journalctl -u picket -p warning -n 50');
   }
   if (disk?.readOnly === true)
-    add('disk', 'error', `${disk.path} is read-only (${disk.mount})`, 'journalctl -k -p err -n 20');
+    add(
+      'disk.read-only',
+      'disk',
+      'error',
+      `${disk.path} is read-only (${disk.mount})`,
+      'journalctl -k -p err -n 20',
+    );
   else if (disk !== undefined && disk.free < MIN_FREE_BYTES) {
     const text = `only ${bytes(disk.free)} free for ${disk.path} (${disk.mount}); at least ${bytes(MIN_FREE_BYTES)} is recommended`;
-    add('disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
+    add('disk.low', 'disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
     const text = `the disk that holds ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every cluster decision requires a write`;
-    add('disk', 'warning', text, 'journalctl -k -p warning -n 20', slowest.at);
+    add('disk.slow', 'disk', 'warning', text, 'journalctl -k -p warning -n 20', slowest.at);
   }
   if (clock !== undefined && !clock.synchronised) {
     const by =
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
-    add('clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
+    add('clock.not-synchronized', 'clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
   }
   for (const { program, install } of missingProbes)
-    add('services', 'warning', `cannot detect duplicate service addresses without ${program}`, install);
+    add(
+      'host.probe-missing',
+      'services',
+      'warning',
+      `cannot detect duplicate service addresses without ${program}`,
+      install,
+    );
   return found;
 }
 
@@ -136,7 +164,7 @@ export function keyFinding(
   replace: Step,
 ): Finding {
   const remedy = withRemedy(node, { message: summary, hint: undefined, steps }, replace);
-  return { area: 'key file', severity: 'error', ...remedy };
+  return { code: 'key.unusable', area: 'key file', severity: 'error', ...remedy };
 }
 
 function clockFindings(
@@ -152,17 +180,26 @@ function clockFindings(
   const fix = wrong.look?.host.clock?.mend ?? 'timedatectl status';
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
   const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
-  return [{ area: 'clocks', severity: 'error', nodes: [wrong.node], text, steps: [asStep(fix, wrong.node)] }];
+  return [
+    {
+      code: 'clock.skew',
+      area: 'clocks',
+      severity: 'error',
+      nodes: [wrong.node],
+      text,
+      steps: [asStep(fix, wrong.node)],
+    },
+  ];
 }
 
 /** A problem that `picket check` reports. `check` is the command that shows its place in the file. */
 export function problemFinding(node: string, problem: ConfigProblem, check: Step): Finding {
   const { area = 'cluster.xml', severity } = problem;
-  return { area, severity, ...withRemedy(node, problem, check) };
+  return { code: 'host.check-failed', area, severity, ...withRemedy(node, problem, check) };
 }
 
 /** One line for each area. The caller omits the areas that have errors. */
-export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
+export function healthyNodeAreas({ nodes }: DoctorResult): readonly HealthyArea[] {
   const reports = nodes.flatMap(({ node, look: diagnostics }): readonly NodeReport[] =>
     diagnostics === null ? [] : [{ node, look: diagnostics }],
   );
@@ -172,7 +209,7 @@ export function healthyNodeAreas({ nodes }: DoctorResult): readonly Well[] {
     ({ node, look: diagnostics }) => `${node} for ${duration(diagnostics.left - diagnostics.started)}`,
   );
   const isAtBoot = reports.every(({ look: diagnostics }) => diagnostics.host.unit?.atBoot === true);
-  const well: Well[] = [
+  const well: HealthyArea[] = [
     {
       area: 'daemon',
       text: `picketd is running on ${listed(since)}${isAtBoot ? ', and is enabled at boot' : ''}`,

@@ -7,7 +7,7 @@ import { cannotConnect, listRules, openingSteps } from '#src/conditions/firewall
 import { listed } from '#src/conditions/format.ts';
 import { isBlocked } from '#src/host/ports.ts';
 import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
-import { asStep, type Finding, NOT_REPLICATED, type Symptom, type Well } from './finding.ts';
+import { asStep, type Finding, type HealthyArea, NOT_REPLICATED, type Symptom } from './finding.ts';
 
 const RANGE = MIGRATION_PORTS.join('-');
 
@@ -25,6 +25,7 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
   const { from, to, port, purpose, firewall, address } = first;
   const opening = openingSteps({ node: to, port: portOf(first), protocol: 'tcp', firewall });
   const about = {
+    code: purpose === 'sessions' ? 'link.tcp-blocked' : 'link.port-blocked',
     area: 'links',
     nodes: [to],
     steps: opening.length > 0 ? opening : [listRules(to)],
@@ -64,7 +65,7 @@ function userOf({ purpose, resource }: PortTest): string {
   return purpose === 'drbd' ? `DRBD ${resource}` : purpose === 'dlm' ? 'the lock manager' : 'live migration';
 }
 
-export function healthyPorts({ tests, tooOld }: PortReport): readonly Well[] {
+export function healthyPorts({ tests, tooOld }: PortReport): readonly HealthyArea[] {
   const ports = [...Map.groupBy(tests, portOf)];
   const open = ports.filter(([, all]) => all.every(({ result }) => result === 'open'));
   const untested = ports.filter(([, all]) => all.some(({ result }) => result === 'untested'));
@@ -84,5 +85,7 @@ export function witnessFindings({ node, witness }: StatusDocument): readonly Fin
   const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote if the nodes lose contact. Check that picket-witness is running and that the firewalls allow this port`;
   const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
   const symptom = { kind: 'unreachable', from: node, effect: `${node} cannot reach the witness` } as const;
-  return [{ area: 'quorum', severity: 'error', nodes: [node], text, steps, symptom }];
+  return [
+    { code: 'witness.unreachable', area: 'quorum', severity: 'error', nodes: [node], text, steps, symptom },
+  ];
 }

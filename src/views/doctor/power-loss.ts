@@ -3,7 +3,7 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { describePowerLoss, POWER_LOSS_REMEDIES } from '#src/config/fencing/power-loss.ts';
 import { powerLosses } from '../status/readiness.ts';
-import type { Note, Well } from './finding.ts';
+import type { HealthyArea, Note } from './finding.ts';
 
 /** These are not findings, because a cluster that has only BMCs works as designed. */
 export function powerLossNotes(status: StatusDocument): readonly Note[] {
@@ -20,7 +20,7 @@ export function powerLossNotes(status: StatusDocument): readonly Note[] {
     });
 }
 
-export function survivedPowerLosses(status: StatusDocument): readonly Well[] {
+export function survivedPowerLosses(status: StatusDocument): readonly HealthyArea[] {
   return describePowerLoss(powerLosses(status))
     .filter(({ survives }) => survives === 'yes')
     .map(({ text }) => ({ area: 'fencing', text }));

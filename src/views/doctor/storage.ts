@@ -3,14 +3,15 @@
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import { whenRepaired } from '#src/conditions/step.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
-import { asStep, bytes, type Finding, NOT_REPLICATED, type Well } from './finding.ts';
+import { asStep, bytes, type Finding, type HealthyArea, NOT_REPLICATED } from './finding.ts';
 
 export function drbdFindings(node: string, drbd: MemberLook['drbd']): readonly Finding[] {
   if (drbd === undefined) return [];
   if ('problem' in drbd) {
     // A host that has the tools but no loaded module does not use DRBD.
     if (drbd.silent !== true) return [];
-    return [finding(node, 'error', `DRBD: ${drbd.problem}`, 'journalctl -k -p warning -n 20')];
+    const steps = [asStep('journalctl -k -p warning -n 20', node)];
+    return [{ ...errorOn(node), code: 'check.unavailable', text: `DRBD: ${drbd.problem}`, steps }];
   }
   return drbd.flatMap((resource) => findingsFor(node, resource));
 }
@@ -20,60 +21,49 @@ function findingsFor(
   { name, suspended, disks, connections, isClient }: DrbdResource,
 ): readonly Finding[] {
   const found: Finding[] = [];
-  const add = (severity: Finding['severity'], text: string, command: string, precondition?: string): void => {
-    found.push(finding(node, severity, `DRBD ${name}: ${text}`, command, precondition));
+  const add = (code: Finding['code'], text: string, more: Partial<Finding> = {}): void => {
+    const steps = [asStep(`drbdadm status ${name}`, node)];
+    found.push({ ...errorOn(node), code, text: `DRBD ${name}: ${text}`, steps, ...more });
   };
-  const addUnreplicated = (text: string): void => {
-    found.push({
-      ...finding(node, 'error', `DRBD ${name}: ${text}`, `drbdadm status ${name}`),
-      symptom: NOT_REPLICATED,
-    });
-  };
-  if (suspended.length > 0) add('error', `I/O is suspended (${suspended.join(', ')})`, 'picket status');
+  const run = (command: string): Partial<Finding> => ({ steps: [asStep(command, node)] });
+  if (suspended.length > 0)
+    add('drbd.suspended', `I/O is suspended (${suspended.join(', ')})`, run('picket status'));
   const resyncs = connections.flatMap(({ resyncs: all = [] }) => all);
   for (const { name: peer, state, resyncs: all = [], isClient: isPeerClient } of connections) {
     if (state === 'Connected' || all.length > 0) continue;
     const what = peer === 'peer' ? 'its peer' : peer;
+    const text = `not connected to ${isPeerClient ? 'the diskless node ' : ''}${what} (${state})`;
     if (state === 'StandAlone')
-      add('error', `disconnected from ${what} and not retrying (StandAlone)`, `drbdadm connect ${name}`);
-    else if (isClient === true || isPeerClient === true)
       add(
-        'warning',
-        `not connected to ${isPeerClient ? 'the diskless node ' : ''}${what} (${state})`,
-        `drbdadm status ${name}`,
+        'drbd.disconnected',
+        `disconnected from ${what} and not retrying (StandAlone)`,
+        run(`drbdadm connect ${name}`),
       );
-    else addUnreplicated(`not connected to ${what} (${state}), so writes are not replicated`);
+    else if (isClient === true || isPeerClient === true)
+      add('drbd.disconnected', text, { severity: 'warning' });
+    else add('drbd.disconnected', `${text}, so writes are not replicated`, { symptom: NOT_REPLICATED });
   }
   if (resyncs.length > 0) {
     const done = resyncs.flatMap((one) => one.done ?? []);
     const progress = done.length === 0 ? '' : `, ${Math.floor(Math.min(...done))} % done`;
-    add('warning', `resync in progress${progress}`, `drbdadm status ${name}`);
+    add('drbd.resyncing', `resync in progress${progress}`, { severity: 'warning' });
   }
   const bad = isClient === true ? undefined : disks.find((state) => state !== 'UpToDate');
+  const attach = whenRepaired('the backing device is repaired', asStep(`drbdadm attach ${name}`, node));
+  const symptom = bad === 'Outdated' || bad === 'Consistent' ? { symptom: NOT_REPLICATED } : {};
   if (bad === 'Diskless' || bad === 'Failed')
-    add('error', `the disk state is ${bad}`, `drbdadm attach ${name}`, 'the backing device is repaired');
-  else if ((bad === 'Outdated' || bad === 'Consistent') && resyncs.length === 0)
-    addUnreplicated(`the disk state is ${bad}`);
+    add('drbd.disk-unusable', `the disk state is ${bad}`, { steps: [attach] });
   else if (bad !== undefined && resyncs.length === 0)
-    add('error', `the disk state is ${bad}`, `drbdadm status ${name}`);
+    add('drbd.disk-unusable', `the disk state is ${bad}`, symptom);
   return found;
 }
 
-/** `precondition` must hold before the command can help. */
-function finding(
-  node: string,
-  severity: Finding['severity'],
-  text: string,
-  command: string,
-  precondition?: string,
-): Finding {
-  const step = asStep(command, node);
-  const steps = [precondition === undefined ? step : whenRepaired(precondition, step)];
-  return { area: 'storage', severity, nodes: [node], text, steps };
+function errorOn(node: string): Pick<Finding, 'area' | 'severity' | 'nodes'> {
+  return { area: 'storage', severity: 'error', nodes: [node] };
 }
 
 /** `all`: the resources of all nodes. */
-export function healthyDrbd(all: readonly DrbdResource[]): readonly Well[] {
+export function healthyDrbd(all: readonly DrbdResource[]): readonly HealthyArea[] {
   const names = new Set(all.map(({ name }) => name));
   if (names.size === 0 || all.some((resource) => findingsFor('', resource).length > 0)) return [];
   const what = names.size === 1 ? 'one DRBD resource is' : `${names.size} DRBD resources are`;
@@ -92,7 +82,7 @@ export function sectorFindings({ node, look }: DoctorNode, all: readonly DoctorN
     if (smaller === undefined) return [];
     const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in the manual`;
     const steps = [asStep(['lsblk', '--inverse', '-o', 'NAME,LOG-SEC,MODEL,SERIAL', path], node)];
-    return { area: 'storage', severity: 'error', nodes: [node], text, steps };
+    return { ...errorOn(node), code: 'drbd.sector-size', text, steps };
   });
 }
 
@@ -109,6 +99,6 @@ export function sizeFindings({ node, look }: DoctorNode, all: readonly DoctorNod
     const what = kind === 'gfs2' ? `the device of GFS2 ${name}` : name;
     const text = `${what} is ${bytes(largest.size - size)} smaller on ${node} than on ${largest.peer}, so I/O to the added space fails on ${node}`;
     const steps = refresh.map((command) => asStep(command, node));
-    return [{ area: 'storage', severity: 'error', nodes: [node], text, steps }];
+    return [{ ...errorOn(node), code: 'volume.size-differs', text, steps }];
   });
 }

@@ -1,11 +1,10 @@
 /** The nodes in `picket status`: their membership, their links and the reasons for any problems. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
+import { offlineReason, stateSince } from '#src/conditions/derived/redundancy.ts';
 import { by } from '#src/conditions/format.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 import { since } from '../times.ts';
 
@@ -104,15 +103,6 @@ export function nodeRows(status: StatusDocument, palette: Palette): readonly (re
   return [head, ...rows];
 }
 
-/** A view without quorum does not record the loss of a member, so that member's record still dates from its join. */
-export function stateSince(node: NodeStatus, status: StatusDocument): Millis {
-  const { view, at } = status;
-  if (view === null || node.standing !== 'member' || view.members.includes(node.name)) return node.since;
-  const silences = node.links.flatMap(({ silentFor }) => silentFor ?? []);
-  if (node.peer === 'dead' && silences.length > 0) return at - Math.min(...silences);
-  return conditionsOf(status).find((one) => hasCode(one, 'quorum.lost'))?.since ?? node.since;
-}
-
 function nameText({ name, local }: NodeStatus): string {
   return local ? `${name} (this node)` : name;
 }
@@ -160,11 +150,6 @@ function links(node: NodeStatus): string {
 
 function nodeWhy(node: NodeStatus): string {
   return [...reasons(node), ...linkReasons(node)].join('; ');
-}
-
-/** Why the node is offline, without the advice on rejoining, which the header of `picket status` already shows. */
-export function offlineReason({ why, summary, steps = [] }: NodeStatus): string {
-  return summary ?? legacy.offlineReason(why, steps);
 }
 
 function reasons(node: NodeStatus): readonly string[] {

@@ -3,6 +3,9 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
+import { redundancy } from '#src/conditions/derived/redundancy.ts';
+import { serviceStates } from '#src/conditions/derived/services.ts';
+import { explains, statesOf } from '#src/conditions/derived/states.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
 import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -11,8 +14,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { columns, type OutputStyle } from '../columns.ts';
 import { clockTime, since } from '../times.ts';
-import { redundancy } from './redundancy.ts';
-import { failedServices, stuckText } from './services.ts';
 
 /** The maximum number of problems to show without `--all`, so that the tables below still fit on the screen. */
 const MAX_PROBLEMS = 8;
@@ -26,6 +27,10 @@ export interface ProblemGroup<T> {
   readonly first: T;
   readonly others: readonly string[];
 }
+/** A condition with the severity that all views give it. */
+type Rated = Condition & { readonly level: Severity };
+/** A service that needs an operator. */
+export type Failure = ServiceStatus & { readonly service: string; readonly title: string };
 interface Problem {
   readonly severity: Severity;
   readonly title: string;
@@ -37,8 +42,8 @@ interface Problem {
 export function problemSections(status: StatusDocument, style: OutputStyle): readonly (readonly string[])[] {
   const all = style.all === true;
   const conditions = all
-    ? [...waitsOf(status), ...warningsOf(status)].map(single)
-    : [...sameWaits(status), ...newWarnings(status).map(single)];
+    ? [...waitsAndOutages(status), ...warningsOf(status).map(rated)].map((first) => ({ first, others: [] }))
+    : [...sameWaits(status), ...newWarnings(status).map((one) => ({ first: rated(one), others: [] }))];
   const problems = [
     // With `--all`, the table of services shows the failed ones.
     ...(all ? [] : sameFailures(status)).map((group) => failureProblem(group, status)),
@@ -51,9 +56,6 @@ export function problemSections(status: StatusDocument, style: OutputStyle): rea
     ...shown.map((problem) => problemLines(problem, style)),
     hidden === 0 ? [] : [`${hidden} more not shown; run: picket status --all`],
   ];
-}
-function single(first: Condition): ProblemGroup<Condition> {
-  return { first, others: [] };
 }
 function problemLines(
   { severity, title, details, steps }: Problem,
@@ -75,7 +77,7 @@ function problemLines(
   ];
   return [...columns([heading], width, 0), ...columns(rows, width, 2)];
 }
-function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Problem {
+function failureProblem({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Problem {
   // An older daemon sends no summary, and includes the remedy in `why`.
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
@@ -83,7 +85,7 @@ function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: 
   const fix = `${first.state === 'failed' ? 'fix the cause, and ' : ''}stop its remaining resources by running ${commandLine(stop)} on each affected node. Then, ${condition && conditionText(condition)}, run: ${steps.map(commandLine).join('; ')}`;
   return {
     severity: 'CRITICAL',
-    title: stuckText(first),
+    title: first.title,
     details: [
       ['Also:', firstOf(others, MAX_NAMES)],
       ['Cause:', summary ?? why],
@@ -93,19 +95,19 @@ function failureProblem({ first, others }: ProblemGroup<ServiceStatus>, { at }: 
     steps: [stop, ...steps],
   };
 }
-function conditionProblem({ first, others }: ProblemGroup<Condition>, status: StatusDocument): Problem {
+function conditionProblem({ first, others }: ProblemGroup<Rated>, status: StatusDocument): Problem {
   const { at } = status;
   const until = first.until ?? at;
   const { reportedBy } = first;
   // An older daemon provides only the complete text, not its parts. The same applies to its warnings in the ledger.
   const hasFacts =
-    status.conditions !== undefined &&
+    (status.conditions !== undefined || first.kind === 'state') &&
     (reportedBy === undefined || (first.cause ?? first.ends) !== undefined);
   const { title, cause, impact }: Outline = hasFacts ? outline(first) : { title: first.text };
   // A hardware warning names the affected node, which may differ from the node that read its sensors.
   const namesNode = reportedBy === undefined || first.area === 'hardware' || mentions(title, reportedBy);
   return {
-    severity: severityOf(first, status),
+    severity: first.level,
     title: namesNode ? title : `${reportedBy}: ${title}`,
     details: [
       ['Also:', firstOf(others, MAX_NAMES)],
@@ -121,34 +123,49 @@ function conditionProblem({ first, others }: ProblemGroup<Condition>, status: St
     steps: first.steps,
   };
 }
-/** As in `picket status --check`, a problem is critical only if data is at risk, a service is down, or none can be started. */
-function severityOf(one: Condition, { view, nodes, services }: StatusDocument): Severity {
-  const state = services.find(({ id }) => id === one.service)?.state;
-  if (one.kind === 'warning') return isCritical(one) ? 'CRITICAL' : 'WARNING';
-  if (one.severity === 'info' || state === 'migrating') return 'INFO';
-  const isLost = nodes.some(({ name, standing }) => name === one.node && standing === 'lost');
-  const isDown = state === 'stopped' || state === 'uninitialized' || hasCode(one, 'service.undecided');
-  return one.severity === 'error' && (view?.quorate !== true || isLost || isDown) ? 'CRITICAL' : 'WARNING';
+function rated(one: Condition): Rated {
+  return { ...one, level: isCritical(one) ? 'CRITICAL' : 'WARNING' };
 }
-/** The services that need an operator, grouped by cause. */
-export function sameFailures(status: StatusDocument): readonly ProblemGroup<ServiceStatus>[] {
+
+/** The waits, preceded by the critical states that no wait explains. Migrations come last, because they end unaided. */
+function waitsAndOutages(status: StatusDocument): readonly Rated[] {
+  const waits = waitsOf(status);
+  // A failed service has its own layout, and an unknown one is the result of another critical state.
+  const outages = statesOf(status).filter(
+    (one) => isCritical(one) && !hasCode(one, 'service.failed', 'service.unknown'),
+  );
+  const moving = new Set(status.services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
+  const isMoving = ({ service = '' }: Condition): boolean => moving.has(service);
+  const levelOf = (wait: Condition): Severity => {
+    if (outages.some((one) => explains(wait, one))) return 'CRITICAL';
+    return wait.severity === 'info' || isMoving(wait) ? 'INFO' : 'WARNING';
+  };
+  return [
+    ...outages.filter((one) => !waits.some((wait) => explains(wait, one))).map(rated),
+    ...waits
+      .toSorted((a, b) => Number(isMoving(a)) - Number(isMoving(b)))
+      .map((wait) => ({ ...wait, level: levelOf(wait) })),
+  ];
+}
+
+/** Groups the waits and outages that have the same cause and end in the same ways. */
+export function sameWaits(status: StatusDocument): readonly ProblemGroup<Rated>[] {
   return groupByCause(
-    failedServices(status).map((service) => ({ ...service, service: service.id })),
-    ({ why, owner }) => `${owner}\n${why}`,
+    waitsAndOutages(status),
+    ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`,
   );
 }
 
-/** Groups the waits that have the same cause and end in the same ways. */
-export function sameWaits(status: StatusDocument): readonly ProblemGroup<Condition>[] {
-  return groupByCause(inOrder(status), ({ text, ends = [] }) => `${text}\n${alternatives(ends).text}`);
+export function failures(status: StatusDocument): readonly Failure[] {
+  return status.services.flatMap((service) =>
+    serviceStates(service, status).flatMap((one) =>
+      hasCode(one, 'service.failed') ? { ...service, service: service.id, title: outline(one).title } : [],
+    ),
+  );
 }
 
-/** Migrations come last because they finish without intervention. */
-function inOrder(status: StatusDocument): readonly Condition[] {
-  const listed = waitsOf(status);
-  const moving = new Set(status.services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
-  const isMoving = ({ service = '' }: Condition): boolean => moving.has(service);
-  return [...listed.filter((wait) => !isMoving(wait)), ...listed.filter(isMoving)];
+export function sameFailures(status: StatusDocument): readonly ProblemGroup<Failure>[] {
+  return groupByCause(failures(status), ({ why, owner }) => `${owner}\n${why}`);
 }
 
 /** The events and remedies that end a condition, each with its label: `Until:`, `Fix:` or `Or:`. */
@@ -167,11 +184,11 @@ export function untilTitle(one: Condition): string {
 }
 /**
  * Returns the warnings that are not redundant. It omits a warning about a fence device that a wait already names as
- * its cause, and warnings whose commands already appear in the redundancy line or in `suggested`.
+ * its cause, and warnings whose commands already appear in the redundancy line.
  */
-export function newWarnings(status: StatusDocument, suggested: readonly Step[] = []): readonly Condition[] {
+export function newWarnings(status: StatusDocument): readonly Condition[] {
   const listed = waitsOf(status);
-  const above = new Set([...(redundancy(status)?.steps ?? []), ...suggested].map(commandLine));
+  const above = new Set(redundancy(status)?.steps.map(commandLine));
   return warningsOf(status).filter((warning) => {
     const { node, device, cause, steps } = warning;
     if (isCritical(warning)) return true;

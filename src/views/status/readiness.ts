@@ -1,19 +1,12 @@
 /** Selects the parts of the failover readiness that no other problem in the status already reports. */
 
-import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
+import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
-import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { addsDetail, downFor, isReported, readinessStates } from '#src/conditions/derived/readiness.ts';
+import type { State } from '#src/conditions/derived/state.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
-
-export interface ReadinessProblem {
-  /** The node whose failure is assumed; absent if the readiness is unknown. */
-  readonly node?: string;
-  readonly text: string;
-  /** The causes, most important first. `text` names the first one. */
-  readonly causes: readonly ReadinessCause[];
-}
 
 /** The readiness as one line, if it is not a problem. */
 export function readinessNote({ readiness }: StatusDocument): string | undefined {
@@ -38,11 +31,8 @@ export function powerLosses({ nodes, view }: StatusDocument): readonly PowerLoss
   );
 }
 
-export function readinessProblems(status: StatusDocument): readonly ReadinessProblem[] {
-  const { readiness, view } = status;
-  if (readiness === undefined || view?.quorate !== true) return [];
-  if (readiness.state === 'unknown') return [{ text: readinessSummary(readiness), causes: [] }];
-  return readiness.nodes.flatMap((one) => (one.state === 'not-ready' ? newProblem(one, status) : []));
+export function readinessProblems(status: StatusDocument): readonly State[] {
+  return readinessStates(status).filter(addsDetail);
 }
 
 /** The labeled lines below a problem: the fix for each cause, and the causes after the first. */
@@ -53,33 +43,6 @@ export function readinessDetails(
     ...(index === 0 ? [] : [{ title: 'Also:', text, steps: [] }]),
     ...(fix === undefined || fix === causes[index - 1]?.fix ? [] : [{ title: 'Fix:', text: fix, steps }]),
   ]);
-}
-
-function newProblem(outcome: NodeReadiness, status: StatusDocument): readonly ReadinessProblem[] {
-  const causes = outcome.causes.filter((cause) => !isReported(cause, status));
-  const [first] = causes;
-  if (first === undefined) return [];
-  const down = downFor(outcome, causes);
-  const { node } = outcome;
-  return [{ node, text: outcomeText({ node, down, causes }, first.text), causes }];
-}
-
-/** The warnings that state a cause in full, with its fix. */
-const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
-  witness: ['witness.unreachable'],
-  data: ['drbd.copy-unusable', 'drbd.split-brain'],
-  network: ['network.down', 'guest.cut-off'],
-  host: ['service.requirement-missing', 'guest.host-unfit'],
-};
-
-/** Whether `picket status`, `--check` and `picket doctor` all show the cause as a problem of its own. */
-function isReported({ kind, node }: ReadinessCause, status: StatusDocument): boolean {
-  const { view, nodes, conditions = [] } = status;
-  if (['no-node', 'lost', 'lock', 'maintenance', 'frozen', 'fencing'].includes(kind)) return true;
-  // The line "no redundancy" names the nodes in standby if fewer than two others are left.
-  if (kind === 'standby')
-    return nodes.filter(({ name, standby }) => view?.members.includes(name) && !standby).length < 2;
-  return conditions.some((one) => hasCode(one, ...(WARNED_AS[kind] ?? [])) && (one.node ?? node) === node);
 }
 
 /** The impact of the causes that are reported separately, unless the header of `picket status` already implies it. */
@@ -104,8 +67,4 @@ function briefly({ kind, node, text }: ReadinessCause): string | undefined {
   if (kind === 'network') return `${node} has no uplink`;
   if (kind === 'host') return `${node} does not meet the requirements`;
   return kind === 'frozen' || kind === 'witness' ? text : undefined;
-}
-
-function downFor({ down }: NodeReadiness, causes: readonly ReadinessCause[]): readonly string[] {
-  return down.filter((id) => causes.some(({ services }) => services.length === 0 || services.includes(id)));
 }

@@ -4,7 +4,6 @@
  */
 
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
@@ -17,18 +16,6 @@ const LISTED = 8;
 
 export function serviceRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
   return rowsOf(assess(status), status, palette);
-}
-
-/** The services that need an operator, excluding those that only wait for their owner to be fenced. */
-export function failedServices(status: StatusDocument): readonly ServiceStatus[] {
-  return assess(status).flatMap(({ service, orphaned, urgency }) =>
-    urgency === 0 && !orphaned ? [service] : [],
-  );
-}
-
-/** `service:a has failed on n1`, for a service that needs an operator. */
-export function stuckText({ id, state, owner }: ServiceStatus): string {
-  return `${id} ${inState(state)}${owner === null ? '' : ` on ${owner}`}`;
 }
 
 export interface ServiceSummary {

@@ -2,6 +2,7 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/harmless.ts';
@@ -11,7 +12,7 @@ import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
 import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
-import { problemSections } from './problems.ts';
+import { failures, problemSections } from './problems.ts';
 import {
   detailedReadinessNote,
   readinessDetails,
@@ -19,8 +20,7 @@ import {
   readinessNote,
   readinessProblems,
 } from './readiness.ts';
-import { redundancy } from './redundancy.ts';
-import { failedServices, serviceCounts, serviceRows, serviceSummary } from './services.ts';
+import { serviceCounts, serviceRows, serviceSummary } from './services.ts';
 
 const FENCES_SHOWN = 5;
 const OUTCOMES_SHOWN = 3;
@@ -89,7 +89,7 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
 function services(status: StatusDocument, style: OutputStyle): Section {
   const { palette, width } = style;
   const explained = new Set([
-    ...failedServices(status).map(({ id }) => id),
+    ...failures(status).map(({ id }) => id),
     ...status.waits.flatMap(({ service }) => service ?? []),
     ...frozenInWarnings(status),
   ]);
@@ -146,7 +146,7 @@ function readinessLines(status: StatusDocument, { palette, width, all }: OutputS
     ...readinessImpact(status).map((text) => ({ text, causes: [] })),
   ];
   const shown = all === true ? outcomes : outcomes.slice(0, OUTCOMES_SHOWN);
-  const lines = shown.flatMap(({ text, causes }) => {
+  const lines = shown.flatMap(({ text, causes = [] }) => {
     const details = readinessDetails(all === true ? causes : causes.slice(0, OUTCOMES_SHOWN)).map(
       ({ title, ...cell }) => [{ text: title, paint: palette.dim }, cell],
     );

@@ -5,7 +5,7 @@ import type { ClusterEvent, StatusDocument, WitnessStatus } from '#src/api/types
 import { hasCode } from '#src/conditions/catalog.ts';
 import { mapTexts, oneLine } from '#src/config/harmless.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { check, headlines } from '#src/views/status/check.ts';
+import { check } from '#src/views/status/check.ts';
 import { fenceRows, fencingRows } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';
 import { withoutView } from '#src/views/status/text.ts';
@@ -31,7 +31,7 @@ export function pageView(
   events: readonly ClusterEvent[],
   { config, replication }: Details = {},
 ): PageView {
-  const { state } = check(status);
+  const { state, reasons } = check(status, true);
   const { witness, rollingReboot, conditions = [] } = status;
   const troubles = troublesOf(status);
   const replicas = config === undefined ? [] : replicasOf(config, replication);
@@ -42,7 +42,7 @@ export function pageView(
     clock: clockTime(status.at, status.at),
     tone: { OK: 'good', WARNING: 'careful', CRITICAL: 'bad', UNKNOWN: 'bad' }[state] as Tone,
     verdict: state,
-    reasons: reasonsOf(status, troubles),
+    reasons: reasonsOf(reasons, troubles),
     about: about(status),
     troubles,
     nodes: nodesOf(status, config, replicas),
@@ -66,8 +66,7 @@ export function pageView(
 }
 
 /** The reasons shown next to the verdict. If the problem list covers them all, only a count is shown. */
-function reasonsOf(status: StatusDocument, troubles: readonly Trouble[]): readonly string[] {
-  const reasons = headlines(status);
+function reasonsOf(reasons: readonly string[], troubles: readonly Trouble[]): readonly string[] {
   if (reasons.length > 0) return reasons;
   const open = troubles.filter(({ tone }) => tone !== 'plain').length;
   return [`${open} ${open === 1 ? 'problem needs' : 'problems need'} attention`];

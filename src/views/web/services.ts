@@ -1,12 +1,13 @@
 /** The services for the page's table, and the resource tree of one service. */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { serviceStates } from '#src/conditions/derived/services.ts';
 import { ADDRESS_AGENTS } from '#src/config/address.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { memoryText } from '#src/resources/rules/memory.ts';
-import { isDown } from '#src/views/status/check.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { guestMemory } from './memory.ts';
 import type { ReplicaView, ResourceView, ServiceView } from './model.ts';
@@ -32,7 +33,8 @@ export function servicesOf(
       const disks = worstOf(
         replicas.filter((one) => one.services.includes(service.id)).map((one) => one.state),
       );
-      const isOutage = service.state.startsWith('recover') || isDown(service, status.view?.members ?? []);
+      const isDown = serviceStates(service, status).some((one) => hasCode(one, 'service.down'));
+      const isOutage = isDown || service.state.startsWith('recover');
       return [
         {
           id: service.id,

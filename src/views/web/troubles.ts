@@ -3,9 +3,10 @@
  * the services that wait for its fence. Waits that end automatically come last.
  */
 
-import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { isCritical } from '#src/conditions/catalog.ts';
+import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -13,6 +14,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { aftermath, failoverLine } from '#src/views/status/failover.ts';
 import {
+  type Failure,
   labeledEndings,
   newWarnings,
   type ProblemGroup,
@@ -21,21 +23,18 @@ import {
   untilTitle,
 } from '#src/views/status/problems.ts';
 import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
-import { redundancy } from '#src/views/status/redundancy.ts';
-import { stuckText } from '#src/views/status/services.ts';
 import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { richTextOf } from './rich-text.ts';
 
 /** The maximum number of additional services to name when several have the same problem. */
 const NAMED = 6;
+const TONES = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'plain' } as const;
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
-  const waits = sameWaits(status).map((group) => ({ group: group, tone: toneOf(group.first, status) }));
-  const by = (...tones: readonly Tone[]): readonly Trouble[] =>
-    waits.filter(({ tone }) => tones.includes(tone)).map(({ group, tone }) => waiting(group, tone, status));
+  const waits = sameWaits(status).map((group) => waiting(group, TONES[group.first.level], status));
+  const by = (tone: Tone): readonly Trouble[] => waits.filter((one) => one.tone === tone);
   return [
-    ...startsBlocked(status),
     ...by('bad'),
     ...sameFailures(status).map((group) => failed(group, status)),
     ...by('careful'),
@@ -55,16 +54,6 @@ function recentFailover(status: StatusDocument): readonly Trouble[] {
   return [{ ...plain('aftermath', 'plain'), what: [failoverLine(status) ?? ''], ways }];
 }
 
-/** Why no services can start, unless the wait for a lost node, a lock or maintenance already explains it. */
-function startsBlocked({ view, nodes, locked, maintenance }: StatusDocument): readonly Trouble[] {
-  if (view === null || (view.quorate && view.mayStart)) return [];
-  const isWaitedFor =
-    (locked ?? maintenance) !== undefined || nodes.some(({ standing }) => standing === 'lost');
-  if (view.quorate && isWaitedFor) return [];
-  const what = `${view.mayStart ? '' : 'service starts are blocked: '}${view.reason}`;
-  return [{ ...plain('standstill', 'bad'), what: [what] }];
-}
-
 /** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
 function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
   if (missing === undefined || missing.steps.length === 0) return [];
@@ -72,7 +61,7 @@ function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
 }
 
 function notReady(status: StatusDocument): readonly Trouble[] {
-  return readinessProblems(status).map(({ node = '', text, causes }) => ({
+  return readinessProblems(status).map(({ node = '', text, causes = [] }) => ({
     ...plain(`readiness ${node}`, 'careful'),
     what: [text],
     ways: readinessDetails(causes).map(({ title, text, steps }) => ({
@@ -82,14 +71,14 @@ function notReady(status: StatusDocument): readonly Trouble[] {
   }));
 }
 
-function failed({ first, others }: ProblemGroup<ServiceStatus>, { at }: StatusDocument): Trouble {
+function failed({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Trouble {
   // The daemon does not list this command as a step, because an operator must read its output. It is added here so
   // that it can be copied with a click.
   const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
   const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
   return {
     ...plain(`failed ${first.id}`, 'bad'),
-    what: [stuckText(first)],
+    what: [first.title],
     also: firstOf(others, NAMED),
     since: sinceText(first.since, at),
     ways: [{ title: '', text: richTextOf(first.why, steps) }],
@@ -116,13 +105,6 @@ function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }:
 function subjectOf({ service, node }: Pick<Condition, 'service' | 'node'>): Pick<Trouble, 'subject'> {
   if (service !== undefined) return { subject: { kind: 'services', name: service } };
   return node === undefined ? {} : { subject: { kind: 'nodes', name: node } };
-}
-
-/** Waiting for a lost node or for a view is an outage, whereas a migration finishes without intervention. */
-function toneOf({ node, service }: Condition, { view, nodes, services }: StatusDocument): Tone {
-  if (view === null) return 'bad';
-  if (nodes.some(({ name, standing }) => standing === 'lost' && name === node)) return 'bad';
-  return services.some(({ id, state }) => id === service && state === 'migrating') ? 'plain' : 'careful';
 }
 
 function warnings(status: StatusDocument): readonly Trouble[] {

@@ -1,6 +1,6 @@
 /** `picket doctor` checks the fence devices instead of relying on the last periodic check. */
 import { expect, test } from 'vitest';
-import { examine, wellOf } from '#src/apps/cli/doctor/command.ts';
+import { areasWithoutErrors, examine } from '#src/apps/cli/doctor/command.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
@@ -8,7 +8,7 @@ async function doctor(world: World, node: number) {
   const client = { doctor: world.host(node).daemon?.doctor, status: async () => statusOf(world, node) };
   const { report } = await asked(world, examine(client as never, statusOf(world, node), 0));
   return {
-    well: wellOf(report)
+    well: areasWithoutErrors(report)
       .map(({ text }) => text)
       .join('\n'),
     findings: report.findings.map(({ text }) => text).join('\n'),

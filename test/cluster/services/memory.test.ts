@@ -1,6 +1,7 @@
 /** With `overcommit`, a guest starts or moves only where there is memory for it. */
 import { expect, test } from 'vitest';
 import type { ServiceVerb } from '#src/api/types/commands.ts';
+import { waitsOf } from '#src/conditions/legacy.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { createWorld } from '#src/sim/world.ts';
@@ -52,7 +53,7 @@ test('the first start waits for the figures, and both nodes report why a guest s
   const world = await cluster(THREE, [1, 1]);
   expect(places(world)).toEqual([0, 2, 1]);
   for (const node of [1, 2]) {
-    const waits = statusOf(world, node).conditions?.filter(({ service }) => service === 'service:low');
+    const waits = waitsOf(statusOf(world, node)).filter(({ service }) => service === 'service:low');
     expect(waits).toMatchObject([{ code: 'service.no-node' }]);
     expect(JSON.stringify(waits)).toContain('not enough memory (1 GiB needed, 0 MiB available)');
     const why = await asked(world, world.host(node).daemon?.why('low'));

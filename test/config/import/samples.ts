@@ -1,6 +1,6 @@
 /** Sample Heartbeat configurations, and helpers that check the result of importing them. */
 import { agents } from '#src/agents/registry.ts';
-import { formatFinding } from '#src/config/import/findings.ts';
+import { formatRemark } from '#src/config/import/findings.ts';
 import { type ImportOptions, type ImportResult, importHeartbeat } from '#src/config/import/import.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -52,11 +52,11 @@ export function runImport(
 
 /** The problems of an import as they are printed. */
 export function problemsOf({ problems }: ImportResult): readonly string[] {
-  return problems.map(formatFinding);
+  return problems.map(formatRemark);
 }
 
 export function notesOf({ notes }: ImportResult): readonly string[] {
-  return notes.map(formatFinding);
+  return notes.map(formatRemark);
 }
 
 /** Loads an import as the daemon would. Throws with all problems if `picket check` would reject it. */

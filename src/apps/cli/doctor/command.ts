@@ -12,7 +12,7 @@ import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
-import { asStep, type Finding, type Report, type Well } from '#src/views/doctor/finding.ts';
+import { asStep, type Finding, type HealthyArea, type Report } from '#src/views/doctor/finding.ts';
 import { guestFindings, healthyGuests, uplinkNotes } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
@@ -87,7 +87,7 @@ export async function examine(
   const report = {
     findings: withCablesFirst(findings, status, all, ports),
     notes,
-    well: wellOf({ findings, well }),
+    well: areasWithoutErrors({ findings, well }),
   };
   return { report, guests, collected };
 }
@@ -102,7 +102,7 @@ function printReport(report: Report, now: Millis, json: boolean, more: object): 
 }
 
 /** The areas without errors. */
-export function wellOf({ findings, well }: Report): readonly Well[] {
+export function areasWithoutErrors({ findings, well }: Report): readonly HealthyArea[] {
   const failed = new Set(findings.filter(({ severity }) => severity === 'error').map(({ area }) => area));
   // A guest cannot start on a node whose storage has failed.
   if (failed.has('storage')) failed.add('guests');
@@ -134,7 +134,14 @@ function guestCheckFailure({ kind, message }: ControlError, node: string): Findi
     kind === 'timeout'
       ? `libvirt did not respond on every node within ${GUESTS_TIMEOUT_MS / 1_000} s`
       : message;
-  return { area: 'guests', severity: 'error', nodes: [], text, steps: [asStep('virsh list --all', node)] };
+  return {
+    code: 'check.unavailable',
+    area: 'guests',
+    severity: 'error',
+    nodes: [],
+    text,
+    steps: [asStep('virsh list --all', node)],
+  };
 }
 
 /** Findings for a daemon that reports its status but not the results of the host checks. */
@@ -143,7 +150,7 @@ async function unseen(
   { node }: StatusDocument,
   now: Millis,
 ): Promise<readonly Finding[]> {
-  const about = { area: 'daemon', severity: 'warning', nodes: [node] } as const;
+  const about = { code: 'check.unavailable', area: 'daemon', severity: 'warning', nodes: [node] } as const;
   if (kind === 'denied') {
     const text = 'host checks require root or membership in the picket group';
     return [{ ...about, text, steps: [asStep('sudo picket doctor', node)] }];

@@ -34,6 +34,7 @@ export async function findWithoutDaemon(error: ControlError, now: Millis): Promi
 
 function noFile(node: string, text: string): Finding {
   return {
+    code: 'config.unreadable',
     area: 'cluster.xml',
     severity: 'error',
     nodes: [node],
@@ -60,7 +61,7 @@ function fileFindings(node: string, { path, problems, key, config }: CheckedFile
 }
 
 function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, isBlocked: boolean): Finding {
-  const about = { area: 'daemon', severity: 'error', nodes: [node] } as const;
+  const about = { code: 'daemon.unreachable', area: 'daemon', severity: 'error', nodes: [node] } as const;
   const since = unit === undefined || unit.since === null ? {} : { since: unit.since };
   if (error.kind !== 'no-daemon') {
     const command = error.kind === 'denied' ? 'sudo picket doctor' : 'journalctl -u picket -n 50';

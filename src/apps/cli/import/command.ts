@@ -2,7 +2,7 @@
 import { basename, dirname, join } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
 import { oneLine } from '#src/config/harmless.ts';
-import { type Finding, formatFinding } from '#src/config/import/findings.ts';
+import { formatRemark, type Remark } from '#src/config/import/findings.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
 import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
 import { generateKey } from '#src/config/key-file.ts';
@@ -62,7 +62,7 @@ export async function importCommand(options: ImportCommandOptions): Promise<numb
 }
 
 /** Adds the errors that `picket check` would report to `problems`, and its warnings to `notes`. */
-function check(xml: string, name: string, notes: Finding[], problems: Finding[], withPath: boolean): void {
+function check(xml: string, name: string, notes: Remark[], problems: Remark[], withPath: boolean): void {
   for (const problem of loadShown(xml, name, agents, undefined, true).problems) {
     const { line, severity, path, hint } = problem;
     // The path contains the IDs of the CIB, which identify the resource even if the file is not written.
@@ -98,8 +98,8 @@ function report(
   { json, output, withKey }: ImportCommandOptions & { readonly withKey: boolean },
   { xml, secrets }: ImportResult,
   created: readonly NewFile[],
-  notes: readonly Finding[],
-  problems: readonly Finding[],
+  notes: readonly Remark[],
+  problems: readonly Remark[],
 ): void {
   const ok = problems.length === 0;
   const paths = ok ? created.map(({ path }) => path) : [];
@@ -109,7 +109,7 @@ function report(
     return;
   }
   if (!ok) {
-    for (const finding of problems) printError(`error: ${oneLine(formatFinding(finding))}`);
+    for (const finding of problems) printError(`error: ${oneLine(formatRemark(finding))}`);
     const count = notes.length === 1 ? '1 note' : `${notes.length} notes`;
     const others = notes.length === 0 ? '' : ` (${count} will be shown afterward)`;
     printError(
@@ -118,7 +118,7 @@ function report(
     return;
   }
   if (output === undefined) printFile(xml ?? '');
-  for (const finding of notes) printError(`note: ${oneLine(formatFinding(finding))}`);
+  for (const finding of notes) printError(`note: ${oneLine(formatRemark(finding))}`);
   if (output === undefined) {
     for (const { name } of secrets)
       printError(

@@ -1,6 +1,6 @@
 /** Reads and converts a Pacemaker cluster, from files or from the running cluster. */
 import { oneLine } from '#src/config/harmless.ts';
-import { formatFinding } from '#src/config/import/findings.ts';
+import { formatRemark } from '#src/config/import/findings.ts';
 import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
 import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacemaker/import.ts';
@@ -41,7 +41,7 @@ export async function trialConfig(
   corosync: string | undefined,
 ): Promise<string> {
   const { xml, notes, problems } = await convert(files, cib, corosync, { noFencing: true, isTrial: true });
-  for (const finding of problems) printError(`error: ${oneLine(formatFinding(finding))}`);
+  for (const finding of problems) printError(`error: ${oneLine(formatRemark(finding))}`);
   if (xml === undefined) throw new CliError(`${cib.file} cannot be converted, so nothing was simulated`);
   const links =
     corosync === undefined ? ' Without --corosync FILE, one link and no quorum device are assumed.' : '';

@@ -31,7 +31,10 @@ export async function withCoordinatorsWaits(
     return service === undefined ? [] : waitOf(service, one);
   });
   if (waits.length === 0) return status;
-  const conditions = [...conditionsOf(status).filter((one) => !hasCode(one, 'service.undecided')), ...waits];
+  const conditions = [
+    ...(status.conditions ?? conditionsOf(status)).filter((one) => !hasCode(one, 'service.undecided')),
+    ...waits,
+  ];
   return { ...status, conditions, waits: textFields(conditions).waits };
 }
 

@@ -1,5 +1,5 @@
 /** Checks a converted cluster against the mandatory constraints of its CIB. It shares only the XML parser with the importer. */
-import type { Finding } from '#src/config/import/findings.ts';
+import type { Remark } from '#src/config/import/findings.ts';
 import { type Element, idOf, parseCib } from '#src/config/import/pacemaker/document.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -82,7 +82,7 @@ function locate(services: readonly ServiceConfig[], primitive: Element) {
 }
 
 /** Returns the constraints that do not hold, and the resources that are missing without a note. */
-export function brokenConstraints(text: string, { services }: ClusterConfig, notes: readonly Finding[]) {
+export function brokenConstraints(text: string, { services }: ClusterConfig, notes: readonly Remark[]) {
   const root = parseCib(text);
   const key = (service: ServiceConfig) => service.instanceOf ?? service.id;
   const reaches = (

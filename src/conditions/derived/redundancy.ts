@@ -1,18 +1,18 @@
-/** The nodes that cannot accept services now, for the header of `picket status` and for `--check`. */
+/** Derives the state of the redundancy from the nodes that cannot accept services now. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
-import { by } from '#src/conditions/format.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { since } from '../times.ts';
-import { stateSince } from './nodes.ts';
+import { since } from '#src/views/times.ts';
+import { type Advice, advise } from '../advise.ts';
+import { hasCode } from '../catalog.ts';
+import { by } from '../format.ts';
+import { conditionsOf, legacy } from '../legacy.ts';
+import { picket } from '../picket.ts';
+import { rejoinAdvice } from '../remedies.ts';
+import { type State, state } from './state.ts';
 
-/** Returns one line if nodes are offline or held, or no node is left to fail over to, and undefined otherwise. */
-export function redundancy(status: StatusDocument): Advice | undefined {
+/** Returns a state if nodes are offline or held, or no node is left to fail over to, and undefined otherwise. */
+export function redundancy(status: StatusDocument): State | undefined {
   const { view, nodes, at } = status;
   if (view === null || nodes.length < 2) return undefined;
   const offline = nodes.filter(({ name }) => !view.members.includes(name));
@@ -40,8 +40,10 @@ export function redundancy(status: StatusDocument): Advice | undefined {
         ),
     )
     .map((node) => ownFault(node, status) ?? remedyFor(node, offline.includes(node)));
-  const text = `${isAlone ? 'no redundancy: ' : ''}${states.join(', ')}`;
-  return remedies.reduce((all, remedy) => advise`${all}${remedy}`, advise`${text}`);
+  const summary = `${isAlone ? 'no redundancy: ' : ''}${states.join(', ')}`;
+  const { text, steps } = remedies.reduce((all, remedy) => advise`${all}${remedy}`, advise`${summary}`);
+  const facts = { summary, nodes: missing.map(({ name }) => name) };
+  return state(isAlone ? 'redundancy.lost' : 'redundancy.reduced', text, facts, steps);
 }
 
 /** A fenced node's record dates from the fence, but the node has been offline since its heartbeats stopped. */
@@ -73,4 +75,18 @@ function remedyFor({ name, standing, peer, reboot, powerOn }: NodeStatus, isOffl
   const isExpected = standing === 'fenced' || standing === 'left' || standing === 'never';
   const cause = standing === 'left' ? '; picketd was stopped or the host was shut down' : '';
   return isExpected ? advise`${cause}; ${rejoinAdvice(name, standing === 'fenced', powerOn)}` : advise``;
+}
+
+/** A view without quorum does not record the loss of a member, so that member's record still dates from its join. */
+export function stateSince(node: NodeStatus, status: StatusDocument): Millis {
+  const { view, at } = status;
+  if (view === null || node.standing !== 'member' || view.members.includes(node.name)) return node.since;
+  const silences = node.links.flatMap(({ silentFor }) => silentFor ?? []);
+  if (node.peer === 'dead' && silences.length > 0) return at - Math.min(...silences);
+  return conditionsOf(status).find((one) => hasCode(one, 'quorum.lost'))?.since ?? node.since;
+}
+
+/** Why the node is offline, without the advice on rejoining, which the header of `picket status` already shows. */
+export function offlineReason({ why, summary, steps = [] }: NodeStatus): string {
+  return summary ?? legacy.offlineReason(why, steps);
 }
