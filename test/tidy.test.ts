@@ -401,6 +401,8 @@ describe('every file of src', () => {
       'src/agents/mapped/address-agent.ts: reason.includes(',
       'src/agents/vm/end-migration.ts: reason.startsWith(',
       'src/agents/vm/monitor.ts: reason.startsWith(',
+      // An errno code.
+      'src/conditions/derived/redundancy.ts: why?.includes(',
       // `mentions` searches for a name, not for a phrase.
       'src/conditions/format.ts: message.split(',
       // The output of a fence agent.

@@ -79,7 +79,7 @@ function membershipStates(node: NodeStatus, { view, services }: StatusDocument):
   return [state('node.offline', text, facts, [{ ...startDaemon(name), ...(isBooting && { condition }) }])];
 }
 
-function fencingStates({ name, fencing }: NodeStatus, { nodes }: StatusDocument): readonly State[] {
+export function fencingStates({ name, fencing }: NodeStatus, { nodes }: StatusDocument): readonly State[] {
   // If the node is alone, the problem is the missing peer and not a fence device.
   if (fencing === undefined || nodes.length < 2 || (fencing.alone ?? legacy.isAlone(fencing.why))) return [];
   const { armed, why: cause } = fencing;

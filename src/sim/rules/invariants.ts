@@ -4,6 +4,7 @@
  *
  * The other rules are checked in view-invariants.ts and frame-invariants.ts (S3, S4), directive-invariants.ts
  * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), stop-invariants.ts (L3), ../ending.ts (L1), ../drbd.ts (S5, S6).
+ * status-invariants.ts checks the conditions.
  */
 import type { Millis } from '#src/host/ports.ts';
 

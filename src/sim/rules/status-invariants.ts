@@ -1,5 +1,5 @@
 /**
- * Checks that the status is honest. `picket status --check` is OK unless a published condition explains why not, and it
+ * Checks that the status is accurate. `picket status --check` is OK unless a published condition explains why not, and it
  * is never OK while a service has been active nowhere in the simulated world for a long time.
  */
 import type { StatusDocument } from '#src/api/types/status.ts';

@@ -5,7 +5,7 @@ import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { addsDetail } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
-import { explains, statesOf } from '#src/conditions/derived/states.ts';
+import { explains, fencingStates, statesOf } from '#src/conditions/derived/states.ts';
 import { by, listed } from '#src/conditions/format.ts';
 import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
@@ -44,7 +44,7 @@ export function clusterFindings(
     hasCode(one, 'link.tcp-blocked') &&
     ports?.tests.some(({ from, to }) => to === one.node && from === one.nodes?.[0]) === true;
   return [
-    ...statesOf(status).flatMap((one) => (isShown(one, status) ? stateFinding(one) : [])),
+    ...shownStates(status).map(stateFinding),
     ...status.nodes.flatMap(untested),
     ...drillFindings(status),
     ...status.nodes.flatMap((node) => standby(node, status)),
@@ -89,51 +89,34 @@ function hasOwnFinding(
   // Each node reports that its peer uses a different version.
   if (hasCode(one, 'config.version-differs')) return reporter.node !== queried.node;
   if (hasCode(one, 'fence.device-failed'))
-    return reporter.nodes.some((node) => node.name === one.node && isUnarmed(node));
+    return reporter.nodes.some((node) => node.name === one.node && fencingStates(node, reporter).length > 0);
   return one.link !== undefined || hasCode(one, 'service.frozen', 'service.flapping', 'node.standby');
 }
 
 /** Omits the states that are transient, or that a wait or another state reports in more detail. */
-function isShown(one: State, status: StatusDocument): boolean {
-  if (
-    hasCode(
-      one,
-      'node.lost',
-      'redundancy.lost',
-      'redundancy.reduced',
-      'service.unknown',
-      'service.in-transition',
-    )
-  )
-    return false;
-  if (hasCode(one, 'service.down') && status.at - (one.since ?? 0) < TRANSIENT_MS) return false;
-  return (
-    hasCode(one, 'quorum.missing') ||
-    (addsDetail(one) && !waitsOf(status).some((wait) => explains(wait, one)))
-  );
+function shownStates(status: StatusDocument): readonly State[] {
+  const waits = waitsOf(status);
+  return statesOf(status).filter((one) => {
+    if (hasCode(one, 'node.lost', 'redundancy.lost', 'redundancy.reduced', 'service.unknown')) return false;
+    const isRecent = hasCode(one, 'service.down') && status.at - (one.since ?? 0) < TRANSIENT_MS;
+    if (isRecent || hasCode(one, 'service.in-transition') || !addsDetail(one)) return false;
+    return hasCode(one, 'quorum.missing') || !waits.some((wait) => explains(wait, one));
+  });
 }
 
 function stateFinding(one: State): Finding {
   const { area, node, text, since, steps, causes } = one;
-  const severity = one.severity === 'error' ? 'error' : 'warning';
-  const about = { code: codeOf(one), area, severity, ...(since !== undefined && { since }) } as const;
-  if (!hasCode(one, 'failover.not-ready', 'failover.unknown')) {
-    const isFencing = node !== undefined && hasCode(one, 'fence.unarmed', 'fence.partly-armed');
-    return {
-      ...about,
-      nodes: node === undefined ? [] : [node],
-      text,
-      steps,
-      ...(isFencing && { symptom: deviceSymptom(node) }),
-    };
-  }
-  const fix = causes?.[0]?.steps === undefined ? causes?.[0]?.fix : undefined;
+  const fix = steps.length === 0 ? causes?.[0]?.fix : undefined;
   return {
-    ...about,
-    nodes: [],
+    code: codeOf(one),
+    area,
+    severity: one.severity === 'error' ? 'error' : 'warning',
+    // The node of `failover.not-ready` is only assumed to fail.
+    nodes: node === undefined || causes !== undefined ? [] : [node],
     text: fix === undefined ? text : `${text} (${fix})`,
-    steps: oneLine(steps, picket('status')),
-    symptom: causes?.every(({ kind }) => kind === 'data') ? NOT_REPLICATED : undefined,
+    ...(since !== undefined && { since }),
+    steps: hasCode(one, 'service.failed') ? steps : oneLine(steps, picket('status')),
+    symptom: causes?.every(({ kind }) => kind === 'data') ? NOT_REPLICATED : symptomOf(one, node ?? ''),
   };
 }
 
@@ -212,21 +195,16 @@ function warningFindings(warning: Condition, status: StatusDocument): readonly F
 }
 
 function symptomOf(warning: Condition, node: string): Symptom | undefined {
-  if (hasCode(warning, 'fence.device-failed')) return deviceSymptom(node);
+  if (hasCode(warning, 'fence.device-failed', 'fence.unarmed', 'fence.partly-armed')) {
+    const effect = `a fence device of ${node} is unreachable, so fencing ${node} may fail`;
+    return { kind: 'fence-device', of: node, effect };
+  }
   if (hasCode(warning, 'ping.failed'))
     return { kind: 'unreachable', from: node, effect: `${node} cannot reach a ping target` };
   // A failed disk, which these warnings also report, has a finding of its own.
   const isDegraded =
     hasCode(warning, 'resource.degraded') && /(?:^|\/)drbd:[^/]*$/.test(warning.resource ?? '');
   return isDegraded || hasCode(warning, 'drbd.copy-unusable') ? NOT_REPLICATED : undefined;
-}
-
-function deviceSymptom(node: string): Symptom {
-  return {
-    kind: 'fence-device',
-    of: node,
-    effect: `a fence device of ${node} is unreachable, so fencing ${node} may fail`,
-  };
 }
 
 /** No command restores a node's power or corrects a password file, so such a remedy becomes part of the text. */
@@ -236,10 +214,6 @@ function withManualRemedy(finding: Finding, one: Condition): Finding {
   const first = ends.find(({ manual }) => kind === 'warning' || manual);
   if (first === undefined || first.steps.length > 0) return finding;
   return { ...finding, text: `${finding.text} (${first.text})`, steps: [picket('why', node)] };
-}
-
-function isUnarmed({ fencing: state }: NodeStatus): boolean {
-  return state?.armed === 'no' || state?.armed === 'partly';
 }
 
 /** Reduces alternative steps to the first one that has no precondition. */

@@ -63,16 +63,8 @@ function withoutReport({
   const isOld = absence === 'too-old';
   const text = isOld ? `cannot check the host of ${node}: its picketd is too old` : `${node}: ${problem}`;
   const steps = [isOld ? asStep('picket --version', node) : asStep('systemctl status picket', node)];
-  return [
-    {
-      code: 'check.unavailable',
-      area: 'daemon',
-      severity: isOld ? 'warning' : 'error',
-      nodes: [node],
-      text,
-      steps,
-    },
-  ];
+  const severity = isOld ? 'warning' : 'error';
+  return [{ code: 'check.unavailable', area: 'daemon', severity, nodes: [node], text, steps }];
 }
 
 /** The host checks, which also work when the daemon is not running. */
@@ -95,13 +87,8 @@ export function hostFindings(
   };
   for (const [index, text] of silent.entries()) {
     const area = silentAreas?.[index] ?? legacy.silentArea(text);
-    add(
-      'check.unavailable',
-      area,
-      area === 'disk' ? 'error' : 'warning',
-      text,
-      AFTER_TIMEOUT[area] ?? 'picket check',
-    );
+    const command = AFTER_TIMEOUT[area] ?? 'picket check';
+    add('check.unavailable', area, area === 'disk' ? 'error' : 'warning', text, command);
   }
   if (unit !== undefined && !unit.atBoot)
     add('daemon.not-enabled', 'daemon', 'error', 'picketd is not enabled at boot', 'systemctl enable picket');
@@ -110,15 +97,10 @@ export function hostFindings(
     const text = `picketd exited with an error and was restarted ${times(unit.restarts)}${last}`;
     add('daemon.crashed', 'daemon', 'warning', text, 'journalctl -u picket -p warning -n 50');
   }
-  if (disk?.readOnly === true)
-    add(
-      'disk.read-only',
-      'disk',
-      'error',
-      `${disk.path} is read-only (${disk.mount})`,
-      'journalctl -k -p err -n 20',
-    );
-  else if (disk !== undefined && disk.free < MIN_FREE_BYTES) {
+  if (disk?.readOnly === true) {
+    const text = `${disk.path} is read-only (${disk.mount})`;
+    add('disk.read-only', 'disk', 'error', text, 'journalctl -k -p err -n 20');
+  } else if (disk !== undefined && disk.free < MIN_FREE_BYTES) {
     const text = `only ${bytes(disk.free)} free for ${disk.path} (${disk.mount}); at least ${bytes(MIN_FREE_BYTES)} is recommended`;
     add('disk.low', 'disk', 'error', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
   }
@@ -131,14 +113,10 @@ export function hostFindings(
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
     add('clock.not-synchronized', 'clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
   }
-  for (const { program, install } of missingProbes)
-    add(
-      'host.probe-missing',
-      'services',
-      'warning',
-      `cannot detect duplicate service addresses without ${program}`,
-      install,
-    );
+  for (const { program, install } of missingProbes) {
+    const text = `cannot detect duplicate service addresses without ${program}`;
+    add('host.probe-missing', 'services', 'warning', text, install);
+  }
   return found;
 }
 
@@ -180,16 +158,8 @@ function clockFindings(
   const fix = wrong.look?.host.clock?.mend ?? 'timedatectl status';
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
   const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
-  return [
-    {
-      code: 'clock.skew',
-      area: 'clocks',
-      severity: 'error',
-      nodes: [wrong.node],
-      text,
-      steps: [asStep(fix, wrong.node)],
-    },
-  ];
+  const steps = [asStep(fix, wrong.node)];
+  return [{ code: 'clock.skew', area: 'clocks', severity: 'error', nodes: [wrong.node], text, steps }];
 }
 
 /** A problem that `picket check` reports. `check` is the command that shows its place in the file. */

@@ -127,7 +127,7 @@ function rated(one: Condition): Rated {
   return { ...one, level: isCritical(one) ? 'CRITICAL' : 'WARNING' };
 }
 
-/** The waits, preceded by the critical states that no wait explains. Migrations come last, because they end unaided. */
+/** The waits, preceded by the critical states that no wait explains. Migrations come last, because they end automatically. */
 function waitsAndOutages(status: StatusDocument): readonly Rated[] {
   const waits = waitsOf(status);
   // A failed service has its own layout, and an unknown one is the result of another critical state.

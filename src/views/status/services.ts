@@ -4,6 +4,8 @@
  */
 
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { serviceStates } from '#src/conditions/derived/services.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
@@ -120,37 +122,15 @@ interface Assessment {
 }
 
 function assess(status: StatusDocument): Assessment[] {
-  const lost = new Set(status.nodes.filter((node) => node.standing === 'lost').map((node) => node.name));
   return status.services.map((service) => {
-    const orphaned = service.owner !== null && lost.has(service.owner);
-    return {
-      service,
-      orphaned,
-      urgency: orphaned ? 0 : isOnOfflineNode(service, status) ? 2 : urgencyOf(service),
-    };
+    const { state, owner } = service;
+    const states = serviceStates(service, status);
+    const orphaned = status.nodes.some(({ name, standing }) => name === owner && standing === 'lost');
+    const isStuck = orphaned || states.some((one) => hasCode(one, 'service.failed'));
+    const isSettled =
+      state === 'disabled' || (states.length === 0 && (state === 'started' || state === 'stopped'));
+    return { service, orphaned, urgency: isStuck ? 0 : isSettled ? 2 : 1 };
   });
-}
-
-/** Whether this is an instance on an offline node, which starts when the node rejoins. */
-function isOnOfflineNode({ only, state }: ServiceStatus, { view }: StatusDocument): boolean {
-  return only !== undefined && state === 'stopped' && view !== null && !view.members.includes(only);
-}
-
-function urgencyOf(service: ServiceStatus): Urgency {
-  switch (service.state) {
-    case 'failed':
-    case 'error':
-      return 0;
-    case 'started':
-      return service.frozen || service.partial !== undefined || service.unsteady !== undefined ? 1 : 2;
-    case 'disabled':
-      return 2;
-    case 'unknown':
-      // Without a view or quorum, every service is `unknown`. Otherwise a newer version of Picket set the state.
-      return service.lastKnown === undefined ? 0 : 1;
-    default:
-      return 1;
-  }
 }
 
 function stateText(service: ServiceStatus, orphaned: boolean): string {
