@@ -7,7 +7,8 @@ export const STATUS: readonly Sabotage[] = [
     what: 'A service that no node runs causes no condition, so `picket status --check` is OK.',
     rules: ['status'],
     patches: [{ file: 'conditions/derived/services.ts', find: 'if (!isExpected || (current', replace: "if (!isExpected || id !== '' || (current" }],
-    seeds: 40,
+    seeds: 1,
+    scenario: 'stopped-service-is-reported',
   },
   {
     name: 'states-are-not-published',
