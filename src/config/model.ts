@@ -280,7 +280,11 @@ export interface ConfigProblem {
   readonly area?: Area;
   /** Identifies the few problems that another check also covers. */
   readonly code?: 'unit-enabled' | 'libvirt-guests-enabled';
-  /** ID of the resource that cannot run on the host, because its unit, program or agent is missing or unusable. */
+  /** The code of the host check. Absent in problems reported by older versions of Picket. */
+  readonly check?: string;
+  /** The check did not finish, so it has not passed. */
+  readonly timedOut?: true;
+  /** ID of the resource that is certain to fail on the host. */
   readonly prevents?: string;
   /** The commands to run on the host. Set only if the hint consists entirely of commands. */
   readonly steps?: readonly Step[];

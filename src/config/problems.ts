@@ -9,7 +9,7 @@ export interface Place {
   readonly path: string;
 }
 
-type Details = Pick<ConfigProblem, 'area' | 'code' | 'prevents' | 'steps'>;
+type Details = Pick<ConfigProblem, 'area' | 'check' | 'timedOut' | 'code' | 'prevents' | 'steps'>;
 
 export interface Problems {
   error(place: Place, message: string, hint?: string, details?: Details): void;

@@ -1,10 +1,7 @@
 /** Checks that the users and groups of systemd units exist on this host. */
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, exitOf } from './ask-host.ts';
-
-export type Account =
-  | { readonly kind: 'user'; readonly name: string }
-  | { readonly kind: 'user-group'; readonly name: string };
+import type { RequirementOf, UnmetRequirement } from './requirements.ts';
 
 const KINDS = {
   user: { noun: 'user', database: 'passwd' },
@@ -13,28 +10,21 @@ const KINDS = {
 /** The exit code of getent if at least one name was not found. */
 const NOT_FOUND = 2;
 
-export function isAccount(thing: { readonly kind: string }): thing is Account {
-  return thing.kind in KINDS;
-}
-
-/** Runs getent once per database, and returns a function that reports an account's fault. Never rejects. */
-export async function inspectAccounts(
+/** Runs getent once per database. */
+export async function accountFindings(
   ports: AskPorts,
-  accounts: readonly Account[],
-): Promise<(account: Account) => { readonly cause: string; readonly fix: Advice } | undefined> {
-  const lookups = [...Map.groupBy(accounts, ({ kind }) => kind)].map(async ([kind, all]) => {
-    const names = [...new Set(all.map(({ name }) => name))];
-    return [kind, await missingNames(ports, KINDS[kind].database, names)] as const;
-  });
-  const missing = new Map(await Promise.all(lookups));
-  return ({ kind, name }) => {
-    if (missing.get(kind)?.includes(name) !== true) return undefined;
-    const { noun } = KINDS[kind];
-    return {
-      cause: `${noun} ${name} does not exist`,
-      fix: advise`create the ${noun} on this host, with the same ID as on the other nodes`,
-    };
-  };
+  accounts: readonly RequirementOf<'user' | 'user-group'>[],
+): Promise<readonly UnmetRequirement[]> {
+  const lookups = [...Map.groupBy(accounts, ({ kind }) => KINDS[kind])].map(
+    async ([{ noun, database }, all]) => {
+      const missing = await missingNames(ports, database, [...new Set(all.map(({ name }) => name))]);
+      const fix = advise`create the ${noun} on this host, with the same ID as on the other nodes`;
+      return all
+        .filter(({ name }) => missing.includes(name))
+        .map((wanted) => ({ wanted, message: `${noun} ${wanted.name} does not exist`, fix }));
+    },
+  );
+  return (await Promise.all(lookups)).flat();
 }
 
 async function missingNames(

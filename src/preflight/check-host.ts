@@ -8,14 +8,16 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import { mapTexts } from '#src/config/harmless.ts';
 import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/problems.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } from '#src/host/ports.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
+import { evaluate, type HostFinding, preventsStart } from './evaluate.ts';
 import type { HostQuestions } from './questions.ts';
-import { checkHostRequirements } from './requirements-check.ts';
+import type { Requirement } from './requirements.ts';
 
 export interface HostCheckDeps {
   readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
@@ -93,7 +95,8 @@ async function checkAddresses(
   });
   for (const { service, resource, why } of await hostObjections(runner, before, services)) {
     const place = addresses.get(resource.id);
-    if (place !== undefined) problems.error(place, `${service}: ${why}`);
+    if (place !== undefined)
+      problems.error(place, `${service}: ${why}`, undefined, { check: 'service-address' });
   }
 }
 
@@ -107,12 +110,51 @@ async function checkRequirements(
   { ports }: HostCheckDeps,
   problems: Problems,
 ): Promise<void> {
-  for (const finding of await checkHostRequirements(ports, questions.wanted)) {
-    const { wanted, severity = 'warning', message, hint, canRun, ...details } = finding;
+  for (const finding of withoutRepeats(await evaluate(ports, questions.wanted))) {
+    const { wanted, severity = 'warning', message, code, steps, check, timedOut } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
-    const area = isStorage ? 'storage' : 'cluster.xml';
-    const isFatal = EXECUTED.includes(wanted.kind) && details.code !== 'unit-enabled' && !canRun;
-    const prevents = isFatal && wanted.resource !== undefined ? { prevents: wanted.resource } : {};
-    problems[severity](wanted.place, `${wanted.by}: ${message}`, hint, { ...details, ...prevents, area });
+    // An agent may create a missing directory, and a guest may start without its definition file.
+    const isOptional =
+      wanted.mayBeProvided === true || (['file', 'directory'].includes(wanted.kind) && !wanted.requiredBy);
+    const isFatal = preventsStart(finding) && (EXECUTED.includes(wanted.kind) || !isOptional);
+    problems[severity](wanted.place, `${wanted.by}: ${message}`, hintOf(finding), {
+      area: isStorage ? 'storage' : 'cluster.xml',
+      check: check.code,
+      ...(timedOut && { timedOut }),
+      ...(code && { code }),
+      ...(steps && { steps }),
+      ...(isFatal && wanted.resource !== undefined && { prevents: wanted.resource }),
+    });
   }
+}
+
+export function hintOf({ suggestion, fix, hint }: HostFinding): string | undefined {
+  return suggestion ?? fix?.text ?? hint;
+}
+
+/** Keeps one finding per position. OCF agents and the cluster's own requirements are reported once per file. */
+export function withoutRepeats(all: readonly HostFinding[]): readonly HostFinding[] {
+  const groups = Map.groupBy(all, ({ wanted: { kind, service, place }, message }) =>
+    kind === 'agent' || service === undefined ? message : `${message} ${JSON.stringify(place)}`,
+  );
+  return [...groups.values()].flatMap(([first]) => first ?? []);
+}
+
+/**
+ * Selects the requirements to check, given the active services. An item that an earlier resource may provide is checked
+ * only while its resource is new or changed, so that a typo is reported once and a working service never.
+ */
+export function selectRequirements(
+  { wanted, services }: HostQuestions,
+  active: readonly ServiceConfig[],
+  only?: string,
+): readonly Requirement[] {
+  const attributesOf = (all: readonly ServiceConfig[]): ReadonlyMap<string, string> =>
+    new Map(all.flatMap(startOrder).map(({ id, attributes }) => [id, JSON.stringify(attributes)]));
+  const [before, after] = [attributesOf(active), attributesOf(services)];
+  return wanted.filter(({ resource = '', mayBeProvided }) => {
+    const isNew = before.get(resource) !== after.get(resource);
+    if (only === undefined) return isNew || mayBeProvided !== true;
+    return only === 'new' ? isNew : resource.startsWith(`${only}:`);
+  });
 }

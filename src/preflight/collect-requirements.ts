@@ -3,14 +3,16 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/address-conflicts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
-import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
-import { placeIn, resourcePlaces } from './places.ts';
-import type { HostItem, Requirement } from './requirements.ts';
+import { networkOf } from './networks.ts';
+import { type PlaceOf, placeIn, resourcePlaces, WHOLE_FILE } from './places.ts';
+import { belongsToHost, broughtBy, mayAddRoute, mayProvideAnything, resourcesBefore } from './provided.ts';
+import type { Requirement } from './requirements.ts';
 import { mountPointsOf, type ResourceWant, wantsOf } from './resource-requirements.ts';
 
 export interface File {
@@ -21,47 +23,66 @@ export interface File {
   readonly uses: readonly DeviceUse[];
 }
 
-/** Matches physical disks, as opposed to devices that a volume manager creates. */
-const DISK = /^\/dev\/(?:sd|vd|hd|xvd|nvme|mmcblk)[a-z0-9]+$/;
-/** Resources that attach disks, and resources that create devices on top of disks. */
-const BRINGS_DISKS = /iscsi|aoe|nvme|rbd|scsi/i;
-const BRINGS_DEVICES = /lvm|drbd|raid|crypt|zfs|zpool|multipath|vdo/i;
-
 /** `node` is a node ID. Paths and devices that exist only while a service runs on the node are omitted. */
 export function collectRequirements(file: File, agents: AgentRegistry, node: number): readonly Requirement[] {
-  const { cluster, config } = file;
-  const services = config.services.filter((service) => mayRunOn(service, config, node));
-  const placeOf = resourcePlaces(cluster, agents);
+  const isBrought = broughtBy(file.config.services.flatMap(startOrder));
+  return [
+    ...ownAddresses(file, node),
+    ...serviceRequirements(file.config, agents, node, resourcePlaces(file.cluster, agents)),
+    ...ofCluster(file).filter((one) => !isBrought(one)),
+  ];
+}
+
+/** The requirements of the services that may run on the node. The periodic check has no use for positions. */
+export function serviceRequirements(
+  config: ClusterConfig,
+  agents: AgentRegistry,
+  node: number,
+  placeOf: PlaceOf = () => WHOLE_FILE,
+): readonly Requirement[] {
+  const resources = config.services.flatMap(startOrder);
+  const isBrought = broughtBy(resources);
+  const mounts = mountPointsOf(resources);
   const locked = lockspaceUses(config, agents);
-  const ofServices = services.flatMap((service) =>
-    startOrder(service).flatMap((resource) =>
-      [...wantsOf(resource), ...lockspaceOf(locked.get(resource.id))].map(
-        ({ thing, attributes }): Requirement => {
-          const by = `${resource.type} "${resource.name}"`;
-          const isKept = thing.kind === 'drbd' && resource.type === 'drbd';
-          return {
-            ...thing,
-            ...(isKept && { use: drbdUse({ config, service, resource, node }, agents) }),
-            by,
-            resource: resource.id,
-            service: service.instanceOf ?? service.id,
-            place: placeOf(resource.id, ...attributes),
-          };
-        },
-      ),
-    ),
-  );
-  const brought = broughtBy(config.services.flatMap(startOrder));
-  const all = [...ownAddresses(file, node), ...ofServices, ...ofCluster(file)].filter(
-    (wanted) => !brought(wanted),
-  );
-  return [...new Map(all.map((wanted) => [JSON.stringify({ ...wanted, service: '' }), wanted])).values()];
+  return config.services
+    .filter((service) => mayRunOn(service, config, node))
+    .flatMap((service) => {
+      const before = resourcesBefore(service, config);
+      const hasMounts = mountPointsOf([...before, ...startOrder(service)]).length > 0;
+      let anything = before.some(mayProvideAnything);
+      let mayHaveRoute = before.some(mayAddRoute);
+      return startOrder(service).flatMap((resource) => {
+        const networks = (mayHaveRoute ? [] : networkOf(resource)).map((item) => ({
+          item,
+          attributes: ['address'],
+        }));
+        const own = [...wantsOf(resource), ...networks, ...lockspaceOf(locked.get(resource.id))]
+          .filter(({ item }) => !isBrought(item))
+          .map(
+            ({ item, attributes }): Requirement => ({
+              ...item,
+              ...(item.kind === 'drbd' &&
+                resource.type === 'drbd' && { use: drbdUse({ config, service, resource, node }, agents) }),
+              ...(item.kind === 'unit' && { provided: { mounts, anything } }),
+              by: `${resource.type} "${resource.name}"`,
+              resource: resource.id,
+              service: service.id,
+              place: placeOf(resource.id, ...attributes),
+              mayBeProvided: anything && !belongsToHost(item),
+              mayDangle: anything || hasMounts,
+            }),
+          );
+        anything ||= mayProvideAnything(resource);
+        mayHaveRoute ||= mayAddRoute(resource);
+        return own;
+      });
+    });
 }
 
 function lockspaceOf(locks: LockspaceUse | undefined): readonly ResourceWant[] {
   return locks === undefined
     ? []
-    : [{ thing: { kind: 'lockspace', locks }, attributes: ['device', 'vg_name'] }];
+    : [{ item: { kind: 'lockspace', locks }, attributes: ['device', 'vg_name'] }];
 }
 
 function ownAddresses({ cluster, config }: File, node: number): readonly Requirement[] {
@@ -72,26 +93,6 @@ function ownAddresses({ cluster, config }: File, node: number): readonly Require
       .filter(({ ip }) => !ip.startsWith('127.'))
       .map(({ ip }) => ({ kind: 'address', ip, by: `node "${name}"`, place: placeOfNode(cluster, ip, name) }))
   );
-}
-
-/** Whether a service mounts, activates or attaches the item, so that it exists only where the service runs. */
-export function broughtBy(resources: readonly ResourceConfig[]): (wanted: HostItem) => boolean {
-  const mounts = mountPointsOf(resources);
-  const kinds = resources.map(({ type, name, attributes }) => {
-    const program =
-      type === 'systemd' || type === 'script' ? name : (attributes['agent'] ?? attributes['type']);
-    return `${type} ${program ?? ''}`;
-  });
-  const disks = kinds.some((kind) => BRINGS_DISKS.test(kind));
-  const devices = disks || kinds.some((kind) => BRINGS_DEVICES.test(kind));
-  // LVM cannot read a DRBD device that is not Primary.
-  const onDrbd = resources.some(({ type }) => type === 'drbd');
-  return (wanted) => {
-    if (wanted.kind === 'group') return onDrbd;
-    if (!('path' in wanted) || wanted.kind === 'mountpoint') return false;
-    if (wanted.kind === 'device') return DISK.test(wanted.path) ? disks : devices;
-    return mounts.some((mount) => wanted.path === mount || wanted.path.startsWith(`${mount}/`));
-  };
 }
 
 function ofCluster({ cluster, config, uses }: File): readonly Requirement[] {

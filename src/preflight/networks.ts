@@ -1,19 +1,16 @@
-/** Checks that this host is connected to the network of a floating address. IPaddr2 finds the interface by its route. */
+/** Checks that this host has its own addresses, and is connected to the networks of the floating addresses. */
+import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { IP, ipOf } from '#src/agents/mapped/addresses.ts';
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { ipBits } from '#src/config/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
+import type { HostItem, RequirementOf, UnmetRequirement } from './requirements.ts';
 
-export interface Network {
-  readonly kind: 'network';
-  readonly ip: string;
-  readonly length: string | undefined;
-  readonly needsLink: boolean;
-}
+type Network = Extract<HostItem, { kind: 'network' }>;
 
 /** An entry of `ip -json route`. */
 interface Route {
@@ -31,30 +28,42 @@ export function networkOf({ type, name, attributes }: ResourceConfig): readonly 
   return [{ kind: 'network', ip, length, needsLink: isOn(attributes['monitor_link'], true) }];
 }
 
-/** Reads the routes once per address family, and returns a function that reports a network's fault. Never rejects. */
-export async function inspectNetworks(
+/** IPaddr2 finds the interface by its route. The routes are read once per address family. */
+export async function networkFindings(
   ports: AskPorts,
-  networks: readonly Network[],
-): Promise<(network: Network) => { readonly cause: string; readonly fix: Advice } | undefined> {
+  networks: readonly RequirementOf<'network'>[],
+): Promise<readonly UnmetRequirement[]> {
   const read = async (family: string) =>
     [family, parseJson((await ask(ports, 'ip', ['-json', '-family', family, 'route'])) ?? '')] as const;
   const tables = new Map(await Promise.all([...new Set(networks.map(familyOf))].map(read)));
-  return (network) => {
-    const routes = tables.get(familyOf(network));
-    if (!Array.isArray(routes)) return undefined;
-    const matching = (routes as readonly Route[]).filter((route) => covers(route, network));
+  return networks.flatMap((wanted) => {
+    const routes = tables.get(familyOf(wanted));
+    if (!Array.isArray(routes)) return [];
+    const matching = (routes as readonly Route[]).filter((route) => covers(route, wanted));
     const [first] = matching;
     if (first === undefined)
       return {
-        cause: `no interface is up in the network of ${[network.ip, network.length ?? []].flat().join('/')}`,
+        wanted,
+        message: `no interface is up in the network of ${[wanted.ip, wanted.length ?? []].flat().join('/')}`,
         fix: advise`give this host its own address in that network, and bring the interface up; to list the interfaces, run there: ${{ command: ['ip', '-brief', 'address'] }}`,
       };
-    if (!network.needsLink || !matching.every(({ flags }) => flags?.includes('linkdown'))) return undefined;
-    return {
-      cause: `interface ${first.dev} has no link`,
-      fix: advise`check the cable and the switch port of that interface on this host`,
-    };
-  };
+    if (!wanted.needsLink || !matching.every(({ flags }) => flags?.includes('linkdown'))) return [];
+    const fix = advise`check the cable and the switch port of that interface on this host`;
+    return { wanted, message: `interface ${first.dev} has no link`, fix };
+  });
+}
+
+export async function addressFindings(
+  ports: AskPorts,
+  all: readonly RequirementOf<'address'>[],
+): Promise<readonly UnmetRequirement[]> {
+  const output = await ask(ports, 'ip', ['-json', 'address', 'show']);
+  const own = parseInterfaces(output ?? '').flatMap(({ addresses }) => addresses.map(({ ip }) => ip));
+  const others = own.filter((ip) => !/^(?:127\.|::1$|fe80:)/.test(ip));
+  const hint = `it has ${others.slice(0, 8).join(', ') || 'only loopback addresses'}`;
+  return all
+    .filter(({ ip }) => own.length > 0 && !own.includes(ip))
+    .map((wanted) => ({ wanted, message: `this host does not have the address ${wanted.ip}`, hint }));
 }
 
 function familyOf({ ip }: Network): string {

@@ -7,6 +7,8 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 /** Returns the position of the first listed attribute that is present, or else of the resource's element. */
 export type PlaceOf = (id: string, ...attributes: readonly string[]) => Place;
 
+export const WHOLE_FILE: Place = { at: { line: 1, column: 1 }, path: '/' };
+
 export function resourcePlaces(cluster: XmlElement, agents: AgentRegistry): PlaceOf {
   const elements = new Map<string, XmlElement>();
   const learn = (element: XmlElement): void => {

@@ -1,4 +1,5 @@
 /** The host requirements of a cluster.xml, such as programs, units and devices. */
+import type { Advice } from '#src/conditions/advise.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Place } from '#src/config/problems.ts';
 import type { DrbdUse } from './drbd/use.ts';
@@ -12,7 +13,17 @@ export type Requirement = {
   readonly resource?: string;
   /** The service that has the requirement, if any. */
   readonly service?: string;
+  /** An earlier resource may create the item, so its absence proves nothing while the service is not running. */
+  readonly mayBeProvided?: boolean;
+  /** The path may be a link into storage that the service mounts. Such a link dangles where the service is not running. */
+  readonly mayDangle?: boolean;
+  /** For a unit: the cluster's mount points, and whether an earlier resource may create the files of the unit. */
+  readonly provided?: { readonly mounts: readonly string[]; readonly anything: boolean };
+  /** The unit that has the requirement, if cluster.xml does not name it. */
+  readonly requiredBy?: string;
 } & HostItem;
+
+export type RequirementOf<Kind extends HostItem['kind']> = Requirement & { readonly kind: Kind };
 
 /** Paths are absolute; `program` may also be a name that is looked up in PATH. */
 export type HostItem =
@@ -22,6 +33,14 @@ export type HostItem =
   | { readonly kind: 'interface'; readonly name: string }
   /** The host's own address, used for heartbeats. */
   | { readonly kind: 'address'; readonly ip: string }
+  /** The network of a service's address. */
+  | {
+      readonly kind: 'network';
+      readonly ip: string;
+      readonly length: string | undefined;
+      readonly needsLink: boolean;
+    }
+  | { readonly kind: 'user' | 'user-group'; readonly name: string }
   /** An OCF agent: `heartbeat:IPaddr2`. */
   | { readonly kind: 'agent'; readonly name: string }
   /** A systemd unit, including its suffix. */
@@ -44,8 +63,10 @@ export type HostItem =
  */
 export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;
-  /** The resource can run on this host despite the problem. */
-  readonly canRun?: true;
+  /** A remedy that mixes text and commands. It replaces `hint`. */
+  readonly fix?: Advice;
+  /** A likely correction of cluster.xml, which is shown instead of the remedy next to a position in the file. */
+  readonly suggestion?: string | undefined;
 }
 
 export interface UnmetRequirement extends Complaint {

@@ -14,7 +14,7 @@ import type { HostItem } from './requirements.ts';
 
 /** A requirement of a resource, and the attributes that may specify it, the most likely first. */
 export interface ResourceWant {
-  readonly thing: HostItem;
+  readonly item: HostItem;
   readonly attributes: readonly string[];
 }
 
@@ -30,7 +30,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
   systemd: (attributes, name) => unit(given(attributes, 'unit') ?? name, 'unit', 'name'),
   drbd: (attributes, name) => [
     {
-      thing: { kind: 'drbd', name: given(attributes, 'resource') ?? name },
+      item: { kind: 'drbd', name: given(attributes, 'resource') ?? name },
       attributes: ['resource', 'name'],
     },
   ],
@@ -44,7 +44,7 @@ const TYPES: Readonly<Record<string, Reader>> = {
     // If the hypervisor is configured explicitly, the configuration check already covers this.
     ...(hypervisorUri(attributes) === undefined ? unsupportedAttributes(attributes, XEN_URI) : []).map(
       ({ name: attribute, why }): ResourceWant => ({
-        thing: { kind: 'not-xen', attribute, why },
+        item: { kind: 'not-xen', attribute, why },
         attributes: [attribute],
       }),
     ),
@@ -92,7 +92,7 @@ export function wantsOf({ type, name, attributes }: ResourceConfig): readonly Re
 export function mountPointsOf(resources: readonly ResourceConfig[]): readonly string[] {
   return resources
     .flatMap(wantsOf)
-    .flatMap(({ thing }) => (thing.kind === 'mountpoint' ? [thing.path.replace(/\/+$/, '')] : []));
+    .flatMap(({ item }) => (item.kind === 'mountpoint' ? [item.path.replace(/\/+$/, '')] : []));
 }
 
 function ofOcf(
@@ -102,12 +102,12 @@ function ofOcf(
 ): readonly ResourceWant[] {
   if (agent === undefined) return [];
   const known = PARAMETERS[agent.split(':').at(-1) ?? ''] ?? {};
-  const things = Object.entries(known).flatMap(([parameter, read]) => {
+  const items = Object.entries(known).flatMap(([parameter, read]) => {
     const value = given(parameters, parameter);
-    const thing = value === undefined ? undefined : read(value, parameters);
-    return thing === undefined ? [] : [{ thing, attributes: attributesOf(parameter) }];
+    const item = value === undefined ? undefined : read(value, parameters);
+    return item === undefined ? [] : [{ item, attributes: attributesOf(parameter) }];
   });
-  return [{ thing: { kind: 'agent', name: agent }, attributes: ['agent', 'type'] }, ...things];
+  return [{ item: { kind: 'agent', name: agent }, attributes: ['agent', 'type'] }, ...items];
 }
 
 /** Returns the OCF agent, such as `heartbeat:IPaddr2`, or undefined for an invalid name, which fails at start time. */
@@ -139,8 +139,8 @@ function path(
   attributes: Attributes,
   name: string,
 ): readonly ResourceWant[] {
-  const thing = absolute(kind, given(attributes, name) ?? '');
-  return thing === undefined ? [] : [{ thing, attributes: [name] }];
+  const item = absolute(kind, given(attributes, name) ?? '');
+  return item === undefined ? [] : [{ item, attributes: [name] }];
 }
 
 function commandIn(attributes: Attributes, name: string): readonly ResourceWant[] {
@@ -148,12 +148,12 @@ function commandIn(attributes: Attributes, name: string): readonly ResourceWant[
   // A bare program name cannot be checked if the resource sets its own PATH.
   const ownPath = /(?:^|\s)PATH=/.test(`${attributes['env'] ?? ''} ${attributes[name] ?? ''}`);
   if (program === undefined || (ownPath && !program.startsWith('/'))) return [];
-  return [{ thing: { kind: 'program', path: program }, attributes: [name] }];
+  return [{ item: { kind: 'program', path: program }, attributes: [name] }];
 }
 
 function unit(name: string, ...attributes: readonly string[]): readonly ResourceWant[] {
   if (!UNIT.test(name)) return [];
-  return [{ thing: { kind: 'unit', name: UNIT_SUFFIX.test(name) ? name : `${name}.service` }, attributes }];
+  return [{ item: { kind: 'unit', name: UNIT_SUFFIX.test(name) ? name : `${name}.service` }, attributes }];
 }
 
 /** A guest without a definition file must be defined in libvirt. */
@@ -161,12 +161,12 @@ function guest(attributes: Attributes, name: string): readonly ResourceWant[] {
   const uri = given(attributes, 'hypervisor_uri') ?? 'auto';
   const isDefined = ['xmlfile', 'path'].some((one) => given(attributes, one) !== undefined);
   const isHere = uri === 'auto' || uri === 'qemu:///system';
-  return isDefined || !isHere ? [] : [{ thing: { kind: 'guest', name }, attributes: ['name'] }];
+  return isDefined || !isHere ? [] : [{ item: { kind: 'guest', name }, attributes: ['name'] }];
 }
 
 function xenFile(attributes: Attributes, name: string): readonly ResourceWant[] {
   const driver = driverOf(hypervisorUri(attributes) ?? XEN_URI);
   if (driver.ownFiles === undefined) return [];
   const files = candidateFiles(name, attributes, driver, false);
-  return [{ thing: { kind: 'xen-file', files }, attributes: ['xmlfile', 'path', 'name'] }];
+  return [{ item: { kind: 'xen-file', files }, attributes: ['xmlfile', 'path', 'name'] }];
 }

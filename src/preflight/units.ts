@@ -1,11 +1,13 @@
 /** Checks that the required systemd units exist on this host, are not enabled, and can be monitored. */
 import { mayBeUmbrella, umbrellaMembers, umbrellaProblem, umbrellaQuery } from '#src/agents/umbrella-unit.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 import { createGuess, listDirectories } from './paths.ts';
-import type { Complaint, Requirement, UnmetRequirement } from './requirements.ts';
-import { systemctl, type UnitProperties, unitStates } from './unit-states.ts';
+import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';
+import { statesOf } from './unit-requirements.ts';
+import { systemctl, type UnitProperties } from './unit-states.ts';
 
-type UnitRequirement = Extract<Requirement, { kind: 'unit' }>;
+type Units = readonly RequirementOf<'unit'>[];
 
 const UNIT_DIRECTORIES = [
   '/etc/systemd/system',
@@ -14,66 +16,61 @@ const UNIT_DIRECTORIES = [
   '/lib/systemd/system',
 ];
 
-/** Never rejects. */
 export async function unitFindings(
   ports: AskPorts,
-  all: readonly Requirement[],
+  all: Units,
+  suggests: boolean,
 ): Promise<readonly UnmetRequirement[]> {
-  const wanted = all.filter((one): one is UnitRequirement => one.kind === 'unit');
-  const names = [...new Set(wanted.map(({ name }) => name))];
-  if (names.length === 0) return [];
-  const stateOf = await unitStates(ports, names);
-  if (stateOf === undefined) return [];
-  const isMissing = [...stateOf.values()].some(({ LoadState }) => LoadState === 'not-found');
-  const known = isMissing ? await knownUnits(ports) : [];
+  // The evaluator has already queried the units in cluster.xml, so only their dependencies need another process.
+  const groups = [...Map.groupBy(all, ({ requiredBy }) => requiredBy === undefined).values()];
+  const known = await Promise.all(groups.map((units) => statesOf(ports, units)));
+  const states = new Map(known.flatMap((one) => [...(one ?? [])]));
+  const isMissing = (name: string): boolean => states.get(name)?.['LoadState'] === 'not-found';
+  const names = suggests && all.some(({ name }) => isMissing(name)) ? await knownUnits(ports) : [];
   const guess = createGuess();
-  const findings = wanted.map(async (one) => {
-    const state = stateOf.get(one.name) ?? {};
-    const found = judge(one.name, state, () => guess(one.name, known));
-    const umbrella = await judgeUmbrella(ports, one.name, state, names);
-    return [found, umbrella].flatMap((complaint) => (complaint ? [{ wanted: one, ...complaint }] : []));
+  return all.flatMap((wanted) => {
+    const fault = loadFault(wanted.name, states.get(wanted.name));
+    const near = isMissing(wanted.name) ? guess(wanted.name, names) : undefined;
+    return fault === undefined ? [] : { wanted, ...fault, suggestion: near && `did you mean "${near}"?` };
+  });
+}
+
+function loadFault(name: string, { LoadState }: UnitProperties = {}): Complaint | undefined {
+  if (LoadState === 'not-found')
+    return {
+      message: `unit ${name} does not exist`,
+      fix: advise`install the unit on this host, then run there: ${{ command: ['systemctl', 'daemon-reload'] }}`,
+    };
+  if (LoadState === 'masked') return { message: `unit ${name} is masked`, ...systemctl(['unmask', name]) };
+  if (LoadState !== 'bad-setting' && LoadState !== 'error') return undefined;
+  return {
+    message: `systemd cannot load unit ${name}`,
+    fix: advise`correct the unit file on this host; to see the error, run there: ${{ command: ['systemctl', 'status', name] }}`,
+  };
+}
+
+/** Finds the units in cluster.xml that are enabled or cannot be monitored. */
+export async function unitSetupFindings(ports: AskPorts, all: Units): Promise<readonly UnmetRequirement[]> {
+  const managed = all.filter(({ requiredBy }) => requiredBy === undefined);
+  const states = await statesOf(ports, managed);
+  const findings = managed.map(async (wanted) => {
+    const { name } = wanted;
+    const { Type, UnitFileState } = states?.get(name) ?? {};
+    const message = `${name} is enabled: systemd starts it whenever this host boots, regardless of where the service runs`;
+    const enabled: Complaint | false = UnitFileState === 'enabled' && {
+      code: 'unit-enabled',
+      message,
+      ...systemctl(['disable', name]),
+    };
+    const members =
+      states &&
+      mayBeUmbrella(name, Type) &&
+      umbrellaMembers((await ask(ports, 'systemctl', umbrellaQuery(name))) ?? '');
+    const umbrella =
+      members && umbrellaProblem(name, members, (member) => managed.some((one) => one.name === member));
+    return [enabled, umbrella].flatMap((complaint) => (complaint ? { wanted, ...complaint } : []));
   });
   return (await Promise.all(findings)).flat();
-}
-
-async function judgeUmbrella(
-  ports: AskPorts,
-  name: string,
-  { Type }: UnitProperties,
-  managed: readonly string[],
-): Promise<Complaint | undefined> {
-  if (!mayBeUmbrella(name, Type)) return undefined;
-  const members = umbrellaMembers((await ask(ports, 'systemctl', umbrellaQuery(name))) ?? '');
-  const problem = members && umbrellaProblem(name, members, (member) => managed.includes(member));
-  return problem && { ...problem, canRun: true };
-}
-
-function judge(
-  name: string,
-  { LoadState, UnitFileState }: UnitProperties,
-  guess: () => string | undefined,
-): Complaint | undefined {
-  if (LoadState === 'not-found') {
-    const near = guess();
-    const hint =
-      near === undefined
-        ? 'list the available units with systemctl list-unit-files'
-        : `did you mean "${near}"?`;
-    return { message: `unit ${name} does not exist on this host`, hint };
-  }
-  if (LoadState === 'masked')
-    return {
-      message: `${name} is masked on this host and cannot be started`,
-      ...systemctl(['unmask', name]),
-    };
-  if (LoadState === 'bad-setting' || LoadState === 'error')
-    return {
-      message: `systemd cannot load ${name} on this host`,
-      ...systemctl(['status', name], ' shows the cause'),
-    };
-  if (UnitFileState !== 'enabled') return undefined;
-  const message = `${name} is enabled: systemd starts it whenever this host boots, regardless of where the service runs`;
-  return { code: 'unit-enabled', message, ...systemctl(['disable', name]) };
 }
 
 /** Reports an enabled unit that starts guests at boot. */

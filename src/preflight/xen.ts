@@ -2,22 +2,20 @@
 import { drbdDiskProblem } from '#src/agents/vm/definition-files.ts';
 import { isXen, XEN_CAPABILITIES } from '#src/libvirt/host-uri.ts';
 import { type AskPorts, ask } from './ask-host.ts';
-import type { Requirement, UnmetRequirement } from './requirements.ts';
+import type { RequirementOf, UnmetRequirement } from './requirements.ts';
 
 export async function xenFindings(
   ports: AskPorts,
-  all: readonly Requirement[],
+  all: readonly RequirementOf<'not-xen' | 'xen-file'>[],
 ): Promise<readonly UnmetRequirement[]> {
-  const relevant = all.filter((one) => one.kind === 'not-xen' || one.kind === 'xen-file');
-  if (relevant.length === 0 || !isXen((await ask(ports, 'cat', [XEN_CAPABILITIES])) ?? '')) return [];
-  const found = relevant.map(async (wanted): Promise<readonly UnmetRequirement[]> => {
+  if (!isXen((await ask(ports, 'cat', [XEN_CAPABILITIES])) ?? '')) return [];
+  const found = all.map(async (wanted): Promise<readonly UnmetRequirement[]> => {
     if (wanted.kind === 'not-xen') {
       const message = `${wanted.attribute} has no effect on this Xen host: ${wanted.why}`;
       return [{ wanted, message, hint: 'remove the attribute' }];
     }
     const message = await fileProblem(ports, wanted.files);
-    // The guest may still start from a definition that libvirt already has.
-    return message === undefined ? [] : [{ wanted, message, canRun: true }];
+    return message === undefined ? [] : [{ wanted, message }];
   });
   return (await Promise.all(found)).flat();
 }

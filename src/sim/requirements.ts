@@ -2,6 +2,7 @@
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { Commands } from '#src/host/ports.ts';
+import { WHOLE_FILE } from '#src/preflight/places.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
 
 export function unitOf(service: string): string {
@@ -23,7 +24,7 @@ export function simulatedRequirements(
     };
     return checkRequirements(
       { commands: { run } },
-      services.map(({ id }) => ({ service: id, thing: { kind: 'unit', name: unitOf(id) } })),
+      services.map(({ id }) => ({ service: id, kind: 'unit', name: unitOf(id), by: id, place: WHOLE_FILE })),
     );
   };
 }

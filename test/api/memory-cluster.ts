@@ -271,7 +271,7 @@ const CHECK: ConfigCheck = {
           line: 9,
           column: 5,
           path: '/cluster/rm',
-          message: 'script "s": this host has no program /opt/x',
+          message: 'script "s": program /opt/x does not exist',
           hint: 'install it',
         },
       ],

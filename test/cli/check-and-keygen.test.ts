@@ -106,8 +106,8 @@ test('the installed file must list this host, and missing programs are reported 
   const node = await onHost('node1.example.com', path);
   expect(node).toMatchObject({ code: 0, stdout: `${path}: 2 warnings (nodes: 2, services: 1)\n` });
   expect(node.stderr.trimEnd().split('\n')).toEqual([
-    `${path}:10:99: warning: fencedevice "bmc1": this host has no program /etc/picket/pw (install it on this host, or correct the path)`,
-    `${path}:14:54: warning: process "web": this host has no program /opt/nowhere/run ` +
+    `${path}:10:99: warning: fencedevice "bmc1": program /etc/picket/pw does not exist (install it on this host, or correct the path)`,
+    `${path}:14:54: warning: process "web": program /opt/nowhere/run does not exist ` +
       '(install it on this host, or keep service:web off the host with a restricted failoverdomain)',
   ]);
   expect(await onHost('alpha', await fileWith(lacking))).toMatchObject({ code: 0, stderr: '' });
@@ -133,7 +133,7 @@ test('--all-nodes lists problems under each node, and an offline node is not an 
     code: 0,
     stdout: `${path}: no problems (nodes: 2, services: 1)\n`,
     stderr:
-      'node2:\n  cluster.xml:9:5: warning: script "s": this host has no program /opt/x (install it)\n' +
+      'node2:\n  cluster.xml:9:5: warning: script "s": program /opt/x does not exist (install it)\n' +
       'node3: not checked: it is not a member of the cluster\n',
   });
   const json = await runCli('picket', ['check', '--all-nodes', '--json', path], { socket: socketPath });

@@ -44,10 +44,10 @@ test('lists the findings under the name of each node, and reports a node that is
   const lines = found.stderr.split('\n').filter((line) => line !== '' && !line.includes('fencedevice'));
   expect(lines.slice(lines.indexOf('n2:') + 1)).toEqual([
     expect.stringMatching(
-      /^ {2}\/.*next\.xml:\d+:\d+: warning: script "n2": this host has no program \/opt\/only-n2 \(install it on this host/,
+      /^ {2}\/.*next\.xml:\d+:\d+: warning: script "n2": program \/opt\/only-n2 does not exist \(install it on this host/,
     ),
     expect.stringMatching(
-      /^ {2}\/.*next\.xml:\d+:\d+: warning: process "p": this host has no program \/opt\/shop \(install it on this host/,
+      /^ {2}\/.*next\.xml:\d+:\d+: warning: process "p": program \/opt\/shop does not exist \(install it on this host/,
     ),
     expect.stringMatching(
       /^ {2}\/.*cluster\.xml:1:1: warning: it contains passwords and .*: chmod 600 \/.*cluster\.xml$/,
@@ -72,7 +72,7 @@ test('lists the findings under the name of each node, and reports a node that is
     const pushed = await runCli('picket', ['config', 'push', '-q', await fileOf(cluster, text)], {
       socket: cluster.socket(daemon.node),
     });
-    const reported = [...pushed.stderr.matchAll(/^(n\d.*?): .*this host has no program (\S+)/gm)].map(
+    const reported = [...pushed.stderr.matchAll(/^(n\d.*?): .*program (\S+) does not exist/gm)].map(
       ([, ...about]) => about,
     );
     const news = [

@@ -28,16 +28,14 @@ test.skipIf(missing)('reports missing, enabled and masked units, and starts none
     await hosts.shell('n1', 'systemctl daemon-reload; systemctl enable early; systemctl mask gone');
     const output = await hosts.shell('n1', `${BIN}/picket check /etc/units.xml 2>&1`, { timeout: 60_000 });
     expect(output.split('\n').filter((line) => !line.includes('fence method'))).toEqual([
-      '/etc/units.xml:2:34: warning: systemd "shpo": unit shpo.service does not exist on this host (did you mean "shop.service"?)',
+      '/etc/units.xml:2:34: warning: systemd "shpo": unit shpo.service does not exist (did you mean "shop.service"?)',
       expect.stringMatching(
         /:4:16: warning: systemd "early": early\.service is enabled: .*systemctl disable early\.service/,
       ),
       expect.stringMatching(
         /:5:16: warning: systemd "gone": gone\.service is masked .*systemctl unmask gone\.service/,
       ),
-      expect.stringMatching(
-        /:6:16: warning: systemd "shop\.socket": unit shop\.socket does not exist on this host/,
-      ),
+      expect.stringMatching(/:6:16: warning: systemd "shop\.socket": unit shop\.socket does not exist/),
       '/etc/units.xml: 5 warnings (nodes: 1, services: 1)',
     ]);
     expect(await hosts.shell('n1', 'systemctl is-active shop early gone || true')).toBe(

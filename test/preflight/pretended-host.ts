@@ -1,6 +1,9 @@
 /** A simulated host that returns the output of the programs that src/preflight runs. */
 import type { Command, CommandOutcome } from '#src/host/ports.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
+import { hintOf, withoutRepeats } from '#src/preflight/check-host.ts';
+import { evaluate, type HostFinding } from '#src/preflight/evaluate.ts';
+import type { Requirement } from '#src/preflight/requirements.ts';
 
 export interface PretendedHost {
   /** The type of each path. Parent directories exist implicitly. */
@@ -40,6 +43,14 @@ export function pretend(host: PretendedHost): AskPorts & { readonly ran: readonl
   return { commands: { run }, ran };
 }
 
+/** The findings as `picket check` reports them. */
+export async function checkHostRequirements(
+  ports: AskPorts,
+  wanted: readonly Requirement[],
+): Promise<readonly HostFinding[]> {
+  return withoutRepeats(await evaluate(ports, wanted)).map((one) => ({ ...one, hint: hintOf(one) }));
+}
+
 function answer(host: PretendedHost, { file, args }: Command): string | undefined {
   switch (file) {
     case 'sh':
@@ -56,6 +67,7 @@ function answer(host: PretendedHost, { file, args }: Command): string | undefine
     case 'drbdadm':
       return args[0] === 'sh-resources' ? host.replicas?.join(' ') : undefined;
     case 'ip':
+      if (args.includes('route')) return JSON.stringify([{ dst: '10.0.0.0/24', dev: 'eth0', scope: 'link' }]);
       return JSON.stringify([
         { ifname: 'eth0', flags: ['UP'], addr_info: [{ local: '10.0.0.1', prefixlen: 24 }] },
       ]);

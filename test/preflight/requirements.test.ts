@@ -7,7 +7,7 @@ import { createFiles } from '#src/host/files.ts';
 import type { Commands } from '#src/host/ports.ts';
 import { checkHost } from '#src/preflight/check-host.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
-import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
+import { checkHostRequirements } from '#test/preflight/pretended-host.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
 
 const HOST: PretendedHost = {
@@ -68,15 +68,15 @@ const service = (inside: string): string => file(`<service name="web">${inside}<
 test.each([
   [
     '<script name="s" file="/usr/local/bin/page-m"/>',
-    '[/usr/local/bin/page-m] script "s": this host has no program /usr/local/bin/page-m (did you mean "/usr/local/bin/page-me"?)',
+    '[/usr/local/bin/page-m] script "s": program /usr/local/bin/page-m does not exist (did you mean "/usr/local/bin/page-me"?)',
   ],
   [
     '<script name="s" file="/opt/nginx"/>',
-    '[/opt/nginx] script "s": this host has no program /opt/nginx (did you mean "/usr/sbin/nginx"?)',
+    '[/opt/nginx] script "s": program /opt/nginx does not exist (did you mean "/usr/sbin/nginx"?)',
   ],
   [
     '<script name="s" file="/etc/init.d/httpd"/>',
-    '[/etc/init.d/httpd] script "s": this host has no program /etc/init.d/httpd (most programs now run under systemd; use <systemd name="httpd"/> instead of this script and of any <script ref="httpd"/>)',
+    '[/etc/init.d/httpd] script "s": program /etc/init.d/httpd does not exist (most programs now run under systemd; use <systemd name="httpd"/> instead of this script and of any <script ref="httpd"/>)',
   ],
   [
     '<script name="s" file="/etc/picket/notes.txt"/>',
@@ -88,23 +88,23 @@ test.each([
   ],
   [
     '<process name="p" command="/opt/shop/run --port 80"/>',
-    '[/opt/shop/run --port 80] process "p": this host has no program /opt/shop/run (install it on this host, or keep service:web off the host with a restricted failoverdomain)',
+    '[/opt/shop/run --port 80] process "p": program /opt/shop/run does not exist (install it on this host, or keep service:web off the host with a restricted failoverdomain)',
   ],
   [
     '<process name="p" command="A=1 exec slep 1000"/>',
-    '[A=1 exec slep 1000] process "p": this host has no program slep (did you mean "sleep"?)',
+    '[A=1 exec slep 1000] process "p": program slep does not exist (did you mean "sleep"?)',
   ],
   [
     '<process name="p" command="sleep 9" check="/opt/up"/>',
-    '[/opt/up] process "p": this host has no program /opt/up (install it',
+    '[/opt/up] process "p": program /opt/up does not exist (install it',
   ],
   [
     '<process name="p" command="sleep 9" cwd="/opt/x"/>',
-    '[/opt/x] process "p": this host has no directory /opt/x (create it',
+    '[/opt/x] process "p": directory /opt/x does not exist (create it',
   ],
   [
     '<systemd name="ngnix"/>',
-    '[ngnix] systemd "ngnix": unit ngnix.service does not exist on this host (did you mean "nginx.service"?)',
+    '[ngnix] systemd "ngnix": unit ngnix.service does not exist (did you mean "nginx.service"?)',
   ],
   [
     '<systemd name="db" unit="mariadb"/>',
@@ -112,27 +112,27 @@ test.each([
   ],
   [
     '<samba name="s"/>',
-    '[<samba name=] samba "s": smbd.service is masked on this host and cannot be started (systemctl unmask smbd.service)',
+    '[<samba name=] samba "s": unit smbd.service is masked (systemctl unmask smbd.service)',
   ],
   [
     '<ocf name="o" agent="IPadr2" ip="10.0.0.9"/>',
-    '[IPadr2] ocf "o": this host has no OCF agent heartbeat:IPadr2 (did you mean "IPaddr2"?)',
+    '[IPadr2] ocf "o": OCF agent heartbeat:IPadr2 is not installed (did you mean "IPaddr2"?)',
   ],
   [
     '<ocf name="o" agent="acme:rocket"/>',
-    '[acme:rocket] ocf "o": this host has no OCF agent acme:rocket (install it in /usr/lib/ocf/resource.d/acme)',
+    '[acme:rocket] ocf "o": OCF agent acme:rocket is not installed (on this host, install it in /usr/lib/ocf/resource.d/acme)',
   ],
   [
     '<postgres-8 name="p" config_file="/etc/p.conf" postmaster_user="postgres"/>',
-    '[<postgres-8 name=] postgres-8 "p": this host has no OCF agent heartbeat:pgsql (apt-get install resource-agents)',
+    '[<postgres-8 name=] postgres-8 "p": OCF agent heartbeat:pgsql is not installed (on this host, apt-get install resource-agents)',
   ],
   [
     '<fs name="d" device="/dev/sdzz" mountpoint="/srv/web"/>',
-    '[/dev/sdzz] fs "d": this host has no device /dev/sdzz (list the available disks with lsblk)',
+    '[/dev/sdzz] fs "d": device /dev/sdzz does not exist (attach the device to this host; to list its disks, run there: lsblk)',
   ],
   [
     '<fs name="d" device="UUID=1234-5679" mountpoint="/srv/web"/>',
-    '[UUID=1234-5679] fs "d": this host has no device /dev/disk/by-uuid/1234-5679 (did you mean "/dev/disk/by-uuid/1234-5678"?)',
+    '[UUID=1234-5679] fs "d": device /dev/disk/by-uuid/1234-5679 does not exist (did you mean "/dev/disk/by-uuid/1234-5678"?)',
   ],
   [
     '<fs name="d" device="/dev/sdb1" mountpoint="/etc/picket/notes.txt"/>',
@@ -140,11 +140,11 @@ test.each([
   ],
   [
     '<ocf name="d" agent="Filesystem" param_device="/dev/sdz9" directory="/m"/>',
-    '[/dev/sdz9] ocf "d": this host has no device /dev/sdz9',
+    '[/dev/sdz9] ocf "d": device /dev/sdz9 does not exist',
   ],
   [
     '<lvm name="v" vg_name="vg_dta"/>',
-    '[vg_dta] lvm "v": volume group "vg_dta" was not found on this host (did you mean "vg_data"?)',
+    '[vg_dta] lvm "v": volume group vg_dta does not exist (did you mean "vg_data"?)',
   ],
   [
     '<ocf name="r" agent="linbit:drbd" drbd_resource="r1"/>',
@@ -152,7 +152,7 @@ test.each([
   ],
   [
     '<ip address="10.0.0.9/24" prefer_interface="eth1"/>',
-    '[eth1] ip "10.0.0.9/24": this host has no network interface eth1 (did you mean "eth0"?)',
+    '[eth1] ip "10.0.0.9/24": network interface eth1 does not exist (did you mean "eth0"?)',
   ],
 ])('a service with %s', async (inside, line) => {
   expect(await messagesFor(service(inside))).toEqual([expect.stringContaining(line)]);
@@ -162,29 +162,29 @@ test.each([
   [
     '<health name="lan" carrier="enp9s0"/>',
     '',
-    '[enp9s0] health "lan": this host has no network interface enp9s0 (it has eth0)',
+    '[enp9s0] health "lan": network interface enp9s0 does not exist (this host has eth0)',
   ],
   [
     '<health name="up" script="/opt/up"/>',
     '',
-    '[/opt/up] health "up": this host has no program /opt/up (install it on this host, or correct the path)',
+    '[/opt/up] health "up": program /opt/up does not exist (install it on this host, or correct the path)',
   ],
   ['<vm name="wbe0"/>', '', '[wbe0] vm "wbe0": this host has no libvirt guest "wbe0" (did you mean "web0"?)'],
-  ['<vm name="g" xmlfile="/etc/g.xml"/>', '', '[/etc/g.xml] vm "g": this host has no file /etc/g.xml'],
+  ['<vm name="g" xmlfile="/etc/g.xml"/>', '', '[/etc/g.xml] vm "g": file /etc/g.xml does not exist'],
   [
     '<vm name="web0" status_program="/opt/ask web0"/>',
     '',
-    '[/opt/ask web0] vm "web0": this host has no program /opt/ask',
+    '[/opt/ask web0] vm "web0": program /opt/ask does not exist',
   ],
   [
     '',
     '<notify program="/opt/page" events="*"/>',
-    '[/opt/page] <notify>: this host has no program /opt/page (install it on every node',
+    '[/opt/page] <notify>: program /opt/page does not exist (install it on every node',
   ],
   [
     '',
     '<watchdog device="/dev/watchdog7"/>',
-    '[/dev/watchdog7] <watchdog>: this host has no device /dev/watchdog7',
+    '[/dev/watchdog7] <watchdog>: device /dev/watchdog7 does not exist',
   ],
 ])('%s%s', async (rm, more, line) => {
   expect(await messagesFor(file(rm, more))).toEqual([expect.stringContaining(line)]);
@@ -203,7 +203,7 @@ test('a missing password script is reported once, as is the address of another h
         `${start}<fence><method name="m"><device name="${id === '1' ? 'b' : 'c'}"/></method></fence>`,
     );
   expect(await messagesFor(text)).toEqual([
-    '[/opt/pw b] fencedevice "b": this host has no program /opt/pw (install it on this host, or correct the path)',
+    '[/opt/pw b] fencedevice "b": program /opt/pw does not exist (install it on this host, or correct the path)',
     '[10.0.7.1] node "n1": this host does not have the address 10.0.7.1 (it has 10.0.0.1)',
   ]);
 });
@@ -249,7 +249,7 @@ test('only services that can run on this host are checked', async () => {
   const text = file(`${domain}<service name="web" domain="d"><script name="s" file="/opt/x"/></service>`);
   expect(await messagesFor(text, 'n1')).toEqual([]);
   expect(await messagesFor(text, 'n2')).toEqual([
-    expect.stringContaining('script "s": this host has no program /opt/x'),
+    expect.stringContaining('script "s": program /opt/x does not exist'),
     expect.stringContaining('node "n2": this host does not have the address 10.0.0.2'),
   ]);
   expect(await messagesFor(text, 'n3')).toEqual([]);
@@ -313,7 +313,7 @@ test.each([
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'n1');
   const host = pretend({ ...HOST, prints: { 'cat /etc/os-release': release } });
-  expect(await checkHostRequirements(host, wanted)).toMatchObject([{ hint }]);
+  expect(await checkHostRequirements(host, wanted)).toMatchObject([{ hint: `on this host, ${hint}` }]);
 });
 
 test.each([

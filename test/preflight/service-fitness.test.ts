@@ -1,12 +1,16 @@
 /** The periodic check of a service's requirements, with a real shell. */
 import { symlink, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { agents } from '#src/agents/registry.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createCommands } from '#src/host/commands.ts';
 import type { Commands } from '#src/host/ports.ts';
-import { checkRequirements, requirementsOf } from '#src/preflight/service-fitness.ts';
+import { serviceRequirements } from '#src/preflight/collect-requirements.ts';
+import { checkRequirements } from '#src/preflight/service-fitness.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
+
+const requirementsOf = (config: ClusterConfig, node: number) => serviceRequirements(config, agents, node);
 
 function resource(type: string, attributes: object, ...children: readonly object[]): object {
   return { id: `${type}:x`, type, name: 'x', attributes, children };
@@ -18,7 +22,7 @@ function configOf(...trees: readonly object[]): ClusterConfig {
 }
 
 async function causes(...trees: readonly object[]): Promise<readonly string[]> {
-  const paths = requirementsOf(configOf(...trees), 1).filter(({ thing }) => 'path' in thing);
+  const paths = requirementsOf(configOf(...trees), 1).filter((one) => 'path' in one);
   const { unmet } = await checkRequirements({ commands: createCommands() }, paths);
   return unmet.map(({ service, cause }) => `${service} ${cause}`);
 }
@@ -71,7 +75,7 @@ async function causesOn(
     if (command.file === 'sh' || stdout === undefined) return pretend({ paths }).commands.run(command);
     return { kind: 'exited', code: 0, stdout, stderr: '' };
   };
-  const wanted = requirementsOf(configOf(...trees), 1).filter(({ thing }) => thing.kind !== 'agent');
+  const wanted = requirementsOf(configOf(...trees), 1).filter(({ kind }) => kind !== 'agent');
   return (await checkRequirements({ commands: { run } }, wanted)).unmet.map(({ cause }) => cause);
 }
 
@@ -150,7 +154,7 @@ test('the network of an address is not reported if the routes are unknown', asyn
 test('a missing volume group is reported, unless a service may attach its disks', async () => {
   const volume = (name: string): object => resource('lvm', { vg_name: name });
   const config = configOf(volume('here'), volume('gone'), resource('script', {}, volume('attached')));
-  const groups = requirementsOf(config, 1).filter(({ thing }) => thing.kind === 'group');
+  const groups = requirementsOf(config, 1).filter(({ kind }) => kind === 'group');
   const { unmet } = await checkRequirements(pretend({ paths: {}, groups: ['here'] }), groups);
   expect(unmet).toMatchObject([{ service: 'service:1', cause: 'volume group gone does not exist' }]);
   expect((await checkRequirements(pretend({ paths: {}, hangs: ['vgs'] }), groups)).unmet).toEqual([]);

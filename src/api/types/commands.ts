@@ -196,7 +196,9 @@ export const configProblem = schemaOf<ConfigProblem>()(
     structural: optional(onlyTrue('The XML schema also detects this error')),
     area: optional(oneOf(AREAS, 'Set by host checks')),
     code: optional(oneOf(['unit-enabled', 'libvirt-guests-enabled'])),
-    prevents: optional(text('ID of the resource whose unit, program or agent is missing or unusable')),
+    check: optional(text('Code of the host check')),
+    timedOut: optional(onlyTrue('The check did not finish')),
+    prevents: optional(text('ID of the resource that is certain to fail on the host')),
     steps: optional(steps),
   }),
 );

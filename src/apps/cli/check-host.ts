@@ -8,7 +8,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createKernel } from '#src/host/kernel.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
-import { checkHost } from '#src/preflight/check-host.ts';
+import { checkHost, selectRequirements } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
 import { readHostname } from './hostname.ts';
@@ -38,10 +38,11 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   const self = named ?? (journal === undefined ? undefined : addressed);
   const questions = questionsOf(read, agents, (self ?? addressed)?.name);
   const unnoted = new Set(typeof journal === 'string' ? [] : (journal?.unnoted ?? journal?.begun));
+  const active = isOwn && typeof journal === 'object' ? questions.services : [];
   const found = await checkHost(
     {
       ...questions,
-      wanted: self === undefined ? [] : questions.wanted,
+      wanted: self === undefined ? [] : selectRequirements(questions, active),
       // Without the daemon's journal, a service address on this host may simply mean that the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },

@@ -23,10 +23,9 @@ import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { neededPorts } from '#src/preflight/needed-ports.ts';
-import { checkRequirements, requirementsOf } from '#src/preflight/service-fitness.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
-import { createHostCheck } from './host-check.ts';
+import { createHostCheck, createRequirementsCheck } from './host-check.ts';
 import { readMetricsAddress } from './metrics-address.ts';
 import { type DaemonOptions, RUN_DIRECTORY } from './options.ts';
 import { createReportGatherer } from './report-gatherer.ts';
@@ -134,7 +133,7 @@ export async function runDaemon(
     canPowerOff,
     configuration,
     checkHost: createHostCheck(host, { node: self.name, runDirectory: options.run, path: options.config }),
-    checkRequirements: (config) => checkRequirements(host, requirementsOf(config, self.id)),
+    checkRequirements: createRequirementsCheck(host, self.id),
     inspectHost: async (services) => {
       const slowest = timed.slowest();
       return { ...(await inspectHost(host, options.state, services)), ...(slowest && { slowest }) };

@@ -11,7 +11,7 @@ import type { GuestInterface } from '#src/libvirt/guest-interfaces.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
-import type { RequirementsResult } from '#src/preflight/service-fitness.ts';
+import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
@@ -73,7 +73,7 @@ export interface NodeDeps
   readonly configuration: ConfigurationSource;
   readonly checkHost?: HostCheck;
   /** Finds what this host lacks in order to start the services; absent if unsupported. Never rejects or hangs. */
-  readonly checkRequirements?: (config: ClusterConfig) => Promise<RequirementsResult>;
+  readonly checkRequirements?: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
   /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
   readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
   /** Lists the TCP ports that the resources need on this host; absent if unsupported. Never rejects. */

@@ -69,11 +69,14 @@ export function startObstacles(
   // are visible on the owner, so the owner must always confirm the finding.
   const provider = start.findIndex(({ type }) => type !== 'ip');
   const judged = new Set(start.slice(0, provider < 0 ? undefined : provider + 1).map((one) => one.id));
+  // The network check already omits the addresses whose route an earlier resource may add.
+  const isJudged = ({ prevents = '', check }: ConfigProblem): boolean =>
+    judged.has(prevents) || (check === 'network' && start.some((one) => one.id === prevents));
   const found = [...checks]
     .filter(([node]) => node === owner || mayRunOn(service, next, node))
     .map(([, check]) => ({
       ...check,
-      problems: (check.problems ?? []).filter(({ prevents }) => judged.has(prevents ?? '')),
+      problems: (check.problems ?? []).filter(isJudged),
     }));
   const isCertain = checks.has(owner) && found.every(({ problems }) => problems.length > 0);
   return isCertain ? findingLines(found) : [];

@@ -11,7 +11,7 @@ import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
 import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
-import { providedFor } from '#src/preflight/service-fitness.ts';
+import { providedFor } from '#src/preflight/provided.ts';
 import type { SyncContext } from './sync-context.ts';
 
 export interface StandbyCheck {

@@ -19,7 +19,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
+import type { ExtraChecks, RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
 
 export interface FitnessWatchDeps
   extends Pick<PublisherDeps<FitnessRecord>, 'epoch' | 'sendReport' | 'clock'> {
@@ -28,7 +28,7 @@ export interface FitnessWatchDeps
   readonly boot: string;
   readonly config: () => ClusterConfig;
   readonly ledger: () => Ledger;
-  readonly check: (config: ClusterConfig) => Promise<RequirementsResult>;
+  readonly check: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
   readonly redact: (text: string) => string;
 }
 
@@ -96,7 +96,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   }
 
   async function check(mine: number): Promise<void> {
-    const { unmet, timedOut } = await deps.check(deps.config());
+    const { unmet, timedOut } = await deps.check(deps.config(), []);
     if (run !== mine) return;
     // A check that timed out does not prove that an earlier fault has been repaired.
     const found = timedOut ? withoutDuplicates([...(confirmed ?? []), ...unmet]) : withoutDuplicates(unmet);

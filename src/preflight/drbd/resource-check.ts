@@ -28,9 +28,9 @@ import { selinuxComplaints } from './selinux-check.ts';
 import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
 
-type DrbdWanted = Extract<Requirement, { kind: 'drbd' }>;
+type DrbdRequirement = Extract<Requirement, { kind: 'drbd' }>;
 /** A resource that Picket promotes. */
-type Kept = DrbdWanted & { readonly use: DrbdUse };
+type Kept = DrbdRequirement & { readonly use: DrbdUse };
 
 interface UsedDefinition {
   readonly definition: DrbdDefinition;
@@ -46,10 +46,8 @@ interface ResourceComplaint {
 /** Checks the required DRBD resources. Never rejects. */
 export async function drbdFindings(
   ports: AskPorts,
-  all: readonly Requirement[],
+  wanted: readonly DrbdRequirement[],
 ): Promise<readonly UnmetRequirement[]> {
-  const wanted = all.filter((one): one is DrbdWanted => one.kind === 'drbd');
-  if (wanted.length === 0) return [];
   const kept = wanted.filter((one): one is Kept => one.use !== undefined);
   const [here, read] = await Promise.all([
     listResources(ports),

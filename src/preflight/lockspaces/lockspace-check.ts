@@ -40,9 +40,8 @@ const LOCK_UNITS: readonly string[] = [...LEADERS.map(unitOf), LVMLOCKD];
 /** Checks the required lockspaces. requirements-check.ts checks the volume groups themselves. Never rejects. */
 export async function lockspaceFindings(
   ports: AskPorts,
-  all: readonly Requirement[],
+  wanted: readonly Extract<Requirement, { kind: 'lockspace' }>[],
 ): Promise<readonly UnmetRequirement[]> {
-  const wanted = all.flatMap((one) => (one.kind === 'lockspace' ? [one] : []));
   const [first] = wanted;
   if (first === undefined) return [];
   const mounted = wanted.flatMap((one) => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
-import { checkHostRequirements } from '#src/preflight/requirements-check.ts';
+import { checkHostRequirements } from '#test/preflight/pretended-host.ts';
 import { type PretendedHost, pretend } from '../pretended-host.ts';
 import { GOOD_9, GOOD_84 } from './samples.ts';
 

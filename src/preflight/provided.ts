@@ -1,0 +1,86 @@
+/** Determines what the services themselves provide, which a host therefore lacks while they run elsewhere. */
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Provided } from './guests/fit-check.ts';
+import { networkOf } from './networks.ts';
+import type { HostItem } from './requirements.ts';
+import { mountPointsOf } from './resource-requirements.ts';
+
+/** Matches physical disks, as opposed to devices that a volume manager creates. */
+const DISK = /^\/dev\/(?:sd|vd|hd|xvd|nvme|mmcblk)[a-z0-9]+$/;
+/** Resources that attach disks, and resources that create devices on top of disks. */
+const BRINGS_DISKS = /iscsi|aoe|nvme|rbd|scsi/i;
+const BRINGS_DEVICES = /lvm|drbd|raid|crypt|zfs|zpool|multipath|vdo/i;
+/** Programs and files in these places belong to the host, whatever the service mounts or creates. */
+const SYSTEM_PATH = /^(?:[^/]|\/(?:usr|etc|s?bin|lib|lib64)\/)/;
+
+/** Whether a service mounts, activates or attaches the item, so that it exists only where the service runs. */
+export function broughtBy(resources: readonly ResourceConfig[]): (wanted: HostItem) => boolean {
+  const mounts = mountPointsOf(resources);
+  const kinds = resources.map(({ type, name, attributes }) => {
+    const program =
+      type === 'systemd' || type === 'script' ? name : (attributes['agent'] ?? attributes['type']);
+    return `${type} ${program ?? ''}`;
+  });
+  const disks = kinds.some((kind) => BRINGS_DISKS.test(kind));
+  const devices = disks || kinds.some((kind) => BRINGS_DEVICES.test(kind));
+  // LVM cannot read a DRBD device that is not Primary.
+  const onDrbd = resources.some(({ type }) => type === 'drbd');
+  return (wanted) => {
+    if (wanted.kind === 'group') return onDrbd;
+    if (!('path' in wanted) || wanted.kind === 'mountpoint') return false;
+    if (wanted.kind === 'device') return DISK.test(wanted.path) ? disks : devices;
+    return isBelow(mounts, wanted);
+  };
+}
+
+export function isBelow(mounts: readonly string[], item: HostItem): boolean {
+  return 'path' in item && mounts.some((mount) => `${item.path}/`.startsWith(`${mount}/`));
+}
+
+/** What the guest's service, and those that it depends on, set up before the guest starts. */
+export function providedFor(config: ClusterConfig, guest: string): Provided {
+  const kept = guestsOf(config).get(guest);
+  const service = config.services.find(({ id }) => id === kept?.service);
+  if (service === undefined) return 'anything';
+  const own = startOrder(service);
+  const others = resourcesBefore(service, config);
+  const earlier = own.slice(
+    0,
+    own.findIndex(({ type, name }) => type === 'vm' && name === guest),
+  );
+  if ([...others, ...earlier].some(mayProvideAnything)) return 'anything';
+  const hasDevices = others.some(({ type }) => ['lvm', 'clvm'].includes(type));
+  return {
+    volumes: kept?.volumes ?? [],
+    directories: [...mountPointsOf([...others, ...own]), ...(hasDevices ? ['/dev'] : [])],
+  };
+}
+
+/** The resources of the services that `service` depends on, directly or indirectly. */
+export function resourcesBefore(
+  service: ServiceConfig,
+  { services }: ClusterConfig,
+): readonly ResourceConfig[] {
+  const found = new Set([service]);
+  for (const { depend } of found)
+    for (const other of services) if (depend.includes(other.id)) found.add(other);
+  return [...found].slice(1).flatMap(startOrder);
+}
+
+/** Whether Picket cannot determine which files, devices or interfaces the resource creates. */
+export function mayProvideAnything(resource: ResourceConfig): boolean {
+  return (
+    ['script', 'systemd', 'process', 'ocf'].includes(resource.type) && mountPointsOf([resource]).length === 0
+  );
+}
+
+/** An address on an explicit interface adds the route to its own network. */
+export function mayAddRoute(resource: ResourceConfig): boolean {
+  return mayProvideAnything(resource) || (resource.type === 'ip' && networkOf(resource).length === 0);
+}
+
+export function belongsToHost(item: HostItem): boolean {
+  return 'path' in item ? SYSTEM_PATH.test(item.path) : !['interface', 'group'].includes(item.kind);
+}
