@@ -303,6 +303,12 @@ const TABLE = {
       args: ['text', 'name'],
       reply: json(commands.ConfigCheck),
     }),
+    recheck: operation({
+      route: 'POST /v1/config/recheck',
+      access: 'operators',
+      summary: "Check this node's host against the active version, and update the failover readiness",
+      reply: emptyReply,
+    }),
     push: operation({
       route: 'POST /v1/config/push',
       access: 'operators',

@@ -27,3 +27,15 @@ export function countProblems(problems: readonly ConfigProblem[]): string {
 function count(number: number, noun: string): string {
   return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
 }
+
+/** Lists the problems of several hosts. Identical lines are merged because most hosts in a cluster are alike. */
+export function findingLines(
+  checks: readonly { readonly node: string; readonly problems: readonly ConfigProblem[] | null }[],
+): readonly string[] {
+  const findings = checks
+    .toSorted((a, b) => a.node.localeCompare(b.node))
+    .flatMap(({ node, problems }) => formatProblems(problems ?? []).map((line) => ({ node, line })));
+  return [...Map.groupBy(findings, ({ line }) => line)].map(
+    ([line, nodes]) => `${nodes.map(({ node }) => node).join(', ')}: ${line}`,
+  );
+}

@@ -116,6 +116,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       },
       diff: (text, name) => Promise.resolve(text === 'broken' ? brokenFile(name) : DIFF),
       check: () => Promise.resolve(CHECK),
+      recheck: () => Promise.resolve(),
       show: (version) => Promise.resolve(version === undefined || version === 9 ? CONFIG : undefined),
       history: () => {
         const { digest, by, why } = CONFIG;

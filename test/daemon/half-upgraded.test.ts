@@ -83,6 +83,11 @@ test.each([
   for (const node of ['n1', 'n2'])
     expect(await picket(node, 'config', 'show')).toContain('config_version="2"');
 
+  for (const node of ['n1', 'n2'])
+    expect(JSON.parse(await picket(node, 'check', '--all-nodes', '--json', next)).nodes).toMatchObject([
+      { reason: null },
+    ]);
+
   const current = (node: string, ...args: string[]) =>
     run([`${PICKET_HOME}/bin/picket`, '--socket', cluster.socket(node), ...args, '--yes']);
   const newer = old === 'n1' ? 'n2' : 'n1';

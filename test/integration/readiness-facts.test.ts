@@ -1,5 +1,5 @@
 /** Faults that appear on the standby while everything runs, on two hosts with a real systemd and libvirt. */
-import { afterAll, afterEach, beforeAll, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';
@@ -17,7 +17,7 @@ const ISO = '/var/lib/tools.iso';
 const UNIT = '[Service]\nExecStart=/bin/sleep infinity\n';
 const RM = `<rm>
   <failoverdomains><failoverdomain name="n1" ordered="1"><failoverdomainnode name="n1" priority="1"/></failoverdomain></failoverdomains>
-  <service name="shop" domain="n1"><systemd name="shop"/></service>
+  <service name="shop" domain="n1"><ip address="10.77.0.80/24"/><systemd name="shop"/></service>
   <service name="db" domain="n1"><systemd name="db"/></service>
   <service name="job" domain="n1"><process name="job" command="/var/lib/job"/></service>
   <vm name="web" domain="n1" migrate_transport="tcp"/>
@@ -110,6 +110,52 @@ test.skipIf(packages === undefined)(
     const commands = await shown(/web cannot start on n2: libvirt is not running/);
     await hosts.shell('n2', commands.join('\n'));
     await shown();
+  },
+  180_000,
+);
+
+const output = (node: string, line: string): Promise<string> =>
+  hosts.shell(node, `(${line}) 2>&1 || echo "exit $?"`, { timeout: 90_000 });
+
+test.skipIf(packages === undefined).for([
+  ['n1', 'picket check --all-nodes'],
+  ['n2', 'picket check'],
+  ['n1', 'picket doctor'],
+] as const)(
+  'status on %s immediately shows a fault and a repair that %s has found',
+  { timeout: 180_000 },
+  async ([node, command]) => {
+    const path = '/usr/lib/systemd/system/db.service';
+    await hosts.write('n2', path, `${UNIT}User=nosuchuser\n`);
+    await hosts.shell('n2', 'systemctl daemon-reload');
+    expect(await output(node, command)).toContain('nosuchuser');
+    const { readiness } = await hosts.status(node);
+    expect(readiness?.nodes[0]).toMatchObject({ state: 'not-ready', down: ['service:db'] });
+
+    await hosts.write('n2', path, UNIT);
+    await hosts.shell('n2', 'systemctl daemon-reload');
+    expect(await output(node, command)).not.toMatch(/systemd "db"/);
+    expect(JSON.stringify((await hosts.status(node)).readiness)).not.toContain('nosuchuser');
+  },
+);
+
+test.skipIf(packages === undefined)(
+  'a plan shows a mistyped guest and BMC password, and refuses a mistyped address',
+  async () => {
+    const apply = (edit: string, option: string): Promise<string> =>
+      output(
+        'n1',
+        `picket config show | sed '${edit}' >/root/new.xml; picket config apply /root/new.xml ${option}`,
+      );
+    expect(await apply('s/vm name="web"/vm name="wbe"/', '--dry-run')).toContain('did you mean "web"?');
+    expect(await apply('s/"\\*\\*\\*"/"wrong"/', '--dry-run')).toMatch(
+      /n2: warning: \S+ of n1: .*After this change: If n1 fails, .* n1 cannot be fenced/s,
+    );
+    expect(await apply('s/10.77.0.80/10.78.0.80/', '--yes')).toMatch(
+      /would take down a running service.*no interface is up in the network of 10.78.0.80.*exit 1/s,
+    );
+    const { configVersion, services } = await hosts.status('n1');
+    expect([configVersion, services.filter(({ state }) => state !== 'started')]).toEqual([1, []]);
   },
   180_000,
 );

@@ -108,7 +108,7 @@ export const fenceTestFields = { node: nodeName, who: optional(operatorName) };
 
 /** The test result of one fence device from one node. */
 export type FencePath = Infer<typeof FencePath>;
-export const FencePath = object({
+export const fencePathFields = {
   device: text('Empty if the node reported nothing'),
   method: text(),
   from: text('Node that ran the test'),
@@ -117,7 +117,8 @@ export const FencePath = object({
   right: oneOf(['yes', 'no', 'unseen']),
   belongs: oneOf(['yes', 'no', 'unseen']),
   ms: nullable(duration('Duration of the status call')),
-});
+};
+export const FencePath = object(fencePathFields);
 
 export type FenceTestResult = Infer<typeof FenceTestResult>;
 export const FenceTestResult = object({ ...result, paths: list(FencePath) });

@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import type { GuestFinding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
+import { ConfigNodeCheck } from './commands.ts';
 import { ResultCode } from './result-code.ts';
 import {
   described,
@@ -135,6 +136,7 @@ export const GuestAddResult = object({
   report: nullable(described(GuestReport, 'Null if the nodes were not queried')),
   diff: list(text(), 'The change to cluster.xml, without passwords'),
   digest: text('Digest of the new cluster.xml; empty if there is none'),
+  hosts: optional(list(ConfigNodeCheck, 'With `dryRun`, the host checks of the new resources')),
 });
 
 export type GuestVerdict = Infer<typeof GuestVerdict>;

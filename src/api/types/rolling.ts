@@ -1,5 +1,7 @@
 /** Changes that proceed one node at a time. Each request performs one step, and the client repeats it until the end. */
-import { ConfigDiff, configPushFields, forcedOff } from './commands.ts';
+
+import { ConfigDiff, ConfigNodeCheck, configPushFields, fencePathFields, forcedOff } from './commands.ts';
+import { Readiness } from './readiness.ts';
 import { type Fields, flag, type Infer, list, object, oneOf, optional, shortText, text } from './schema.ts';
 
 const dryRun = optional(flag('Only check the change and return its plan'));
@@ -23,6 +25,18 @@ export const configApplyFields = {
   force: optional(flag('Replace newer files on the nodes that were never applied')),
 };
 
+/** What status would report after a change. */
+export type ConfigPreview = Infer<typeof ConfigPreview>;
+export const ConfigPreview = object({
+  hosts: list(ConfigNodeCheck, 'The host checks of the members'),
+  fencing: list(
+    object({ node: text('Node that the device fences'), ...fencePathFields }),
+    'The tests of the added and changed fence devices',
+  ),
+  witness: list(object({ from: text(), ok: flag('It responds') }), 'The tests of a changed witness'),
+  readiness: optional(Readiness),
+});
+
 export type ConfigApplyResult = Infer<typeof ConfigApplyResult>;
 export const ConfigApplyResult = object({
   ...stepFields,
@@ -30,6 +44,7 @@ export const ConfigApplyResult = object({
     object({
       text: text('The new version, with passwords masked'),
       effects: ConfigDiff,
+      preview: optional(ConfigPreview),
       restarts: list(text(), 'The nodes whose daemons will be restarted, in order'),
     }),
   ),

@@ -22,6 +22,7 @@ import { print, printError } from './terminal.ts';
 const USUAL_FILES = ['/etc/picket/cluster.xml', '/etc/cluster/cluster.conf'];
 /** The directories that the daemon searches for programs. */
 const AGENT_DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
+const RECHECK_MS = 10_000;
 
 export interface CheckedFile {
   readonly path: string;
@@ -54,15 +55,22 @@ export async function checkFile(files: Files, file?: string): Promise<CheckedFil
   return { path, text, read, config, problems, key, node: here.node };
 }
 
-/** Returns exit code 1 if there are errors, and 0 otherwise. With a client, the other nodes are checked too. */
+/** Returns exit code 1 if there are errors, and 0 otherwise. */
 export async function checkCommand(
   file: string | undefined,
-  { json }: { readonly json?: boolean },
-  client?: ControlClient,
+  { json, allNodes }: { readonly json?: boolean; readonly allNodes?: boolean },
+  daemon: ControlClient,
 ): Promise<number> {
   const files = createFiles();
   const { path, text, read, config, problems, key, node } = await checkFile(files, file);
   const ok = config !== undefined && key === undefined;
+  const client = allNodes === true ? daemon : undefined;
+  // Status must agree with this check. The check itself needs no daemon, so a failure of the request is ignored.
+  if (client === undefined && node !== undefined && USUAL_FILES.includes(path))
+    await daemon
+      .withTimeout(RECHECK_MS)
+      .config.recheck()
+      .catch(() => {});
   const askOthers = async (): Promise<readonly ConfigNodeCheck[]> =>
     client === undefined || read === undefined ? [] : (await client.config.check(text, path)).nodes;
   if (json === true) {

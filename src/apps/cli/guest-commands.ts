@@ -6,6 +6,7 @@ import { oneLine } from '#src/config/harmless.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { isConfirmed } from './node-commands.ts';
+import { previewLines } from './rolling/preview-text.ts';
 import { CliError, canceled } from './run.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { palette, print, printError, width } from './terminal.ts';
@@ -150,12 +151,14 @@ function pair(text: string): readonly [string, string] {
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-function show({ report, diff }: GuestAddResult): void {
+function show({ report, diff, hosts = [] }: GuestAddResult): void {
   if (report !== null) {
     const running = report.on.find(({ state }) => state !== 'off');
     print(`${report.name} ${running === undefined ? 'is not running' : `is running on ${running.node}`}`);
     for (const line of findingLines(report, palette())) print(line);
   }
+  // The report already names the nodes that did not respond.
+  for (const line of previewLines({ hosts: hosts.filter(({ problems }) => problems) })) print(line);
   if (diff.length > 0) print(['cluster.xml:', ...diff].map(oneLine).join('\n'));
 }
 

@@ -209,8 +209,7 @@ function build(): Command {
     .action(
       async (file: string | undefined, options: CommonOptions & { allNodes?: boolean }, command: Command) => {
         const { checkCommand } = await import('./check-command.ts');
-        if (options.allNodes === true) await end(command, (client) => checkCommand(file, options, client));
-        else exitCode = await checkCommand(file, options);
+        await end(command, (client) => checkCommand(file, options, client));
       },
     );
 

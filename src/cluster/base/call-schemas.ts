@@ -107,6 +107,16 @@ export const deviceTest = object({
   identity: v.undefinedable(identity),
 });
 
+export type MemberPreview = Infer<typeof MemberPreview>;
+export const MemberPreview = object({
+  /** The member's fitness record, which is validated like any other in the ledger. */
+  fitness: v.unknown(),
+  /** The tests of the changed fence devices, by the node that they fence. */
+  devices: list(object({ node: text(), tests: list(deviceTest) })),
+  /** Whether the witness responds. Absent unless it has changed. */
+  witness: optional(flag()),
+});
+
 const hostGuest = object({
   name: text(),
   uuid: text(),

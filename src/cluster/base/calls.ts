@@ -117,6 +117,8 @@ export const CALLS = {
     object({ problems: v.optional(list(commands.configProblem)) }),
     20_000,
   ),
+  /** Tests what a cluster.xml would change for the member. The timeout is that of `check`. */
+  preview: member(object({ text: text() }), schemas.MemberPreview, 20_000),
   apply: rolling(schemas.ConfigRequest, schemas.ConfigState),
   rotate: rolling(schemas.KeyRequest, schemas.KeyState),
 

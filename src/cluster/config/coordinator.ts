@@ -17,18 +17,16 @@ import {
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { inState } from '#src/conditions/format.ts';
-import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { configDelta } from '#src/config/delta.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { type FirstDeps, findFirst, takeNewFiles } from './first-version.ts';
-import { startObstacles } from './host-check.ts';
+import { OUTAGE, outageReasons } from './host-check.ts';
 import type { LocalConfig } from './local-config.ts';
 import { planChange } from './plan.ts';
 import { createRollout, type Rollout, type RolloutDeps } from './rollout.ts';
@@ -219,8 +217,16 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (wrong.length > 0) {
       return result('FAIL', `${nameOf(next)} was rejected and is not used by any node; ${UNCHANGED}`, wrong);
     }
-    const outage = deps.checkHosts && (await outageRefusal(next, command, deps.checkHosts));
-    if (outage !== undefined) return outage;
+    const change = {
+      active: localConfig.config,
+      next: next.config,
+      ledger: deps.ledger(),
+      agents: deps.agents,
+      members,
+    };
+    const what = { text: next.text, name: command.name ?? 'cluster.xml', only: 'new' } as const;
+    const outage = deps.checkHosts && (await outageReasons(change, deps.checkHosts.bind(undefined, what)));
+    if (outage !== undefined && outage.length > 0) return result('FAIL', `${OUTAGE}; ${UNCHANGED}`, outage);
     // Services may have moved or changed while the members were checking the version.
     const plan = planChange(localConfig.config, next.config, record, deps.ledger(), deps.agents);
     if (plan.objections.length > 0) {
@@ -242,39 +248,6 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     rollout.resume();
     deps.services().evaluate();
     return wait ? followed(next) : result('SUCCESS', `${nameOf(next)} is active`);
-  }
-
-  /** Refuses a version that would take down a running service, because no member could start its new definition. */
-  async function outageRefusal(
-    { config, text }: Configuration,
-    { name = 'cluster.xml' }: ConfigPushCommand,
-    checkHosts: NonNullable<ConfigCoordinatorDeps['checkHosts']>,
-  ): Promise<ConfigPushResult | undefined> {
-    const running = configDelta(localConfig.config.services, config.services, deps.agents).flatMap(
-      (delta) => {
-        const entry = serviceEntry(deps.ledger(), delta.service);
-        const isUp = entry?.state === 'started' || entry?.state === 'migrating';
-        return isUp && delta.change === 'changed' && delta.start.length > 0
-          ? [{ delta, owner: entry.owner }]
-          : [];
-      },
-    );
-    if (running.length === 0) return undefined;
-    const all = await checkHosts({ text, name, only: 'new' });
-    const checks = new Map(
-      members.map((id) => {
-        const node = deps.nodeName(id);
-        return [id, all.find((check) => check.node === node) ?? { node, problems: null, reason: null }];
-      }),
-    );
-    const doomed = running.flatMap(({ delta, owner }) => {
-      const findings = startObstacles(delta, owner, config, checks);
-      const remedy = advise`${delta.service} is running, and no node could start its new definition. Correct the file or the hosts. To apply the change anyway, first run ${picket('disable', delta.service)}`;
-      return findings.length === 0 ? [] : [{ findings, remedy }];
-    });
-    if (doomed.length === 0) return undefined;
-    const problems = doomed.flatMap(({ findings, remedy }) => [...findings, remedy.text]);
-    return result('FAIL', `this version would take down a running service; ${UNCHANGED}`, problems);
   }
 
   function overtaken(next: Configuration): ConfigPushResult {

@@ -1,50 +1,43 @@
 /** Checks a cluster.xml against the members' hosts. Each daemon inspects its own host and changes nothing. */
 
-import type { ConfigCheck, ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
-import type { ServiceDelta } from '#src/config/delta.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
+import { findingLines } from '#src/config/report.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import type { NodeId } from '#src/membership/types.ts';
-
-export interface NodesToCheck {
-  readonly self: NodeId;
-  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  readonly rpc: Pick<ClusterRpc, 'ask'>;
-}
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export const HOST_CHECK_MS: Millis = 15_000;
 /** How long a push waits for the concurrent host checks once its version is active. */
 const AFTER_PUSH_MS: Millis = 2_000;
 
-/** Queries all other nodes concurrently. Never rejects. */
-export async function checkOnOthers(
-  { self, nodes, rpc }: NodesToCheck,
+/** Never rejects. */
+export async function checkOn(
+  rpc: Pick<ClusterRpc, 'ask'>,
+  node: NodeConfig,
   what: TextToCheck,
-): Promise<ConfigCheck> {
-  const others = nodes.filter(({ id }) => id !== self);
-  const checks = others.map(async (node): Promise<ConfigNodeCheck> => {
-    const unknown = (reason: string): ConfigNodeCheck => ({ node: node.name, problems: null, reason });
-    const answer = await rpc.ask(node.id, 'check', what);
-    if (answer instanceof Error) return unknown(answer.absent.problem);
-    const { problems } = answer;
-    if (problems === undefined) return unknown('its picketd is too old to check the host');
-    return { node: node.name, problems, reason: null };
-  });
-  return { nodes: await Promise.all(checks) };
+): Promise<ConfigNodeCheck> {
+  const answer = await rpc.ask(node.id, 'check', what);
+  if (answer instanceof Error) return { node: node.name, problems: null, reason: answer.absent.problem };
+  const { problems = null } = answer;
+  return { node: node.name, problems, reason: problems ? null : 'its picketd is too old to check the host' };
 }
 
 /** Adds the problems that the host checks found to the result of a push, after a short wait for them. Never rejects. */
 export async function withHostFindings(
   pushed: Promise<ConfigPushResult>,
-  hostChecks: readonly Promise<readonly ConfigNodeCheck[]>[],
+  hostChecks: readonly Promise<ConfigNodeCheck>[],
   clock: Clock,
 ): Promise<ConfigPushResult> {
   const known: ConfigNodeCheck[] = [];
-  const all = hostChecks.map((hostCheck) => hostCheck.then((checks) => known.push(...checks)));
+  const all = hostChecks.map((hostCheck) => hostCheck.then((check) => known.push(check)));
   const result = await pushed;
   if (!result.ok) return result;
   const over = new AbortController();
@@ -53,11 +46,49 @@ export async function withHostFindings(
   return { ...result, problems: [...result.problems, ...findingLines(known)] };
 }
 
+export const OUTAGE = 'this version would take down a running service';
+
+export interface Change {
+  readonly active: ClusterConfig;
+  readonly next: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly agents: AgentRegistry;
+  readonly members: readonly NodeId[];
+}
+
+/** Returns the reasons why a change would certainly take down a running service. The hosts are checked only if necessary. */
+export async function outageReasons(
+  { active, next, ledger, agents, members }: Change,
+  checkHosts: () => Promise<readonly ConfigNodeCheck[]>,
+): Promise<readonly string[]> {
+  const running = configDelta(active.services, next.services, agents).flatMap((delta) => {
+    const entry = serviceEntry(ledger, delta.service);
+    const isUp = entry?.state === 'started' || entry?.state === 'migrating';
+    return isUp && delta.change === 'changed' && delta.start.length > 0
+      ? [{ delta, owner: entry.owner }]
+      : [];
+  });
+  const all = running.length === 0 ? [] : await checkHosts();
+  const checks = new Map(
+    active.nodes
+      .filter(({ id }) => members.includes(id))
+      .map(({ id, name: node }) => [
+        id,
+        all.find((one) => one.node === node) ?? { node, problems: null, reason: null },
+      ]),
+  );
+  return running.flatMap(({ delta, owner }) => {
+    const findings = startObstacles(delta, owner, next, checks);
+    const remedy = advise`${delta.service} is running, and no node could start its new definition. Correct the file or the hosts. To apply the change anyway, first run ${picket('disable', delta.service)}`;
+    return findings.length === 0 ? [] : [...findings, remedy.text];
+  });
+}
+
 /**
  * Returns the findings that show that no member could start the changed definition of a service that is running on
  * `owner`. The result is empty in case of doubt, for example if a member has not responded.
  */
-export function startObstacles(
+function startObstacles(
   { service: id, start }: ServiceDelta,
   owner: NodeId,
   next: ClusterConfig,
@@ -80,14 +111,4 @@ export function startObstacles(
     }));
   const isCertain = checks.has(owner) && found.every(({ problems }) => problems.length > 0);
   return isCertain ? findingLines(found) : [];
-}
-
-function findingLines(checks: readonly ConfigNodeCheck[]): readonly string[] {
-  const findings = checks
-    .toSorted((a, b) => a.node.localeCompare(b.node))
-    .flatMap(({ node, problems }) => formatProblems(problems ?? []).map((line) => ({ node, line })));
-  // Identical lines are merged because most hosts in a cluster are alike.
-  return [...Map.groupBy(findings, ({ line }) => line)].map(
-    ([line, nodes]) => `${nodes.map(({ node }) => node).join(', ')}: ${line}`,
-  );
 }

@@ -5,15 +5,15 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type {
-  ConfigCheck,
   ConfigDocument,
+  ConfigNodeCheck,
   ConfigPushCommand,
   ConfigPushResult,
 } from '#src/api/types/commands.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
-import type { Configuration, HostCheck, TextToCheck } from '#src/cluster/base/configuration.ts';
+import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
@@ -21,7 +21,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ConfigProblem, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
@@ -39,7 +39,7 @@ import {
 } from './coordinator.ts';
 import { diffConfig } from './diff.ts';
 import { heldBy } from './held-back.ts';
-import { checkOnOthers, withHostFindings } from './host-check.ts';
+import { checkOn, withHostFindings } from './host-check.ts';
 import { createLocalConfig, type LocalConfig, type LocalConfigDeps } from './local-config.ts';
 import { restoreVersion } from './restore.ts';
 import { configWaits } from './status.ts';
@@ -51,6 +51,8 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
   >;
   readonly rpc: () => ClusterRpc;
   readonly use: LocalConfigDeps['use'];
+  /** Repeats the host checks of the readiness. */
+  readonly recheck: () => Promise<void>;
   readonly diskObjections: LocalConfigDeps['hostObjections'];
 }
 
@@ -71,6 +73,10 @@ export interface ConfigManager extends HandlersOf<'config'> {
   readonly handlers: CallHandlers<'look' | 'fetch' | 'prepare' | 'check'>;
   /** Like `push`, but does not report missing prerequisites for new resources on the members' hosts. */
   apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
+  /** Undefined if this daemon cannot check its host. */
+  checkHost(what: TextToCheck): Promise<readonly ConfigProblem[] | undefined>;
+  /** Starts the checks of these hosts, by default of all. None rejects. */
+  checkAll(what: TextToCheck, nodes?: readonly NodeConfig[]): readonly Promise<ConfigNodeCheck>[];
   readonly digest: string;
   readonly path: string;
   /** Removes the secrets of every configuration that this daemon has used from a program's output. */
@@ -171,15 +177,18 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     return { ok: false, code: 'INVAL', message, problems };
   }
 
-  function checkOthers(what: TextToCheck): Promise<ConfigCheck> {
-    return checkOnOthers({ self: self.id, nodes: localConfig.config.nodes, rpc: deps.rpc() }, what);
+  function checkAll(
+    what: TextToCheck,
+    nodes = localConfig.config.nodes,
+  ): readonly Promise<ConfigNodeCheck>[] {
+    return nodes.map((node) => checkOn(deps.rpc(), node, what));
   }
 
-  /** Starts the checks of this host and of the other nodes. */
-  function checkAll(checkHost: HostCheck, what: TextToCheck): readonly Promise<ConfigCheck['nodes']>[] {
-    const here = checkHost(what, localConfig.config.services);
-    const own = here.then((problems) => [{ node: nodeName, problems, reason: null }]);
-    return [own, checkOthers(what).then(({ nodes }) => nodes)];
+  /** A full check also updates the readiness, so that status immediately agrees with its result. */
+  async function checkHost(what: TextToCheck): Promise<readonly ConfigProblem[] | undefined> {
+    const found = deps.node.checkHost?.(what, localConfig.config.services);
+    if (what.only === undefined) await deps.recheck();
+    return found;
   }
 
   async function push(given: ConfigPushCommand): Promise<ConfigPushResult> {
@@ -213,10 +222,9 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     lead(view, parts) {
       const { membership, nextChange } = deps;
       const ledger = (): Ledger => membership().agreement.ledger;
-      const { checkHost } = deps.node;
       configCoordinator = createConfigCoordinator({
         ...parts,
-        checkHosts: checkHost && (async (what) => (await Promise.all(checkAll(checkHost, what))).flat()),
+        checkHosts: deps.node.checkHost && ((what) => Promise.all(checkAll(what))),
         self: self.id,
         view,
         localConfig,
@@ -272,7 +280,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
           return { problems: [`${nodeName}: not the coordinator of the active view`] };
         return { problems: await localConfig.prepare(text, digest) };
       },
-      check: async (what) => ({ problems: await deps.node.checkHost?.(what, localConfig.config.services) }),
+      check: async (what) => ({ problems: await checkHost(what) }),
     },
     apply: push,
     restore: (command) =>
@@ -322,13 +330,19 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         outdated: outdated(),
       });
     },
-    check: (text, name) => checkOthers({ text, name }),
+    checkHost,
+    checkAll,
+    async check(text, name) {
+      const others = localConfig.config.nodes.filter(({ id }) => id !== self.id);
+      const [nodes] = await Promise.all([Promise.all(checkAll({ text, name }, others)), deps.recheck()]);
+      return { nodes };
+    },
+    recheck: deps.recheck,
     async push(command) {
       // Only the coordinator runs the host checks. Other members forward the push to it.
-      const { checkHost } = deps.node;
-      if (configCoordinator === undefined || checkHost === undefined) return push(command);
+      if (configCoordinator === undefined || deps.node.checkHost === undefined) return push(command);
       const { text, name = 'cluster.xml' } = command;
-      const checks = checkAll(checkHost, { text, name, only: 'new' });
+      const checks = checkAll({ text, name, only: 'new' });
       return withHostFindings(push(command), checks, clock);
     },
     path: source.path,

@@ -25,7 +25,6 @@ import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/harmless.ts';
-import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -33,11 +32,8 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
 
 export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
-  readonly node: Pick<
-    NodeDeps,
-    'self' | 'checkHost' | 'drbd' | 'inspectHost' | 'neededPorts' | 'rereadKeys' | 'ports'
-  >;
-  readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact'>;
+  readonly node: Pick<NodeDeps, 'self' | 'drbd' | 'inspectHost' | 'neededPorts' | 'rereadKeys' | 'ports'>;
+  readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact' | 'checkHost'>;
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly status: () => StatusDocument;
@@ -67,11 +63,11 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const came = clock.wall();
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
-    const [host, key, drbd, problems, strays] = await Promise.all([
+    const [host, key, drbd, problems = [], strays] = await Promise.all([
       node.inspectHost?.(deps.config().services) ?? NO_FACTS,
       keyHere(),
       node.drbd?.query(),
-      problemsHere(),
+      configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
       deps.findStrays(STRAY_SCAN_MS),
     ]);
     const started = clock.wall() - (clock.now() - began);
@@ -88,11 +84,6 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
       ...(strays.length > 0 && { strays }),
     };
     return { came, started, ...mapTexts(facts, configManager.redact), left: clock.wall() };
-  }
-
-  async function problemsHere(): Promise<readonly ConfigProblem[]> {
-    const { text } = configManager.localConfig.current;
-    return (await node.checkHost?.({ text, name: 'cluster.xml' }, deps.config().services)) ?? [];
   }
 
   /** Checks whether a daemon started with the current key file could communicate with the other nodes. */

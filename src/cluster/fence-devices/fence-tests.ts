@@ -35,6 +35,7 @@ export interface FenceTestsDeps extends Pick<NodeContext, 'nodeName' | 'config' 
 export interface FenceTests {
   /** Runs the test, which other members forward to the coordinator. Never rejects; bounded by the devices' timeouts. */
   run(command: FenceTestCommand): Promise<FenceTestResult>;
+  identities(members: readonly Member[]): Promise<readonly KnownIdentity[]>;
   readonly handlers: CallHandlers<'who-are-you' | 'fence-test-from-here'>;
   waits(): readonly Condition[];
 }
@@ -143,6 +144,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
         return { tests: node === undefined ? [] : await testFromHere(node) };
       },
     },
+    identities,
     waits: () => [...running],
   };
 }

@@ -12,7 +12,7 @@ import { checksum } from '#src/wire/checksum.ts';
 
 export interface AddingDeps {
   readonly config: () => ClusterConfig;
-  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact'>;
+  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact' | 'checkAll'>;
   readonly agents: AgentRegistry;
   /** Collects the report about the guest from all nodes. Undefined if there is none. */
   readonly inspect: () => Promise<GuestReport | undefined>;
@@ -62,8 +62,13 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
     const remedy = isFinal ? '' : '; use --force to add it anyway';
     return refuse(`${name} was not added${remedy}`, { ...found, problems: all });
   }
-  if (command.dryRun)
-    return { ...found, problems: all, ok: true, code: 'SUCCESS', message: `${name} can be added` };
+  if (command.dryRun) {
+    // The storage of a planned guest does not exist yet.
+    const what = { text: edited.text, name: 'cluster.xml', only: 'new' } as const;
+    const hosts =
+      command.definition === undefined ? await Promise.all(deps.configManager().checkAll(what)) : [];
+    return { ...found, hosts, problems: all, ok: true, code: 'SUCCESS', message: `${name} can be added` };
+  }
   if (command.expect !== undefined && command.expect !== digest)
     return refuse('cluster.xml has changed since the diff was shown; try again', found, 'AGAIN');
   const why = `guest ${name} added`;

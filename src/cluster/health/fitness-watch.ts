@@ -30,11 +30,16 @@ export interface FitnessWatchDeps
   readonly ledger: () => Ledger;
   readonly check: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
   readonly redact: (text: string) => string;
+  readonly nextChange: () => Promise<unknown>;
 }
 
 export interface FitnessWatch {
   /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
   start(): void;
+  /** Runs the cheap and the expensive checks now, and waits briefly until all members have the result. */
+  refresh(): Promise<void>;
+  /** The findings that this node would publish with that configuration. */
+  predict(config: ClusterConfig): Promise<FitnessRecord>;
   /** Replaces the findings about a guest, which guests/warnings.ts checks. */
   guestChecked(guest: string, findings: readonly FitnessFinding[]): void;
   /** Must be called when the ledger or the view has changed. */
@@ -48,6 +53,7 @@ const INTERVAL_MS: Millis = 20_000;
 const CONFIRM_MS: Millis = 3_000;
 /** A process that hangs on dead storage may be unkillable, so checks become less frequent while they time out. */
 const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
+const STORED_WITHIN_MS: Millis = 2_000;
 const NAMES_SHOWN = 3;
 
 export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
@@ -59,11 +65,14 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   let interval = INTERVAL_MS;
   let timer: Cancel = () => {};
   let run = 0;
+  let isRunning = false;
+  const isStored = ({ services }: FitnessRecord): boolean =>
+    sameJson(services, fitnessOf(deps.ledger(), self, boot));
   const publisher = createPublisher({
     ...deps,
     key: fitnessKey(self),
     fact: () => record,
-    isStored: ({ services }) => sameJson(services, fitnessOf(deps.ledger(), self, boot)),
+    isStored,
   });
 
   /** The findings are displayed on every node, where "this host" would be ambiguous. */
@@ -73,41 +82,51 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     return { ...finding, cause: text(finding.cause), fix: text(finding.fix), steps };
   }
 
-  function ofServices(): readonly (readonly [service: string, finding: FitnessFinding])[] {
-    return (confirmed ?? []).map(({ service, cause, fix }) => [
+  function ofServices(
+    unmet = confirmed ?? [],
+  ): readonly (readonly [service: string, finding: FitnessFinding])[] {
+    return unmet.map(({ service, cause, fix }) => [
       service,
       named({ prevents: 'start', cause, fix: fix.text, steps: fix.steps }),
     ]);
   }
 
-  function publish(): void {
-    if (confirmed === undefined) return;
-    const kept = guestsOf(deps.config());
+  function recordOf(config: ClusterConfig, unmet: readonly Unmet[]): FitnessRecord {
+    const kept = guestsOf(config);
     const ofGuests = [...guests].flatMap(([guest, findings]) => {
       const service = kept.get(guest)?.service;
       return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
     });
-    const byService = Map.groupBy([...ofServices(), ...ofGuests], ([service]) => service);
-    record = fitnessRecord(
+    const byService = Map.groupBy([...ofServices(unmet), ...ofGuests], ([service]) => service);
+    return fitnessRecord(
       boot,
       [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]),
     );
+  }
+
+  function publish(): void {
+    if (confirmed === undefined) return;
+    record = recordOf(deps.config(), confirmed);
     publisher.follow();
   }
 
-  async function check(mine: number): Promise<void> {
-    const { unmet, timedOut } = await deps.check(deps.config(), []);
+  async function check(isRequested = false): Promise<void> {
+    timer();
+    const mine = ++run;
+    // An expensive check is repeated while it has a finding, so that the repair is detected too.
+    const failing = [...(confirmed ?? []), ...(seen ?? [])].map((one) => one.check);
+    const { unmet, timedOut } = await deps.check(deps.config(), isRequested ? 'all' : failing);
     if (run !== mine) return;
     // A check that timed out does not prove that an earlier fault has been repaired.
     const found = timedOut ? withoutDuplicates([...(confirmed ?? []), ...unmet]) : withoutDuplicates(unmet);
-    if (sameJson(found, seen) && !sameJson(found, confirmed)) {
+    if ((isRequested || sameJson(found, seen)) && !sameJson(found, confirmed)) {
       confirmed = found;
       publish();
     }
     seen = found;
     const pause = sameJson(found, confirmed) ? interval : CONFIRM_MS;
     interval = timedOut ? Math.min(2 * interval, LONGEST_INTERVAL_MS) : INTERVAL_MS;
-    timer = clock.after(timedOut ? pause : Math.min(pause, INTERVAL_MS), () => void check(mine));
+    timer = clock.after(timedOut ? pause : Math.min(pause, INTERVAL_MS), () => void check());
   }
 
   /** If a service is not running, status already explains why. */
@@ -118,10 +137,17 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
 
   return {
     start() {
-      timer();
-      run += 1;
-      void check(run);
+      isRunning = true;
+      void check();
     },
+    async refresh() {
+      if (!isRunning) return;
+      await check(true);
+      const until = clock.now() + STORED_WITHIN_MS;
+      while (isRunning && record !== undefined && !isStored(record) && clock.now() < until)
+        await deps.nextChange();
+    },
+    predict: async (config) => recordOf(config, withoutDuplicates((await deps.check(config, 'all')).unmet)),
     guestChecked(guest, findings) {
       const current = findings.map(named);
       if (sameJson(current, guests.get(guest) ?? [])) return;
@@ -150,6 +176,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       ];
     },
     stop() {
+      isRunning = false;
       run += 1;
       timer();
       publisher.stop();

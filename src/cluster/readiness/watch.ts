@@ -11,7 +11,7 @@ import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
-import { assessMembers, type Observations } from './verdict.ts';
+import { assessMembers, type Observations, type VerdictInput } from './verdict.ts';
 
 export interface ReadinessWatchDeps
   extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'self'> {
@@ -26,6 +26,8 @@ export interface ReadinessWatchDeps
 export interface ReadinessWatch extends Monitor {
   /** Undefined without a view, and in a cluster of one node. */
   current(): Readiness | undefined;
+  /** The readiness after `change` has been applied to the present facts. Undefined in the same cases. */
+  predict(change: (now: VerdictInput) => VerdictInput): Readiness | undefined;
 }
 
 /** The time for the first checks of a daemon, and for any other result that is expected. */
@@ -86,8 +88,14 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     };
   }
 
-  function assess(view: View): readonly NodeReadiness[] {
+  function inputOf(view: View): VerdictInput {
     const { agents, devices, log } = deps;
+    const { ledger } = membership().agreement;
+    return { ...observe(view), config: config(), view, ledger, self, agents, devices, ports: { clock, log } };
+  }
+
+  function assess(view: View): readonly NodeReadiness[] {
+    const { devices } = deps;
     const { ledger } = membership().agreement;
     const observed = observe(view);
     const checked = config().nodes.map((node) =>
@@ -95,19 +103,8 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     );
     const local = JSON.stringify([observed, devices.faults, checked]);
     const key = [ledger, view, config(), local, Math.floor(clock.now() / REUSE_MS)];
-    if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
-      const input = {
-        ...observed,
-        config: config(),
-        view,
-        ledger,
-        self,
-        agents,
-        devices,
-        ports: { clock, log },
-      };
-      cached = { key, nodes: assessMembers(input) };
-    }
+    if (cached === undefined || cached.key.some((part, index) => part !== key[index]))
+      cached = { key, nodes: assessMembers(inputOf(view)) };
     return cached.nodes;
   }
 
@@ -118,8 +115,7 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     const nodes = assess(view).map((one) =>
       isLate && isPending(one) ? { ...one, state: 'unknown' as const } : one,
     );
-    const worst = WORST_FIRST.find((state) => nodes.some((one) => one.state === state));
-    return { state: worst ?? 'ready', nodes };
+    return overall(nodes);
   }
 
   function announce(readiness: Readiness): void {
@@ -145,10 +141,24 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     return CHECK_INTERVAL_MS;
   }
 
-  return { ...createLoop(clock, check, CHECK_INTERVAL_MS), follow, reloaded: follow, current };
+  return {
+    ...createLoop(clock, check, CHECK_INTERVAL_MS),
+    follow,
+    reloaded: follow,
+    current,
+    predict(change) {
+      const view = membership().agreement.activeView;
+      const input = view && change(inputOf(view));
+      return input === undefined || input.config.nodes.length < 2 ? undefined : overall(assessMembers(input));
+    },
+  };
 }
 
 const WORST_FIRST = ['not-ready', 'unknown', 'checking'] as const;
+
+function overall(nodes: readonly NodeReadiness[]): Readiness {
+  return { state: WORST_FIRST.find((state) => nodes.some((one) => one.state === state)) ?? 'ready', nodes };
+}
 
 function isPending({ causes }: NodeReadiness): boolean {
   return causes.some(({ pending }) => pending);

@@ -11,6 +11,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     ...parts.guests.handlers,
     ...parts.rolling.handlers,
     ...parts.watches.tests.handlers,
+    preview: parts.preview.answer,
     service: control.service,
     explain: ({ service }) => control.explain(service),
     fence: control.fence,

@@ -55,7 +55,7 @@ export interface Watches extends Required<Monitor>, Omit<FencingMonitors, 'power
   prerequisitesChanged(): void;
   readonly networks: UplinkWatch['networks'];
   readonly sinceOf: OwnWarnings['sinceOf'];
-  readonly guestChecked: FitnessWatch['guestChecked'];
+  readonly fitness: FitnessWatch;
   readonly ownDevices: OwnDevices;
   readonly readiness: ReadinessWatch;
   /** The known power state of nodes that send no heartbeats. */
@@ -159,7 +159,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     prerequisitesChanged: prerequisites.follow,
     networks: uplinks.networks,
     sinceOf: own.sinceOf,
-    guestChecked: fitness.guestChecked,
+    fitness,
     ownDevices,
     readiness,
     powerObservations() {

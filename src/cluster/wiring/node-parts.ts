@@ -45,6 +45,7 @@ import { createLockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import { createRollingChanges } from '../operations/rolling/changes.ts';
+import { createPreview } from '../readiness/preview.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
@@ -112,6 +113,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     use: hooks.configChanged,
     diskObjections: disks.objections,
+    recheck: (): Promise<void> => watches.fitness.refresh(),
   });
   const agents = guardDrbd(disks.guard(guardGuests(node, () => guests.lifecycle)), () => drbd);
   const local = wireLocalServices({ ...node, agents }, configManager, context, {
@@ -211,7 +213,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       quorum.useKeys(keys);
     },
   });
+  const preview: NodeParts['preview'] = createPreview({ ...shared, configManager, watches: () => watches });
   const rolling = createRollingChanges({
+    preview,
     ...shared,
     ...daemon,
     configManager,
@@ -244,7 +248,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager: () => configManager,
     disks,
     warn: hooks.warn,
-    checked: (guest, findings) => watches.guestChecked(guest, findings),
+    checked: (guest, findings) => watches.fitness.guestChecked(guest, findings),
   });
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const doctor = createNodeDoctor({
@@ -322,6 +326,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     orderExecutor,
     quorum,
     daemon,
+    preview,
     rolling,
     operators,
     reboots,

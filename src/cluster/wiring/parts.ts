@@ -27,6 +27,7 @@ import type { Departure } from '../operations/departure.ts';
 import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import type { RollingChanges } from '../operations/rolling/changes.ts';
 import type { QuorumController } from '../quorum/controller.ts';
+import type { Preview } from '../readiness/preview.ts';
 import type { ReadinessWatch } from '../readiness/watch.ts';
 import type { OrderExecutor } from '../services/order-executor.ts';
 import type { RunningMigrations } from '../services/running-migrations.ts';
@@ -47,6 +48,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly orderExecutor: OrderExecutor;
   readonly quorum: QuorumController;
   readonly daemon: DaemonControl;
+  readonly preview: Preview;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;

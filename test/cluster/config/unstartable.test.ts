@@ -50,6 +50,15 @@ test.each([1, 2])('a push on node %i is refused until the service is disabled', 
   expect(await push(world, node, misspelled(world))).toMatchObject({ ok: true, problems });
 });
 
+test('the plan is refused before the question', async () => {
+  const world = await lackingOn([1, 2]);
+  const command = { text: configText(misspelled(world)), who: 'root', why: '', dryRun: true };
+  expect(await asked(world, world.host(2).daemon?.rolling.applyConfig(command))).toMatchObject({
+    state: 'refused',
+    problems: [`node1, node2: ${FINDING}`, expect.stringContaining('first run picket disable')],
+  });
+});
+
 test('a reload is refused too, and a node outside the restricted domain is no alternative', async () => {
   const world = await lackingOn([1], [1]);
   world.host(1).disk.put('/etc/picket/cluster.xml', Buffer.from(configText(misspelled(world))));

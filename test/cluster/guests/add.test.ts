@@ -27,6 +27,7 @@ function depsWith(file: readonly string[]) {
   const configManager = {
     localConfig: { current, reread: async () => ({ configuration: current }) },
     diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], errors: file, objections: [] }),
+    checkAll: () => [],
   };
   const agents = { types: ['vm'], find: () => ({ attributes: [] }) };
   return { config: () => config, configManager: () => configManager as never, agents: agents as never };

@@ -12,6 +12,7 @@ import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
 import { user } from '../user.ts';
+import { previewLines } from './preview-text.ts';
 import { reportResult, runSteps } from './steps.ts';
 
 export interface ApplyOptions extends ChangeOptions {
@@ -54,14 +55,16 @@ export async function applyFile(
   );
   if (planned.plan === undefined) return { result: planned, details: { changed: false } };
 
-  const { effects, restarts } = planned.plan;
+  const { effects, restarts, preview } = planned.plan;
   const diff = await compareTexts(active.text, planned.plan.text);
-  const details = { diff, effects, restarts };
+  const details = { diff, effects, restarts, preview };
+  const predicted = options.json === true ? [] : previewLines(preview);
   if (options.json !== true) {
     const hasEffects = effects.services.length + effects.others.length > 0;
     for (const line of [...diff, ...(hasEffects ? diffLines(effects) : [])]) print(line);
     if (restarts.length > 0)
       print(`picketd will be restarted on ${listed(restarts)}. This does not stop any service.`);
+    for (const line of predicted) print(line);
   }
   if (options.dryRun === true) return { result: planned, details: { ...details, changed: false } };
   const shown = options.json === true ? [] : planned.problems;
@@ -71,6 +74,6 @@ export async function applyFile(
   const result = await runSteps(client, options, (started) =>
     client.rolling.applyConfig({ ...command, force: force && !started }),
   );
-  const problems = result.problems.filter((problem) => !shown.includes(problem));
+  const problems = result.problems.filter((problem) => ![...shown, ...predicted].includes(problem));
   return { result: { ...result, problems }, details: { ...details, changed: result.state === 'done' } };
 }

@@ -2,11 +2,14 @@
 
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import { problemsHere } from '#src/apps/cli/check-host.ts';
 import { guestAddCommand } from '#src/apps/cli/guest-commands.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
+import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
+import { user } from '#src/apps/cli/user.ts';
 import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { offersOf } from '#src/apps/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
@@ -89,8 +92,9 @@ async function add(
       : await surveyUnit(parts.unit, standing.config, await readHostname(createFiles()), open);
   if (survey !== undefined && parts.unit !== undefined)
     for (const line of surveyLines(survey, parts.unit)) output(line);
-  await reportPrerequisites(standing, edited.text, name, output);
-  if (!(await isAgreed(edited, options, ports))) return 0;
+  const preview = await previewOf(standing, edited.text, name);
+  for (const line of previewLines(preview)) output(line);
+  if (!(await isAgreed(edited, options, ports, { preview }))) return 0;
   for (const there of survey?.there ?? []) {
     const why = there.busy.length === 0 ? undefined : await takeOver(there);
     if (why !== undefined) throw new CliError(`the change was not applied: ${oneLine(why)}`);
@@ -133,30 +137,39 @@ function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly str
   ];
 }
 
-/** Reports missing prerequisites for the new service. The other nodes are checked through their daemons. */
-async function reportPrerequisites(
-  { client }: Standing,
-  text: string,
-  name: string,
-  output: (line: string) => void,
-): Promise<void> {
+/** Predicts the state of the new service. Without a daemon that can do so, only this host is checked. */
+async function previewOf({ client }: Standing, text: string, name: string): Promise<Partial<ConfigPreview>> {
   const file = 'cluster.xml';
+  const request = { text, name: file, who: user(), why: '', dryRun: true, force: true };
+  const preview = (await client?.rolling.applyConfig(request))?.plan?.preview;
+  const hosts = (preview?.hosts ?? (await checkThisHost(text, file))).map(({ problems, ...host }) => ({
+    ...host,
+    // Enabled units are not reported, because this command disables them.
+    problems:
+      problems?.filter(({ area, code, message, path }) => {
+        const isEnabled = area === undefined ? legacy.isEnabledUnit(message) : code === 'unit-enabled';
+        return !isEnabled && path.includes(`/service[${name}]`);
+      }) ?? null,
+  }));
+  for (const { node, problems } of hosts) {
+    const error = problems?.find(({ severity }) => severity === 'error');
+    if (error !== undefined)
+      throw new CliError(
+        `${name} cannot run on ${node} with these settings: ${oneLine(formatProblem(error))}`,
+      );
+  }
+  return { ...preview, hosts };
+}
+
+async function checkThisHost(text: string, file: string): Promise<ConfigPreview['hosts']> {
   const { config, fencePlaces } = loadConfig(text, file, agents);
-  if (config === undefined || fencePlaces === undefined) return;
-  const here = await problemsHere({ text, file, config, fencePlaces }, createFiles(), false);
-  const others = client === undefined ? [] : (await client.config.check(text, file)).nodes;
-  for (const { node, problems } of [{ ...here, node: here.node ?? 'this host' }, ...others])
-    for (const problem of problems ?? []) {
-      // Enabled units are not reported, because this command disables them.
-      const { area, code, message, path } = problem;
-      const isEnabled = area === undefined ? legacy.isEnabledUnit(message) : code === 'unit-enabled';
-      if (isEnabled || !path.includes(`/service[${name}]`)) continue;
-      if (problem.severity === 'error')
-        throw new CliError(
-          `${name} cannot run on ${node} with these settings: ${oneLine(formatProblem(problem))}`,
-        );
-      output(`${node}: ${oneLine(formatProblem(problem))}`);
-    }
+  if (config === undefined || fencePlaces === undefined) return [];
+  const { node = 'this host', problems } = await problemsHere(
+    { text, file, config, fencePlaces },
+    createFiles(),
+    false,
+  );
+  return [{ node, problems, reason: null }];
 }
 
 /** The unit, and any unit that starts it. On Debian, postgresql.service starts all PostgreSQL clusters. */

@@ -6,13 +6,16 @@ import type { ConfigApplyCommand, ConfigApplyResult, StepResult } from '#src/api
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import { diffConfig } from '#src/cluster/config/diff.ts';
+import { OUTAGE } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { withRunning } from '#src/cluster/config/restart-parts.ts';
+import type { Preview } from '#src/cluster/readiness/preview.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 
 export interface ConfigApplyDeps extends RollingDeps {
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
+  readonly preview: Pick<Preview, 'of'>;
   readonly members: Members<ConfigRequest, ConfigState>;
 }
 
@@ -73,7 +76,9 @@ export async function applyStep(
   if (obstacle !== undefined) return obstacle;
   if (command.dryRun === true) {
     const text = maskSecrets(next.text, secretAttributes(agents));
-    const plan = { text, effects, restarts: restarts.map(({ name }) => name) };
+    const { outage, ...preview } = await deps.preview.of(next, command.name ?? 'cluster.xml');
+    if (outage.length > 0) return step('refused', OUTAGE, outage);
+    const plan = { text, effects, preview, restarts: restarts.map(({ name }) => name) };
     return { ...step('planned', `${nameOf(next)} can be applied`, next.warnings), plan };
   }
 

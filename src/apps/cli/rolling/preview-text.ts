@@ -1,0 +1,26 @@
+/** Describes what status would report after a change. */
+import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import { readinessSummary } from '#src/conditions/readiness.ts';
+import { oneLine } from '#src/config/harmless.ts';
+import { findingLines } from '#src/config/report.ts';
+
+export function previewLines({
+  hosts = [],
+  fencing = [],
+  witness = [],
+  readiness,
+}: Partial<ConfigPreview> = {}): readonly string[] {
+  const level = (ok: boolean): string => (ok ? '' : 'warning: ');
+  return [
+    ...findingLines(hosts),
+    ...hosts.flatMap(({ node, reason }) => (reason === null ? [] : `${node}: not checked: ${reason}`)),
+    ...fencing.map(
+      ({ from, ok, node, device, result }) =>
+        `${from}: ${level(ok)}${device || 'fencing'} of ${node}: ${result}`,
+    ),
+    ...witness.map(
+      ({ from, ok }) => `${from}: ${level(ok)}the new witness ${ok ? 'responds' : 'does not respond'}`,
+    ),
+    ...(readiness === undefined ? [] : [`After this change: ${readinessSummary(readiness)}`]),
+  ].map(oneLine);
+}
