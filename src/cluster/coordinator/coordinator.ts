@@ -1,13 +1,8 @@
 /** This node's duties as coordinator of one view: fence lost nodes, then run the services. Discarded with the view. */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
-import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
-import { createFenceController, type FenceControllerDeps } from '#src/cluster/fencing/controller.ts';
-import type { EvidenceWatch } from '#src/cluster/fencing/evidence-watch.ts';
-import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
@@ -35,7 +30,6 @@ import {
   type ShutdownCoordinator,
 } from '#src/cluster/operations/shutdown/coordinator.ts';
 import type { ShutdownDeadline } from '#src/cluster/operations/shutdown/deadline.ts';
-import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { createServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
@@ -43,51 +37,23 @@ import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Cancel } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
-import type { Ledger, NodeId, NodeRecord, View } from '#src/membership/types.ts';
+import type { NodeId, NodeRecord } from '#src/membership/types.ts';
 import { canMoveExternally, migratable, mustLend } from '#src/resources/migratable.ts';
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
+import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
 
-export interface CoordinatorDeps
-  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit'>,
-    Pick<FenceControllerDeps, 'powerOn' | 'startFence' | 'agentsGone' | 'answersPing' | 'isHostSilent'> {
-  readonly self: NodeId;
-  readonly view: View;
-  /** The ledger that all members have stored. */
-  readonly ledger: Ledger;
-  /** The ledger as this node had stored it before the members' reports were merged into it. */
-  readonly ledgerBeforeReports: Ledger;
-  /**
-   * The ledger without the last change of the previous view, if it is uncertain whether all members stored that change.
-   */
-  readonly ledgerBeforeDoubt: Ledger | undefined;
+export interface CoordinatorDeps extends ViewFencesDeps, Pick<NodeContext, 'log'> {
   readonly doubts: readonly Doubt[];
-  readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
-  readonly quorum: Pick<
-    QuorumController,
-    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'watchdog'
-  >;
-  readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly agents: AgentRegistry;
-  readonly submit: Submit;
   /** Sends a service command to a member. `target` is the destination of a migration. */
   readonly perform: Perform;
   /** Reports why a migration has not finished yet, for the status. */
   readonly reportMigrationProgress: (service: string, text: string) => void;
-  readonly readBmcTimer: ReadBmcTimer;
-  readonly evidence?: EvidenceWatch['of'];
-  readonly fenceAsked: (node: NodeId) => RequestedFenceAction | undefined;
-  /** See DurableBox.knowsPast. */
-  readonly knowsPast: () => boolean;
-  /** See LifeSign.since. */
-  readonly resumedSince: () => Millis | undefined;
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
   readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
@@ -96,7 +62,6 @@ export interface CoordinatorDeps
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
   readonly falseFence: () => string | undefined;
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
-  readonly changed: () => void;
 }
 
 export interface Coordinator extends CoordinatorParts {
@@ -121,8 +86,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
   /** Members whose departure is being recorded. They can no longer cancel it, so no service is placed on them. */
   const gone = new Set<NodeId>();
-  /** The time at which this node decided that the view should have exactly these members (monotonic ms). */
-  const wantedSince = deps.membership.membersSince;
   let stopped = false;
   let again = evaluateAfterMissedHeartbeats();
 
@@ -131,8 +94,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
    * formed, and must still have it.
    */
   const verdict = (): QuorumVerdict => deps.quorum.verdict(view);
-  /** Time in ms since the node's last heartbeat on any link; Infinity if there was none. */
-  const silentFor = (node: NodeId): Millis => deps.membership.peer(node)?.silentFor ?? Infinity;
 
   /**
    * A node that sent heartbeats until it was powered off looks falsely fenced (`falseFence`), which blocks starts until
@@ -169,35 +130,16 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
    */
   function missed(): string | undefined {
     const longest = MISSED_KEEPALIVES * config().heartbeat.keepalive;
-    const silent = [...members].find((id) => id !== self && silentFor(id) > longest);
+    const silent = [...members].find(
+      (id) => id !== self && (deps.membership.peer(id)?.silentFor ?? Infinity) > longest,
+    );
     return silent === undefined ? undefined : `${nodeName(silent)} has missed heartbeats`;
   }
 
-  const race = raceOfTwo();
-  const fences = createFenceController({
-    self,
-    config,
-    epoch: view.epoch,
-    ledger,
-    forbidden: verdict().quorate ? undefined : verdict().reason,
-    submit: deps.submit,
-    startFence: deps.startFence,
-    powerOn: deps.powerOn,
-    agentsGone: deps.agentsGone,
-    evidence: (node) => deps.evidence?.(node),
-    ready: async () => race?.recheck(),
-    delay: (node) => race?.delay() ?? grace(node),
-    permit: (node) => deps.quorum.afterGrace(node, race?.permit ?? deps.quorum.permit(node)),
-    ...(race && { turns: race }),
-    helpers: [...members].filter((id) => id !== self),
-    askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
-    returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
-    asked: deps.fenceAsked,
-    silentFor,
-    answersPing: deps.answersPing,
-    ...(deps.isHostSilent && { isHostSilent: deps.isHostSilent }),
-    clock,
-    emit: deps.emit,
+  const { fences, selfFences } = createViewFences({
+    ...deps,
+    nodeName,
+    isStopped: () => stopped,
     fenced: (node, why) => {
       // The power-on is scheduled only after this callback has returned.
       void Promise.resolve().then(shutdown.leaveFencedOff);
@@ -207,36 +149,14 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       again = evaluateAfterMissedHeartbeats();
     },
     powerOnAfter: () => headStartOf(config().services.map(({ id }) => services.entry(id))),
-    changed: deps.changed,
   });
 
   const directives = createDirectives({ ledger, submit: deps.submit, changed: () => restricted() });
 
-  const health = createClusterHealth({
-    view,
-    ledger,
-    submit: deps.submit,
-    config,
-    clock,
-    changed: () => services.evaluate(),
-  });
-
-  const prerequisites = createClusterPrerequisites({
-    view,
-    ledger,
-    agents: deps.agents,
-    submit: deps.submit,
-    clock,
-    changed: () => services.evaluate(),
-  });
-
-  const memory = createClusterMemory({
-    view,
-    ledger,
-    submit: deps.submit,
-    clock,
-    changed: () => services.evaluate(),
-  });
+  const forFacts = { ...deps, changed: (): void => services.evaluate() };
+  const health = createClusterHealth(forFacts);
+  const prerequisites = createClusterPrerequisites(forFacts);
+  const memory = createClusterMemory(forFacts);
 
   const shutdown: ShutdownCoordinator = createShutdownCoordinator({
     ...deps,
@@ -248,6 +168,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
 
   const services = createServiceController({
+    ...deps,
     shutdown,
     memory: memory.of,
     awaitsMemory: (service) => canMoveExternally(service, deps.agents) && memory.isAwaited(service.id),
@@ -255,22 +176,15 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     healthySince: health.since,
     networks: health.networks,
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
-    config,
-    ledger,
-    submit: deps.submit,
-    perform: deps.perform,
     migratable: (service) => migratable(service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),
     mustLend: (service) => mustLend(service, deps.agents),
-    reportMigrationProgress: deps.reportMigrationProgress,
     startsBlocked,
     missed,
-    doubts: deps.doubts,
     nodes: () => config().nodes,
     members,
     memberSince: new Map([...members].map((id) => [id, nodeRecord(ledger, id).since])),
     leaving: () => new Set([...deps.leaving(), ...gone]),
-    toLeave: deps.toLeave,
     standby: directives.standbyText,
     hasLeft: (node) => nodeRecord(ledger, node).standing === 'left',
     // For an absent node, the absence is the only relevant reason.
@@ -282,8 +196,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     heldBack: deps.configuration.heldBack,
     isChanging: deps.configuration.isChanging,
     maintenance: () => directives.maintenance() !== undefined,
-    clock,
-    log: deps.log,
     changed,
   });
 
@@ -366,69 +278,6 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       if (entry !== undefined && isOverdue(entry)) services.apply(id, { type: 'thaw' });
     }
   }
-
-  function mustBeFenced(id: NodeId): boolean {
-    const incarnation = deps.membership.peer(id)?.incarnation;
-    return incarnation !== undefined && isFencedAgain(ledger, { id, incarnation });
-  }
-
-  function grace(node: NodeId): { readonly delay: Millis; readonly why: string } {
-    const { postFailDelay, postJoinDelay = 0 } = config().fencing;
-    const neverCame = currentFence(ledger, node)?.lookFirst === true;
-    return neverCame && postJoinDelay > postFailDelay
-      ? { delay: postJoinDelay, why: 'post_join_delay' }
-      : { delay: postFailDelay, why: 'post_fail_delay' };
-  }
-
-  /** A fence race applies only to a two-node cluster without a third vote. */
-  function raceOfTwo(): RaceController | undefined {
-    const peer = config().nodes.find(({ id }) => id !== self)?.id;
-    if (!votesOf(config()).twoNode || config().nodes.length !== 2 || peer === undefined) return undefined;
-    return createRaceController({
-      self,
-      peer,
-      config,
-      clock,
-      mayBeOutdated: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
-      // The ledger without reports is used so that both sides compute the same fencing priorities.
-      ledger: deps.ledgerBeforeReports,
-      ledgerBeforeDoubt: deps.ledgerBeforeDoubt,
-      times() {
-        // This node's previous daemon may have received heartbeats from the peer until it exited.
-        const silent = Math.min(silentFor(peer), deps.resumedSince() ?? Infinity);
-        if (silent === Infinity) return undefined;
-        const knownFor = clock.now() - wantedSince;
-        const { unheardFor, restarted = false } = deps.membership.peer(peer) ?? {};
-        return { knownFor, silentFor: silent, unheardFor, restarted };
-      },
-      isRefuted: currentFence(ledger, peer)?.refuted === true,
-      lastHeard: () => deps.membership.peer(peer)?.heartbeat,
-      evidence: () => deps.evidence?.(peer),
-      async readPeerTimer(cancel) {
-        const node = config().nodes.find(({ id }) => id === peer);
-        return node === undefined ? 'cluster.xml has no such node' : deps.readBmcTimer(node, cancel);
-      },
-      delayKept(why) {
-        if (!stopped) deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
-      },
-      feedBeforeFence: async () => deps.quorum.watchdog?.feedBeforeFence(),
-      stalledUntil: () => deps.quorum.watchdog?.stalledUntil() ?? -Infinity,
-      grace: () => grace(peer).delay,
-      cutOff: deps.quorum.cutOff,
-      permit: deps.quorum.permit(peer),
-    });
-  }
-
-  const selfFences = createSelfFenceTimeouts({
-    self,
-    view,
-    config,
-    ledger,
-    fences,
-    nodeName,
-    clock,
-    echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
-  });
 
   fences.begin();
   if (verdict().quorate) selfFences.begin();

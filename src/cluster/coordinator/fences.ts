@@ -1,0 +1,141 @@
+/** Constructs the fencing of one view, with the delays and permissions that apply to the cluster. */
+
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
+import {
+  createFenceController,
+  type FenceController,
+  type FenceControllerDeps,
+} from '#src/cluster/fencing/controller.ts';
+import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
+import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
+import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
+import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
+import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
+import { fenceId } from '#src/cluster/ledger/records.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import type { QuorumController } from '#src/cluster/quorum/controller.ts';
+import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
+import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+
+export interface ViewFencesDeps
+  extends Pick<NodeContext, 'clock' | 'self' | 'config' | 'emit'>,
+    Pick<
+      FenceControllerDeps,
+      'powerOn' | 'startFence' | 'agentsGone' | 'answersPing' | 'isHostSilent' | 'evidence' | 'changed'
+    > {
+  readonly view: View;
+  /** The ledger that all members have stored. */
+  readonly ledger: Ledger;
+  /** The ledger as this node had stored it before the members' reports were merged into it. */
+  readonly ledgerBeforeReports: Ledger;
+  /**
+   * The ledger without the last change of the previous view, if it is uncertain whether all members stored that change.
+   */
+  readonly ledgerBeforeDoubt: Ledger | undefined;
+  readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
+  readonly quorum: Pick<
+    QuorumController,
+    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'watchdog'
+  >;
+  readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
+  readonly readBmcTimer: ReadBmcTimer;
+  readonly fenceAsked: (node: NodeId) => RequestedFenceAction | undefined;
+  /** See DurableBox.knowsPast. */
+  readonly knowsPast: () => boolean;
+  /** See LifeSign.since. */
+  readonly resumedSince: () => Millis | undefined;
+  readonly submit: Submit;
+}
+
+interface Hooks extends Pick<FenceControllerDeps, 'fenced' | 'powerOnAfter'>, Pick<NodeContext, 'nodeName'> {
+  readonly isStopped: () => boolean;
+}
+
+export function createViewFences(deps: ViewFencesDeps & Hooks): {
+  readonly fences: FenceController;
+  readonly selfFences: ReturnType<typeof createSelfFenceTimeouts>;
+} {
+  const { self, view, config, ledger, clock, nodeName } = deps;
+  /** The time at which this node decided that the view should have exactly these members (monotonic ms). */
+  const wantedSince = deps.membership.membersSince;
+  /** Time in ms since the node's last heartbeat on any link; Infinity if there was none. */
+  const silentFor = (node: NodeId): Millis => deps.membership.peer(node)?.silentFor ?? Infinity;
+
+  function mustBeFenced(id: NodeId): boolean {
+    const incarnation = deps.membership.peer(id)?.incarnation;
+    return incarnation !== undefined && isFencedAgain(ledger, { id, incarnation });
+  }
+
+  function grace(node: NodeId): { readonly delay: Millis; readonly why: string } {
+    const { postFailDelay, postJoinDelay = 0 } = config().fencing;
+    const neverCame = currentFence(ledger, node)?.lookFirst === true;
+    return neverCame && postJoinDelay > postFailDelay
+      ? { delay: postJoinDelay, why: 'post_join_delay' }
+      : { delay: postFailDelay, why: 'post_fail_delay' };
+  }
+
+  /** A fence race applies only to a two-node cluster without a third vote. */
+  function raceOfTwo(): RaceController | undefined {
+    const peer = config().nodes.find(({ id }) => id !== self)?.id;
+    if (!votesOf(config()).twoNode || config().nodes.length !== 2 || peer === undefined) return undefined;
+    return createRaceController({
+      ...deps,
+      peer,
+      mayBeOutdated: deps.membership.peer(peer)?.unheardFor === undefined || !deps.knowsPast(),
+      // The ledger without reports is used so that both sides compute the same fencing priorities.
+      ledger: deps.ledgerBeforeReports,
+      times() {
+        // This node's previous daemon may have received heartbeats from the peer until it exited.
+        const silent = Math.min(silentFor(peer), deps.resumedSince() ?? Infinity);
+        if (silent === Infinity) return undefined;
+        const knownFor = clock.now() - wantedSince;
+        const { unheardFor, restarted = false } = deps.membership.peer(peer) ?? {};
+        return { knownFor, silentFor: silent, unheardFor, restarted };
+      },
+      isRefuted: currentFence(ledger, peer)?.refuted === true,
+      lastHeard: () => deps.membership.peer(peer)?.heartbeat,
+      evidence: () => deps.evidence?.(peer),
+      async readPeerTimer(cancel) {
+        const node = config().nodes.find(({ id }) => id === peer);
+        return node === undefined ? 'cluster.xml has no such node' : deps.readBmcTimer(node, cancel);
+      },
+      delayKept(why) {
+        if (!deps.isStopped())
+          deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
+      },
+      feedBeforeFence: async () => deps.quorum.watchdog?.feedBeforeFence(),
+      stalledUntil: () => deps.quorum.watchdog?.stalledUntil() ?? -Infinity,
+      grace: () => grace(peer).delay,
+      cutOff: deps.quorum.cutOff,
+      permit: deps.quorum.permit(peer),
+    });
+  }
+
+  const race = raceOfTwo();
+  const { quorate, reason } = deps.quorum.verdict(view);
+  const fences = createFenceController({
+    ...deps,
+    epoch: view.epoch,
+    forbidden: quorate ? undefined : reason,
+    ready: async () => race?.recheck(),
+    delay: (node) => race?.delay() ?? grace(node),
+    permit: (node) => deps.quorum.afterGrace(node, race?.permit ?? deps.quorum.permit(node)),
+    ...(race && { turns: race }),
+    helpers: view.members.map(({ id }) => id).filter((id) => id !== self),
+    askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
+    returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
+    asked: deps.fenceAsked,
+    silentFor,
+  });
+  const selfFences = createSelfFenceTimeouts({
+    ...deps,
+    fences,
+    echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
+  });
+  return { fences, selfFences };
+}
