@@ -30,7 +30,7 @@
  * | OBEY              | order-executor.ts perform, agreement.ts obeys; resources/node/local-services.ts start |
  * | SEND_OFF, FENCED  | cluster/fencing/controller.ts, fencing/fencer.ts; a status check first (lookFirst) is FENCED without SEND_OFF |
  * | CONFIRM           | cluster/fencing/controller.ts confirmDown |
- * | VOUCH, VOUCHED    | cluster/commands/node-commands.ts confirmAtStartUp, seen; its validity in a merge |
+ * | VOUCH, VOUCHED    | cluster/commands/confirm-down.ts confirmAtStartUp, seen; its validity in a merge |
  * | forget            | membership/ledger-store.ts load: the file is missing or corrupt |
  * | LEAVE, STAY, LEFT | cluster/operations/departure.ts, coordinator.ts recordLeft |
  * | daemon_begins     | agents of the old daemon exit before the new one probes: resources/node/orphans.ts |

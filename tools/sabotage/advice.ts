@@ -26,7 +26,7 @@ export const ADVICE: readonly Sabotage[] = [
     rules: ['S1', 'S2'],
     patches: [
       {
-        file: 'cluster/commands/node-commands.ts',
+        file: 'cluster/commands/confirm-down.ts',
         find: "const again = confirmDown(node.name, '--although-power-is-on');",
         replace: "const { command } = confirmDown(node.name, '--although-power-is-on');\n    const again = { command };",
       },
@@ -54,14 +54,14 @@ export const ADVICE: readonly Sabotage[] = [
     rules: ['S1', 'S2'],
     patches: [
 // A reply to ping would also prevent the confirmation.
-{ file: 'cluster/commands/node-commands.ts', find: 'deps.hosts().answering().has(node.id) ?', replace: 'deps.hosts().answering().has(-node.id) ?' },
+{ file: 'cluster/commands/confirm-down.ts', find: 'deps.hosts().answering().has(node.id) ?', replace: 'deps.hosts().answering().has(-node.id) ?' },
       {
         file: 'cluster/fencing/signs-of-life.ts',
         find: 'if ((peer?.unreadFor ?? Infinity) >= deadtime) return undefined;',
         replace: 'if ((peer?.unreadFor ?? Infinity) >= -deadtime) return undefined;',
       },
       {
-        file: 'cluster/commands/node-commands.ts',
+        file: 'cluster/commands/confirm-down.ts',
         find: 'Math.min(peer?.silentFor ?? Infinity, peer?.unreadFor ?? Infinity)',
         replace: 'peer?.silentFor ?? Infinity',
       },

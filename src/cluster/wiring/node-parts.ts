@@ -221,7 +221,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager,
     witnessKey: quorum.witnessKey,
   });
-  const operators = createNodeCommands({ ...shared, forward, fenceTimes });
+  const operators = createNodeCommands({ ...shared, fenceTimes });
   const directives = createDirectiveCommands({
     ...shared,
     self,

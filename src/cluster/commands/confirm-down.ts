@@ -1,0 +1,189 @@
+/** `picket confirm-down`: an operator confirms that a node is down. Any sign of life refuses the confirmation. */
+
+import type { CommandResult, ConfirmDownCommand } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
+import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
+import { type SignOfLife, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import {
+  type DownConfirmation,
+  namedStarts,
+  validConfirmations,
+} from '#src/cluster/ledger/down-confirmations.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { confirmDown } from '#src/conditions/picket.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { readsOn } from '#src/fencing/power-state.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Acceptance } from '#src/membership/agreement.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
+import type { Incarnation, NodeId } from '#src/membership/types.ts';
+
+export interface NodeCommandsDeps extends NodeContext {
+  readonly coordinator: () => Coordinator | undefined;
+  readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
+  readonly fenceTimes: Pick<FenceTimes, 'of'>;
+}
+
+/** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
+const POWER_READ_TIMEOUT_MS: Millis = 10_000;
+
+export interface ConfirmDown {
+  confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
+  /**
+   * Returns the nodes that an operator confirmed down during this startup, each with the reason to record. Only
+   * confirmations that are still valid in the view formed from `acceptances` are included.
+   */
+  confirmed(acceptances: readonly Acceptance[]): ReadonlyMap<NodeId, string>;
+  /** Called when a peer is up. Discards fence requests and confirmations that concern its earlier incarnations. */
+  seen(peer: NodeId, incarnation: Incarnation | undefined): void;
+}
+
+export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
+  const confirmed = new Map<NodeId, DownConfirmation>();
+
+  /**
+   * Handles confirm-down before this node has joined a view. Nothing can be recorded yet, so the confirmation is kept
+   * in memory. It allows a view to form, and is then recorded in that view.
+   */
+  async function confirmAtStartUp(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
+    const { agreement } = deps.membership();
+    const peers = deps.membership().peers();
+    const heard = peers.flatMap(({ id, incarnation, state }) =>
+      incarnation !== undefined && isHeard(state) ? { id, incarnation } : [],
+    );
+    confirmed.set(node.id, {
+      why: confirmationReason(command),
+      knew: namedStarts(agreement, node.id),
+      heard,
+    });
+    deps.membership().confirmDown(node.id);
+    const deadline = deps.clock.now() + deps.config().heartbeat.deadtime;
+    while (deps.clock.now() < deadline) {
+      await deps.nextChange();
+      if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
+    }
+    return result(
+      'AGAIN',
+      `confirmation accepted but not stored yet, because this node is still waiting; see picket status`,
+    );
+  }
+
+  /**
+   * Handles confirm-down in a view. Only the coordinator can do so, because only it knows what all members have stored.
+   */
+  async function confirmInView(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
+    const coordinator = deps.coordinator();
+    if (coordinator === undefined) return deps.rpc().forward('confirm-down', command);
+    const alive = aliveObjection(node);
+    if (alive !== undefined) return alive;
+    const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
+    const renew = isInherited(node);
+    coordinator.fences.leaveOff(node.id);
+    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew)
+      return recordedAsDown(node, recorded.why);
+    const why = confirmationReason(command);
+    const committed = coordinator.fences.confirmDown(node.id, why, renew);
+    if (committed === undefined)
+      return result('INVAL', `${node.name} is not lost: there is nothing to confirm`);
+    if (await committed) return recordedAsDown(node, why);
+    return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
+  }
+
+  /** A lone node keeps the fence that its previous daemon recorded, but DRBD needs a newer proof. */
+  function isInherited({ id }: NodeConfig): boolean {
+    return votesOf(deps.config()).twoNode && deps.fenceTimes.of(id) === -Infinity;
+  }
+
+  function aliveObjection(node: NodeConfig): CommandResult | undefined {
+    const sign = signOfLifeOf(node, deps);
+    if (sign === undefined) return undefined;
+    const remedy = sign.wayOut.text === '' ? advise`` : advise`. To bring it back: ${sign.wayOut}`;
+    return result('INVAL', advise`${sign.what}; nothing was recorded${remedy}`);
+  }
+
+  /** Refuses the confirmation if the node sent a heartbeat while its power state was being read. */
+  function heardSince(node: NodeConfig, since: Millis): CommandResult | undefined {
+    const peer = deps
+      .membership()
+      .peers()
+      .find(({ id }) => id === node.id);
+    const silentFor = Math.min(peer?.silentFor ?? Infinity, peer?.unreadFor ?? Infinity);
+    if (silentFor >= deps.clock.now() - since) return undefined;
+    return result(
+      'AGAIN',
+      `${node.name} sent a heartbeat during the check; nothing was recorded. Verify again that it is off`,
+    );
+  }
+
+  /**
+   * Refuses the confirmation if the node is powered on, because its services would be started elsewhere. The check runs
+   * once: on the coordinator, or on this node if there is no view.
+   */
+  async function poweredObjection(
+    node: NodeConfig,
+    { althoughPowerIsOn }: ConfirmDownCommand,
+  ): Promise<CommandResult | undefined> {
+    const { activeView, ledger } = deps.membership().agreement;
+    const record = nodeRecord(ledger, node.id);
+    const isGone = deps.coordinator() !== undefined && (mayBeConfirmed(record) || isInherited(node));
+    // Only the hosts of lost nodes are pinged continuously.
+    const isUnwatched = isGone && record.standing !== 'lost';
+    if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
+    const [device, address] = await Promise.all([
+      readsOn(deps.ports, node, POWER_READ_TIMEOUT_MS),
+      // A host that is pinged continuously and has not replied is not pinged again, which would take another second.
+      isUnwatched || deps.hosts().answering().has(node.id) ? deps.hosts().ask(node.id) : undefined,
+    ]);
+    if (device === undefined && address === undefined) return undefined;
+    const sign =
+      device === undefined
+        ? `replies to ping at ${address}`
+        : `is powered on according to its fence device ${device}`;
+    const seen = `${node.name} ${sign}; nothing was recorded`;
+    const again = confirmDown(node.name, '--although-power-is-on');
+    return result(
+      'INVAL',
+      advise`${seen}. Power it off. If you have verified that it is off and ${device === undefined ? 'another host is replying' : 'the device is wrong'}, run: ${again}`,
+    );
+  }
+
+  return {
+    async confirmDown(command) {
+      const node = deps.config().nodes.find(({ name }) => name === command.node);
+      if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+      const since = deps.clock.now();
+      const against =
+        aliveObjection(node) ??
+        (await poweredObjection(node, command)) ??
+        aliveObjection(node) ??
+        heardSince(node, since);
+      if (against !== undefined) return against;
+      if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
+      return confirmAtStartUp(node, command);
+    },
+    confirmed: (acceptances) => validConfirmations(confirmed, acceptances, deps.self),
+    seen: (peer) => void confirmed.delete(peer),
+  };
+}
+
+export function signOfLifeOf(
+  { id }: NodeConfig,
+  { self, config, membership }: NodeContext,
+): SignOfLife | undefined {
+  const view = membership().agreement.activeView;
+  return signOfLife(id, { self, config: config(), peers: membership().peers(), view });
+}
+
+function confirmationReason({ who }: ConfirmDownCommand): string {
+  return `confirmed down by ${who}`;
+}
+
+function recordedAsDown(node: NodeConfig, why: string): CommandResult {
+  return result('SUCCESS', `${node.name} is recorded as down: ${why}`);
+}
