@@ -4,23 +4,17 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
-import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
-import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
-import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
 import {
   type ClusterPrerequisites,
   createClusterPrerequisites,
 } from '#src/cluster/health/cluster-prerequisites.ts';
-import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
-import { fenceId } from '#src/cluster/ledger/records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
 import { createStopFailures } from '#src/cluster/operations/reset/stop-failures.ts';

@@ -8,7 +8,6 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
-import type { Ledger } from '#src/membership/types.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
 import { establishedState } from '#src/resources/rules/service-record.ts';
@@ -16,7 +15,7 @@ import { establishedState } from '#src/resources/rules/service-record.ts';
 export function wireLocalServices(
   { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
-  { membership, config: activeConfig }: NodeContext,
+  { membership, ledger, config: activeConfig }: NodeContext,
   hooks: Required<
     Pick<
       LocalDeps,
@@ -33,7 +32,6 @@ export function wireLocalServices(
     >
   >,
 ): LocalServices {
-  const ledger = (): Ledger => membership().agreement.ledger;
   const local = createLocalServices({
     registry: redactingAgents(agents, configManager),
     ports,
