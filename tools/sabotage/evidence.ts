@@ -14,7 +14,7 @@ export const EVIDENCE: readonly Sabotage[] = [
       { file: WATCH, find: '!(await responds(node)) && isOpen()', replace: 'isOpen()' },
       {
         file: WATCH,
-        find: '(await liveness.signOfLife(node, stopped.signal)) === undefined && isOpen()',
+        find: '(await liveness.signOfLife(node, stopped)) === undefined && isOpen()',
         replace: 'isOpen()',
       },
     ],
