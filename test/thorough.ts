@@ -34,6 +34,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'enable-fast-failover',
   'init-fencing',
   'node-add',
+  'operations-released',
   'readiness-network',
   'replace-host',
   'guest-stalls',

@@ -39,7 +39,8 @@ const QUERY_TIMEOUT: Millis = 10_000;
 const OPERATION_TIMEOUT: Millis = 3_600_000;
 /** The event stream times out after three missed keepalive comments. */
 const STREAM_TIMEOUT: Millis = 45_000;
-const TOO_OLD = 'the running daemon is too old for this command. After an update, run: picket restart-daemon';
+export const TOO_OLD =
+  'the running daemon is too old for this command. After an update, run: picket restart-daemon';
 
 /** If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory. */
 export function createControlClient(socketPath: string): ControlClient {

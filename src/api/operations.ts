@@ -19,6 +19,7 @@ import {
 import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
+import { clientOperationFields } from './types/in-progress.ts';
 import * as maintenance from './types/reboots.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
 import * as rolling from './types/rolling.ts';
@@ -466,6 +467,23 @@ const TABLE = {
       summary: 'Collect diagnostics from every member',
       reply: json(DoctorResult),
       timeout: () => 30_000,
+    }),
+  },
+  operations: {
+    begin: operation({
+      route: 'POST /v1/operation',
+      access: 'operators',
+      summary: 'Record an operation that a local process performs, which excludes other operations',
+      description: 'Repeat the request before each step. A refusal also returns status 200; see `state`.',
+      request: { ...clientOperationFields, dryRun: rolling.dryRun },
+      reply: json(rolling.stepResult),
+    }),
+    end: operation({
+      route: 'POST /v1/operation/end',
+      access: 'operators',
+      summary: 'End the operation of a local process before that process exits',
+      request: { pid: clientOperationFields.pid },
+      reply: commandReply,
     }),
   },
   rolling: {

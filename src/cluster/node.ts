@@ -123,6 +123,7 @@ export class Node implements ClusterControl {
     this.guests.stop();
     this.#parts.disks.stop();
     watches.stop();
+    this.#parts.operations.stop();
     this.#parts.shutdown.deadline.clear();
     configManager.stop();
     quorum.stop();
@@ -199,6 +200,10 @@ export class Node implements ClusterControl {
 
   get shutdown(): ClusterControl['shutdown'] {
     return this.#parts.shutdownCommands;
+  }
+
+  get operations(): ClusterControl['operations'] {
+    return this.#parts.operations;
   }
 
   get rolling(): ClusterControl['rolling'] {
@@ -284,6 +289,7 @@ export class Node implements ClusterControl {
     this.#serviceCommands?.check();
     parts.departure.recordLeavers();
     parts.reboots.follow();
+    parts.operations.follow();
     // 5. Publish this node's own facts, and act on its lockspaces, shutdown, reboot and watchdog.
     parts.watches.follow();
     parts.lockspaces.follow();

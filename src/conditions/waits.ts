@@ -653,6 +653,15 @@ export const WAITS = {
       ends: [`the witness ${isReachable ? 'votes for this partition' : 'responds'}, or more nodes join`],
     }),
   },
+  'operation.running': {
+    severity: 'info',
+    area: 'daemon',
+    meaning: 'A command that excludes other long operations is running.',
+    render: ({ summary, who, node, pid }: Named<'summary' | 'who' | 'node'> & { pid: number }) => ({
+      summary: `${summary}${requestedBy(who)}`,
+      ends: [`the command exits (process ${pid} on ${node})`],
+    }),
+  },
   'config.conflict': {
     area: 'cluster.xml',
     meaning: 'The nodes cannot agree on a first version of cluster.xml.',

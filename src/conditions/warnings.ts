@@ -86,6 +86,15 @@ export const WARNINGS = {
     meaning: 'A node is alive but uses another key.',
     render: cannotJoin,
   },
+  'key.rotation-unfinished': {
+    severity: 'warning',
+    area: 'key file',
+    meaning: '`picket key rotate` was interrupted.',
+    render: ({ node }: Named<'node'>) => ({
+      summary: `a key rotation is unfinished, and ${node} still accepts the old key`,
+      remedies: [advise`to finish it, run: ${picket('key', 'rotate')}`],
+    }),
+  },
   'fence.device-failed': {
     severity: 'warning',
     area: 'fencing',
@@ -514,9 +523,10 @@ export const WARNINGS = {
       version,
       hasView,
       isLoaded,
-    }: ConfigFile & { hasView: boolean; isLoaded?: boolean }) {
+      command = ['config', 'apply', path],
+    }: ConfigFile & { hasView: boolean; isLoaded?: boolean; command?: readonly string[] | undefined }) {
       const summary = `${path} on ${node} has version ${version}, but ${applied} is active`;
-      const apply = run(node, 'picket', 'config', 'apply', path);
+      const apply = run(node, 'picket', ...command);
       const settings = 'its nodes, links, timings and fence device passwords';
       const now = isLoaded
         ? advise`${settings} are already in use`
@@ -538,6 +548,14 @@ export const WARNINGS = {
         action: run(node, 'picket', 'config', 'diff', path),
       };
     },
+  },
+  'config.restart-pending': {
+    area: 'cluster.xml',
+    meaning: 'The daemon still uses the startup settings of a change that was abandoned.',
+    render: ({ node, applied }: Named<'node' | 'applied'>) => ({
+      summary: `picketd on ${node} runs with startup settings that differ from the active ${applied}`,
+      remedies: [advise`run on ${node}: ${run(node, 'picket', 'restart-daemon')}`],
+    }),
   },
   'config.file-older': {
     area: 'cluster.xml',

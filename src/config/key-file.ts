@@ -10,6 +10,8 @@ export interface Key {
   /** 0 to 255. Sent unencrypted, so that keys can be rotated while the cluster is running. */
   readonly id: number;
   readonly secret: Uint8Array;
+  /** Set on the new key of a rotation until the old keys are removed. */
+  readonly isNew?: boolean;
 }
 
 export type KeyResult =
@@ -87,16 +89,16 @@ export function randomKey(random: Random, taken: readonly number[]): Key | undef
 }
 
 /** Returns the text of a key file. `newId` marks the new key of an unfinished rotation. */
-export function formatKeys(keys: readonly Key[], newId?: number): string {
+export function formatKeys(keys: readonly Key[]): string {
   const lines = keys.map(
-    ({ id, secret }) =>
-      `${id} ${Buffer.from(secret).toString('hex')}${id === newId ? ' # new key of picket key rotate' : ''}\n`,
+    ({ id, secret, isNew }) =>
+      `${id} ${Buffer.from(secret).toString('hex')}${isNew ? ' # new key of picket key rotate' : ''}\n`,
   );
   return `# Picket's key. Use the same file on every node, with mode 0600. To change it, run: picket key rotate\n${lines.join('')}`;
 }
 
 /** Returns the ID that `formatKeys` has marked. */
-export function newKeyId(text: string): number | undefined {
+function newKeyId(text: string): number | undefined {
   const id = /^(\d+) \w+ # new key of picket key rotate$/m.exec(text)?.[1];
   return id === undefined ? undefined : Number(id);
 }
@@ -132,7 +134,7 @@ export function parseKeys(text: string, path: string): KeyResult {
       return refuse(`${where}: the key is shorter than ${SHORTEST} characters`, keygenHint(path));
     const bytes = decode(secret);
     if (bytes === undefined) return refuse(`${where}: the key is neither hex nor base64`, keygenHint(path));
-    keys.push({ id: Number(id), secret: bytes });
+    keys.push({ id: Number(id), secret: bytes, ...(Number(id) === newKeyId(text) && { isNew: true }) });
   }
   return keys.length === 0
     ? refuse(`key file ${path} contains no key`, keygenHint(path))

@@ -115,6 +115,11 @@ export class Agreement {
     return this.#replicator?.inDoubt;
   }
 
+  /** On the coordinator, the ledger as it will be once all submitted changes are committed. */
+  get intendedLedger(): Ledger {
+    return applyChanges(this.ledger, this.#replicator?.pending ?? []);
+  }
+
   get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable'> {
     return this.#disk;
   }

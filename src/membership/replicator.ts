@@ -9,6 +9,8 @@ export interface Replicator {
   submit(values: ReadonlyMap<string, unknown>): Promise<boolean>;
   /** The ledger without the batch in flight, if there is one. */
   readonly inDoubt: Ledger | undefined;
+  /** The changes that were submitted but are not committed yet, oldest first. */
+  readonly pending: readonly LedgerRecord[];
   /** Resolves all pending changes with false when the view ends. The outcome of a batch in flight is unknown. */
   stop(): void;
 }
@@ -29,15 +31,19 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
   let waiting = new Map<string, unknown>();
   let waiters: ((committed: boolean) => void)[] = [];
   let inDoubt: Ledger | undefined;
-  let busy = false;
+  let inFlight: readonly LedgerRecord[] = [];
   let stopped = false;
 
+  function nextBatch(): readonly LedgerRecord[] {
+    const stamp = { epoch: deps.epoch, version: deps.version() + 1 };
+    return [...waiting].map(([key, value]) => ({ key, stamp, value }));
+  }
+
   async function pump(): Promise<void> {
-    if (busy || stopped || waiting.size === 0) return;
-    busy = true;
+    if (inFlight.length > 0 || stopped || waiting.size === 0) return;
     const version = deps.version() + 1;
-    const stamp = { epoch: deps.epoch, version };
-    const changes = [...waiting].map(([key, value]) => ({ key, stamp, value }));
+    const changes = nextBatch();
+    inFlight = changes;
     const mine = waiters;
     waiting = new Map();
     waiters = [];
@@ -49,7 +55,7 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
       if (!(error instanceof Error)) throw error;
       if (!stopped) deps.failed(error.message);
     }
-    busy = false;
+    inFlight = [];
     const committed = !stopped;
     if (committed) deps.onCommitted();
     for (const waiter of mine) waiter(committed);
@@ -66,6 +72,9 @@ export function createReplicator(deps: ReplicatorDeps): Replicator {
       // This is deferred so that all changes caused by one event go into the same batch.
       queueMicrotask(() => void pump());
       return promise;
+    },
+    get pending() {
+      return stopped ? [] : [...inFlight, ...nextBatch()];
     },
     get inDoubt() {
       return inDoubt;

@@ -12,12 +12,13 @@ import { createDisk, type Disk } from './disk.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
-import { createProcesses } from './processes.ts';
+import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
 import { type BmcWatchdog, createSimWatchdog } from './watchdog.ts';
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
+  readonly processes: Processes;
   /** The daemon, while one runs and has read its disk. */
   readonly daemon: Node | undefined;
   /** Whether a daemon process exists. */
@@ -200,6 +201,7 @@ export function createHost(deps: HostDeps): SimHost {
     id: self.id,
     name: self.name,
     disk,
+    processes,
     keyFile: 'shared',
     appliesFastFailover: true,
     bmcWatchdog: watchdog,

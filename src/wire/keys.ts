@@ -7,6 +7,7 @@ export interface SharedKey {
   /** 0 .. 255 */
   readonly id: number;
   readonly secret: Uint8Array;
+  readonly isNew?: boolean;
 }
 
 export interface ClusterKeys {
@@ -18,6 +19,8 @@ export interface ClusterKeys {
   readonly session: Psk;
   /** Every key that is accepted on sessions, `session` first. */
   readonly sessions: readonly Psk[];
+  /** Whether `picket key rotate` has added a key, and has not removed the old ones yet. */
+  readonly isRotating: boolean;
 }
 
 export interface DerivedKey {
@@ -42,7 +45,7 @@ export function deriveKeys(cluster: string, keys: readonly SharedKey[]): Cluster
   const [sending] = accepted;
   const [session] = sessions;
   if (session === undefined || sending === undefined) throw new Error('no key given');
-  return { sending, accepted, session, sessions };
+  return { sending, accepted, session, sessions, isRotating: keys.some(({ isNew }) => isNew) };
 }
 
 function derive(secret: Uint8Array, cluster: string, purpose: string): Uint8Array {

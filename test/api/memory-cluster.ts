@@ -176,6 +176,10 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       cluster.received.push({ kind: 'reload', wait });
       return Promise.resolve(cluster.reloadResult);
     },
+    operations: {
+      begin: async () => ({ state: 'done', message: 'the operation may proceed', problems: [] }),
+      end: async () => ({ code: 'SUCCESS', message: 'the operation has ended', owner: null }),
+    },
     rolling: {
       applyConfig: async () => ({ state: 'done', message: 'version 7 is already active', problems: [] }),
       rotateKey: async () => ({

@@ -1,12 +1,14 @@
 /** Changes that proceed one node at a time. Each request performs one step, and the client repeats it until the end. */
 
 import { ConfigDiff, ConfigNodeCheck, configPushFields, fencePathFields, forcedOff } from './commands.ts';
+import { clientOperationFields } from './in-progress.ts';
 import { Readiness } from './readiness.ts';
 import { type Fields, flag, type Infer, list, object, oneOf, optional, shortText, text } from './schema.ts';
 
-const dryRun = optional(flag('Only check the change and return its plan'));
+export const dryRun = optional(flag('Only check the change and return its plan'));
+const operation = optional(object(clientOperationFields, 'Take or keep the record of this operation'));
 
-export const stepFields = {
+const stepFields = {
   state: oneOf(
     ['planned', 'progress', 'waiting', 'done', 'refused'],
     'Repeat the request after `progress` and `waiting`',
@@ -16,11 +18,13 @@ export const stepFields = {
   forcedOff,
 };
 export type StepResult = Fields<typeof stepFields>;
+export const stepResult = object(stepFields);
 
 export type ConfigApplyCommand = Fields<typeof configApplyFields>;
 export const configApplyFields = {
   ...configPushFields,
   dryRun,
+  operation,
   base: optional(shortText('Refuse the change unless the active version has this digest')),
   force: optional(flag('Replace newer files on the nodes that were never applied')),
 };
@@ -48,11 +52,13 @@ export const ConfigApplyResult = object({
       restarts: list(text(), 'The nodes whose daemons will be restarted, in order'),
     }),
   ),
+  needsDaemon: optional(text('In a node change, the client must now start or restart picketd on this node')),
 });
 
 export type KeyRotateCommand = Fields<typeof keyRotateFields>;
 export const keyRotateFields = {
   dryRun,
+  operation,
   started: optional(flag('Do not begin another rotation; set this after the first `progress`')),
 };
 

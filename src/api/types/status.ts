@@ -1,4 +1,5 @@
 /** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
+
 import * as v from 'valibot';
 import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
 import {
@@ -9,6 +10,7 @@ import {
   Speedup,
   WatchdogStatus,
 } from './fencing-status.ts';
+import { OperationStatus } from './in-progress.ts';
 import { Readiness } from './readiness.ts';
 import {
   described,
@@ -332,6 +334,7 @@ export const StatusDocument = object({
   waits: list(Wait),
   lockspaces: optional(list(LockspaceStatus)),
   witness: optional(WitnessStatus),
+  operations: optional(list(OperationStatus, 'The long operations in progress; absent from older daemons')),
   rollingReboot: optional(described(RollingRebootStatus, 'The last `picket reboot --all`')),
   locked: optional(described(Said, 'The cluster is locked: no service is started')),
   maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),

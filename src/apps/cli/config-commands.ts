@@ -125,14 +125,9 @@ async function restore(client: ControlClient, wanted: string | undefined, option
   return changeConfig(client, options, (author) => client.config.restore({ version, ...author }));
 }
 
-interface ChangeReport extends Pick<Options, 'json' | 'quiet' | 'message'> {
-  /** Further fields for the JSON output. */
-  readonly details?: object;
-}
-
 export async function changeConfig(
   client: ControlClient,
-  { json, quiet, message: why = '', details }: ChangeReport,
+  { json, quiet, message: why = '' }: Options,
   execute: (author: { readonly who: string; readonly why: string }) => Promise<ConfigPushResult>,
 ): Promise<number> {
   const { node } = await client.status();
@@ -146,7 +141,7 @@ export async function changeConfig(
           request,
         );
   if (json === true) {
-    print(JSON.stringify({ ...result, ...details }));
+    print(JSON.stringify(result));
     return result.ok ? 0 : 1;
   }
   for (const problem of result.problems) printError(oneLine(problem));

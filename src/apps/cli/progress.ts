@@ -27,16 +27,24 @@ export async function withProgress<T>(
       .catch(() => {})
       .finally(ready);
   });
+  try {
+    return await whenInterrupted('The operation continues in the background; see picket status', operation);
+  } finally {
+    leaving.abort();
+    await following;
+  }
+}
+
+/** Prints the advice and exits if the operator presses Ctrl-C during `work`. */
+export async function whenInterrupted<T>(advice: string, work: () => Promise<T>): Promise<T> {
   const onInterrupt = (): void => {
-    printError('Interrupted. The operation continues in the background; see picket status');
+    printError(`Interrupted. ${advice}`);
     process.exit(INTERRUPTED);
   };
   process.once('SIGINT', onInterrupt);
   try {
-    return await operation();
+    return await work();
   } finally {
     process.off('SIGINT', onInterrupt);
-    leaving.abort();
-    await following;
   }
 }

@@ -52,9 +52,15 @@ export async function runAll(steps: readonly Step[]): Promise<void> {
   for (const step of steps) await step.run(() => {});
 }
 
-export async function execute({ steps }: Plan, report: Report): Promise<void> {
+/** If `beforeStep` throws, the command stops without a rollback, as after an interruption. */
+export async function execute(
+  { steps }: Plan,
+  report: Report,
+  beforeStep?: () => Promise<void>,
+): Promise<void> {
   let undos: (() => Promise<unknown>)[] = [];
   for (const [index, step] of steps.entries()) {
+    await beforeStep?.();
     report(`[${index + 1}/${steps.length}] ${step.text}`);
     if (step.commits) undos = [];
     if (step.undo !== undefined) undos.unshift(step.undo);

@@ -1,6 +1,7 @@
 /** The arguments and replies of the calls in calls.ts. Members may run different versions, so new fields are optional. */
 import * as v from 'valibot';
 import { finding } from '#src/api/types/guest-commands.ts';
+import { clientOperationFields } from '#src/api/types/in-progress.ts';
 import {
   flag,
   type Infer,
@@ -60,6 +61,8 @@ export const ConfigState = object({
   needsRestart: flag(),
   /** What a daemon restart on any node must wait for. */
   busy: v.undefinedable(text()),
+  /** Absent if the node runs a release that refuses to restart with another node list. */
+  canChangeNodes: optional(flag()),
 });
 
 export type ConfigRequest = Infer<typeof ConfigRequest>;
@@ -68,6 +71,17 @@ export const ConfigRequest = object({
   /** The state on which the request is based. */
   seen: object(digests),
   action: strict(oneOf(['check', 'store', 'restart'])),
+  changesNodes: optional(flag()),
+});
+
+export type OperationRecord = Infer<typeof OperationRecord>;
+export const OperationRecord = object({
+  ...clientOperationFields,
+  kind: strict(clientOperationFields.kind),
+  node: number(),
+  boot: text(),
+  /** Wall-clock ms. */
+  since: number(),
 });
 
 /** Keys are identified by their fingerprints. */

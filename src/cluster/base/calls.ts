@@ -8,7 +8,7 @@ import { drbdResource, MemberLook } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
 import * as reboots from '#src/api/types/reboots.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
-import { stepFields } from '#src/api/types/rolling.ts';
+import { stepResult } from '#src/api/types/rolling.ts';
 import {
   count,
   type Fields,
@@ -77,7 +77,7 @@ const plan = { nodes: list(reboots.NodePlan), warnings: texts };
 const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>) =>
   configure(
     union(object({ subject: text() }), object({ request })),
-    object({ state: optional(state), obstacle: optional(object(stepFields)) }),
+    object({ state: optional(state), obstacle: optional(stepResult) }),
     30_000,
   );
 
@@ -105,6 +105,11 @@ export const CALLS = {
   reboot: command(schemas.RebootStep),
   /** This has its own name because an older release would ignore `reset` and start a shutdown, which hangs. */
   reset: command(schemas.RebootStep),
+
+  /** Stores or ends the record of the operation that a client performs. */
+  operation: command(object({ record: schemas.OperationRecord, hasEnded: flag() })),
+  /** Whether the member's client still performs the operation. */
+  'operation-running': member(schemas.OperationRecord, object({ isRunning: flag() })),
 
   /** Returns the member's versions of cluster.xml. */
   look: configure(none, schemas.ConfigVersions),

@@ -13,9 +13,11 @@ import {
 } from '#src/cluster/base/configuration.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
+import { nodeChanges, restartObjections } from './restart-parts.ts';
 
 export interface ConfigFileDeps {
   readonly source: ConfigurationSource;
@@ -26,6 +28,8 @@ export interface ConfigFileDeps {
   readonly behind: () => string | undefined;
   /** See LocalConfigDeps. */
   readonly inView: () => boolean;
+  /** The configuration that the daemon started with. */
+  readonly running: ClusterConfig;
 }
 
 export interface ConfigFile {
@@ -74,11 +78,19 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
     if (file === undefined)
       return condition('config.file-invalid', { ...facts, cause: problems[0] ?? 'it cannot be read' });
     if (file.digest === current.digest || nameFor(file).meaning === nameFor(current).meaning)
-      return undefined;
+      return restartObjections(deps.running, current.config).length > 0
+        ? condition('config.restart-pending', facts)
+        : undefined;
     const { version } = file.config;
     const isLoaded = file.digest === atStart.file && current.digest === atStart.active;
-    if (version > current.config.version)
-      return condition('config.file-newer', { ...facts, version, hasView: deps.inView(), isLoaded });
+    if (version > current.config.version) {
+      const { added, removed } = nodeChanges(current.config, file.config);
+      const [command] = [
+        ...added.map(({ name, addresses }) => ['node', 'add', addresses[0]?.ip ?? name]),
+        ...removed.map(({ name }) => ['node', 'remove', name]),
+      ];
+      return condition('config.file-newer', { ...facts, version, hasView: deps.inView(), isLoaded, command });
+    }
     if (version < current.config.version) return condition('config.file-older', { ...facts, version });
     return condition('config.file-differs', { ...facts, digest: shortDigest(file.digest) });
   }

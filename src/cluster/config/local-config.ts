@@ -77,6 +77,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     current: () => current,
     behind,
     inView: deps.inView,
+    running,
   });
   /** Configurations that were checked here and are stored, by digest. */
   const held = new Map<string, Configuration>([[current.digest, current]]);

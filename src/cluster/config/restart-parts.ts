@@ -33,6 +33,18 @@ export function restartObjections(
   return objections;
 }
 
+export function nodeChanges(
+  before: ClusterConfig,
+  after: ClusterConfig,
+): Readonly<Record<'added' | 'removed' | 'kept', ClusterConfig['nodes']>> {
+  const has = ({ nodes }: ClusterConfig, id: number): boolean => nodes.some((node) => node.id === id);
+  return {
+    added: after.nodes.filter(({ id }) => !has(before, id)),
+    removed: before.nodes.filter(({ id }) => !has(after, id)),
+    kept: before.nodes.filter(({ id }) => has(after, id)),
+  };
+}
+
 /** Returns `next` with its startup-only settings replaced by those of `running`, which the daemon started with. */
 export function withRunning(next: ClusterConfig, running: ClusterConfig): ClusterConfig {
   const { noQuorumGrace, noQuorumPolicy } = next.quorum;

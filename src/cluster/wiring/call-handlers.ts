@@ -9,6 +9,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     ...parts.configManager.handlers,
     ...parts.doctor.handlers,
     ...parts.guests.handlers,
+    ...parts.operations.handlers,
     ...parts.rolling.handlers,
     ...parts.watches.tests.handlers,
     preview: parts.preview.answer,

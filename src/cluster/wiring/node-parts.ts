@@ -45,6 +45,7 @@ import { createLockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import { createRollingChanges } from '../operations/rolling/changes.ts';
+import { createOperationTracker } from '../operations/tracker.ts';
 import { createPreview } from '../readiness/preview.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
@@ -92,9 +93,11 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     emit: (event) => node.events.emit(event),
     nextChange: () => changes.next(config().heartbeat.keepalive),
   };
+  const operations = createOperationTracker({ ...context, node });
   const shared = {
     ...context,
     node,
+    operations,
     coordinator: hooks.coordinator,
     leaving: (): boolean => departure.leaving,
     lockspaces: (): NodeParts['lockspaces'] => lockspaces,
@@ -286,6 +289,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ownWarnings: () => [
       ...hooks.warnings(),
       ...configManager.warnings(),
+      ...rolling.warnings(),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
   });
@@ -293,7 +297,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const reboots = createPlannedReboots({
     ...shared,
     readiness: readiness.current,
-    reboot: directives.reboots.handleAsCoordinator,
+    reboot: directives.reboots.execute,
     testFencing: watches.tests.run,
   });
 
@@ -327,6 +331,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     quorum,
     daemon,
     preview,
+    operations,
     rolling,
     operators,
     reboots,

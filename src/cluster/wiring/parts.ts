@@ -26,6 +26,7 @@ import type { LockspaceManager } from '../lockspaces/manager.ts';
 import type { Departure } from '../operations/departure.ts';
 import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import type { RollingChanges } from '../operations/rolling/changes.ts';
+import type { OperationTracker } from '../operations/tracker.ts';
 import type { QuorumController } from '../quorum/controller.ts';
 import type { Preview } from '../readiness/preview.ts';
 import type { ReadinessWatch } from '../readiness/watch.ts';
@@ -49,6 +50,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly quorum: QuorumController;
   readonly daemon: DaemonControl;
   readonly preview: Preview;
+  readonly operations: OperationTracker;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;

@@ -48,6 +48,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     leavers: parts.departure.waits(),
     waits: [
       ...parts.shutdownCommands.waits(),
+      ...parts.operations.waits(),
       ...state.commands,
       ...parts.watches.waits(),
       ...parts.quorum.waits(),
@@ -85,6 +86,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.watches.warnings(),
       ...parts.quorum.warnings(),
       ...parts.configManager.warnings(),
+      ...parts.rolling.warnings(),
       ...parts.disks.warnings(),
       ...parts.drbd.warnings(),
       ...parts.lockspaces.warnings(),
@@ -98,6 +100,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   let conditions: readonly Condition[] | undefined;
   return {
     ...document,
+    operations: parts.operations.current(),
     eventsAfter: node.events.earlier,
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),

@@ -212,6 +212,9 @@ const CATALOG = {
     ),
     ok: nodeEvent('info', 'a hardware fault has cleared', 'node'),
   },
+  key: {
+    rotated: nodeEvent('info', '`picket key rotate`: this node no longer accepts the old key'),
+  },
   link: {
     down: nodeEvent('info', 'heartbeats from a node do not pass on a link', 'node', 'link'),
     fault: nodeEvent(

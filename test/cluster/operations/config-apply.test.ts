@@ -65,8 +65,13 @@ test('restoring the file reports a daemon that already uses the new settings', a
     asked(world, world.host(node).daemon?.config.restore({ file: true, who: 'root', why: '' }));
   expect((await restore(1)).message).toContain('run on node1: picket restart-daemon');
   expect((await restore(2)).message).not.toContain('restart-daemon');
+  await undisturbed();
+  expect(statusOf(world, 2).warnings).toEqual([
+    expect.stringMatching(/node1 runs with startup settings.*picket restart-daemon/),
+  ]);
   world.apply({ kind: 'restart-daemon', node: 1 });
   await undisturbed();
+  expect(statusOf(world, 2).warnings).toEqual([]);
   expectSettings(world, 1, 5_000);
 });
 

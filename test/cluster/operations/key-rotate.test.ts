@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { parseKeys } from '#src/config/key-file.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { asked, runningCluster } from '#test/cluster/support/cluster.ts';
+import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { type Operator, operate, watchServices } from './steps.ts';
 
 const PATH = '/etc/picket/key';
@@ -61,6 +61,21 @@ test.each([1, 2, 3, 4, 5])('concurrent rotations agree on one key (seed %i)', as
   expect(results.map((result) => result?.state)).toEqual(['done', 'done', 'done']);
   expectOneNewKey(world);
   await undisturbed();
+});
+
+test('an interrupted rotation is a warning until it is finished, even after a daemon restart', async () => {
+  const world = await cluster();
+  const undisturbed = watchServices(world);
+  const warnings = () => statusOf(world, 1).warnings;
+  await operate(world, [rotates(1)], 4);
+  world.apply({ kind: 'restart-daemon', node: 2 });
+  await undisturbed();
+  expect(warnings()).toEqual([expect.stringMatching(/node2 still accepts the old key.*picket key rotate/)]);
+  await operate(world, [rotates(1)]);
+  await undisturbed();
+  expect(warnings()).toEqual([]);
+  const events = await asked(world, Promise.resolve(world.host(2).daemon?.events(0)));
+  expect(events?.filter(({ name }) => name === 'key.rotated')).toHaveLength(1);
 });
 
 test('a key that reached only one node is discarded by the next rotation', async () => {

@@ -12,6 +12,7 @@ import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
 import { user } from '../user.ts';
+import { type Operation, withOperation } from './operation.ts';
 import { previewLines } from './preview-text.ts';
 import { reportResult, runSteps } from './steps.ts';
 
@@ -71,9 +72,13 @@ export async function applyFile(
   for (const warning of shown) printError(oneLine(warning));
   await confirmChange(options, asker);
   // Only the first step may replace another change. Otherwise two operators could overwrite each other indefinitely.
-  const result = await runSteps(client, options, (started) =>
-    client.rolling.applyConfig({ ...command, force: force && !started }),
-  );
+  const apply = ({ fields }: Pick<Operation, 'fields'>): Promise<StepResult> =>
+    runSteps(client, options, (started) =>
+      client.rolling.applyConfig({ ...command, ...fields, force: force && !started }),
+    );
+  const result = await (restarts.length === 0
+    ? apply({ fields: {} })
+    : withOperation(client, { kind: 'config-apply', command: 'config apply' }, options, apply));
   const problems = result.problems.filter((problem) => ![...shown, ...predicted].includes(problem));
   return { result: { ...result, problems }, details: { ...details, changed: result.state === 'done' } };
 }

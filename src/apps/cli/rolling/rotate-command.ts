@@ -5,6 +5,7 @@ import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { withShells } from '../setup/hosts.ts';
 import { createSetupPorts, type SetupPorts } from '../setup/ports.ts';
 import { print } from '../terminal.ts';
+import { withOperation } from './operation.ts';
 import { reportResult, runSteps } from './steps.ts';
 import { updateWitness } from './witness-key.ts';
 
@@ -28,11 +29,17 @@ export async function rotateCommand(
   await confirmChange(options, ports.asker);
 
   let isWitnessUpdated = false;
-  const result = await runSteps(client, options, async (started) => {
-    const step = await client.rolling.rotateKey({ started: started || resumes });
-    if (step.needsWitness !== true || witness === undefined || isWitnessUpdated) return step;
-    isWitnessUpdated = true;
-    return withShells(ports, ({ open }) => updateWitness(open(witness), witness, file));
-  });
+  const result = await withOperation(
+    client,
+    { kind: 'key-rotate', command: 'key rotate' },
+    options,
+    ({ fields }) =>
+      runSteps(client, options, async (started) => {
+        const step = await client.rolling.rotateKey({ ...fields, started: started || resumes });
+        if (step.needsWitness !== true || witness === undefined || isWitnessUpdated) return step;
+        isWitnessUpdated = true;
+        return withShells(ports, ({ open }) => updateWitness(open(witness), witness, file));
+      }),
+  );
   return reportResult(result, options, plan);
 }

@@ -40,7 +40,7 @@ async function install(shell: Shell, file: string): Promise<string | undefined> 
     theirs.ok &&
     theirs.keys.some(({ secret }) => ours.keys.some((key) => Buffer.compare(key.secret, secret) === 0));
   if (old === undefined || !isOurs) return `its ${KEY_FILE} does not contain the key of this cluster`;
-  const text = formatKeys(ours.keys.slice(0, 1));
+  const text = formatKeys(ours.keys.slice(0, 1).map(({ id, secret }) => ({ id, secret })));
   const placed = await placeFiles(shell, [{ path: KEY_FILE, text, mode: '600', instead: old.text }]);
   if (placed.get(KEY_FILE) === 'other') return `its ${KEY_FILE} was changed concurrently`;
   const { code, stdout } = await shell.run(`${PATH_LINE}${RESTART} 2>&1`, RESTART_MS);

@@ -13,9 +13,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblems } from '#src/config/report.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
-import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { changeConfig } from '../config-commands.ts';
 import { readConfig } from '../given-file.ts';
 import { readHostname } from '../hostname.ts';
@@ -24,8 +22,6 @@ import { print, printError } from '../terminal.ts';
 import { type Asker, agrees } from './ask.ts';
 import { reachHost } from './hosts.ts';
 import type { SetupPorts } from './ports.ts';
-
-const SESSIONS_WITHIN: Millis = 20_000;
 
 export interface ChangeOptions {
   readonly json?: boolean;
@@ -102,7 +98,10 @@ export async function applyConfigText(
   ports: SetupPorts,
 ): Promise<number> {
   const { client } = standing;
-  if (client !== undefined) return push(client, text, why, { json: json === true });
+  if (client !== undefined)
+    return changeConfig(client, { message: why, json: json === true }, (author) =>
+      client.config.push({ text, name: 'cluster.xml', ...author }),
+    );
   const hosts = await replaceFiles(standing, text, ports);
   const succeeded = Object.values(hosts).every((how) => how === 'written' || how === 'same');
   if (json === true) print(JSON.stringify({ ok: succeeded, hosts }));
@@ -112,24 +111,6 @@ export async function applyConfigText(
     print('Picket is not running on this host. The new file takes effect when Picket starts on all hosts.');
   }
   return succeeded ? 0 : 1;
-}
-
-/** Applies the text. It retries because nodes that have just started may not be connected to each other yet. */
-export function push(
-  client: ControlClient,
-  text: string,
-  message: string,
-  options: { readonly json: boolean; readonly details?: object },
-): Promise<number> {
-  const clock = createClock();
-  const until = clock.now() + SESSIONS_WITHIN;
-  return changeConfig(client, { message, ...options }, async (author) => {
-    for (;;) {
-      const result = await client.config.push({ text, name: 'cluster.xml', ...author });
-      if (result.ok || result.code !== 'AGAIN' || clock.now() > until) return result;
-      await pause(clock, 500);
-    }
-  });
 }
 
 /** Returns the result for each node's file, or the reason why the node was unreachable. */

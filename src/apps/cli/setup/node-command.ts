@@ -1,14 +1,14 @@
-/**
- * `picket node add|remove`. Daemons read the node list only at startup, so the new cluster.xml is first copied to every
- * host, then each daemon is restarted, and finally the file is applied.
- */
+/** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
 
-import type { ControlClient } from '#src/api/client.ts';
+import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { readConfig } from '#src/apps/cli/given-file.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
+import { type Operation, withOperation } from '#src/apps/cli/rolling/operation.ts';
+import { refusalText, reportResult, runSteps } from '#src/apps/cli/rolling/steps.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print, printError } from '#src/apps/cli/terminal.ts';
+import { user } from '#src/apps/cli/user.ts';
 import { readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
@@ -23,9 +23,10 @@ import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
+import { compareTexts } from '#src/host/text-tools.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, usesBmcWatchdog } from './bmc-watchdogs.ts';
-import { type ChangeOptions, currentConfig, good, isAgreed, push, type Standing } from './change.ts';
+import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
@@ -44,123 +45,186 @@ interface DaemonHost {
   readonly shell: Shell;
 }
 
+interface Session extends Standing {
+  readonly ports: SetupPorts;
+  readonly options: ChangeOptions;
+  /** This host's file, if an interrupted change has left it newer than the active version. */
+  readonly unfinished?: EditedText;
+  /** These two are absent if picketd is not running on this host. */
+  readonly operation?: Operation;
+  readonly digest?: string;
+}
+
+interface NodeChange {
+  readonly edited: EditedText;
+  readonly why: string;
+  /** The nodes that are in both versions. */
+  readonly hosts: readonly DaemonHost[];
+  /** Further fields for the JSON output. */
+  readonly details?: object;
+  /** Runs after the confirmation, and before any cluster.xml of the existing nodes is changed. */
+  prepare(): Promise<void>;
+  /** Starts the added node, once the other daemons accept it. */
+  start?(): Promise<void>;
+}
+
 /** Returns exit code 0 once the host is a member and the new file is active. */
-export async function nodeAddCommand(
-  client: ControlClient,
-  host: string,
-  options: NodeOptions,
-): Promise<number> {
-  return asRoot(options, async (ports) => {
-    const standing = await trueConfig(client);
-    const { config, text } = standing;
-    const given = valid(readHost(host));
-    const fresh = await joinHost(given, ports);
-    if (findNode(config.nodes, fresh.name) !== undefined)
-      throw new CliError(`${fresh.name} is already a cluster node`);
-    const missing = missingOptions(options, ports);
-    const fencing = await gatherFencing(options, [fresh], { existing: config }, ports, missing);
-    if (missing.length > 0)
-      throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
-    const node = { name: fresh.name, ips: addressesOf(config, fresh), ...fencing.of(fresh.name) };
-    // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
-    const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
-    const edited = valid(addNode(text, node, id, config.heartbeat.links));
+export function nodeAddCommand(client: ControlClient, host: string, options: NodeOptions): Promise<number> {
+  return inSession(client, `node add ${host}`, options, async (session) => {
+    const { config, text, ports, unfinished } = session;
+    const fresh = await joinHost(valid(readHost(host)), ports);
+    const { name, shell } = fresh;
+    const isListed = findNode(config.nodes, name) !== undefined;
+    // An interrupted command may have activated the new file without starting the new node.
+    if (isListed && (session.client === undefined || !(await hasLeft(client, name))))
+      throw new CliError(`${name} is already a cluster node`);
+    let edited = isListed ? { text, diff: [] } : unfinished;
+    let secrets: readonly HostFile[] = [];
+    if (edited === undefined || findNode(good(edited.text).nodes, name) === undefined) {
+      const missing = missingOptions(options, ports);
+      const fencing = await gatherFencing(options, [fresh], { existing: config }, ports, missing);
+      if (missing.length > 0)
+        throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
+      const node = { name, ips: addressesOf(config, fresh), ...fencing.of(name) };
+      // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
+      const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
+      edited = valid(addNode(text, node, id, config.heartbeat.links));
+      secrets = passwordFiles([node]);
+    }
     const grown = good(edited.text);
-    const olds = await hostsOf(
-      config,
-      config.nodes.map(({ name }) => name),
+    const file = fileOf(edited.text);
+    const hosts = await hostsOf(
+      config.nodes.filter((one) => one.name !== name),
       ports,
     );
-    if (fresh.shell === undefined)
-      throw new CliError(`copying the files to ${fresh.name} requires SSH access as root`);
-    if (options.json !== true) for (const line of powerLossLines(grown, [fresh.name])) printError(line);
-    const needsWatchdog = options.bmcWatchdog !== false && (await feedBmcWatchdogs(config, olds));
+    if (shell === undefined) throw new CliError(`copying the files to ${name} requires SSH access as root`);
+    if (options.json !== true) for (const line of powerLossLines(grown, [name])) printError(line);
+    const needsWatchdog = options.bmcWatchdog !== false && (await feedBmcWatchdogs(config, hosts));
     const watchdogs = needsWatchdog ? planBmcWatchdogs(grown, [fresh], ports.report) : [];
-    const diff = edited.diff.map(withoutSecrets);
-    const details = fencingSummary(grown, ports.notes);
-    if (!(await isAgreed({ diff }, options, ports, details))) return 0;
-    await applyBmcWatchdogs(watchdogs, ports.report);
-    const secrets = passwordFiles([node]);
-    await replaceEverywhere(olds, standing, edited, secrets);
-    const [first] = olds;
-    const supportFiles = first === undefined ? [] : await fetchFiles(first.shell, supportingFiles(config));
-    await place({ name: fresh.name, shell: fresh.shell }, [...supportFiles, ...secrets, fileOf(edited.text)]);
-    const output = options.json === true ? (): void => {} : print;
-    if (standing.client === undefined) {
-      if (options.json === true) print(JSON.stringify({ ok: true, ...details }));
-      output(
-        `All files were copied to ${fresh.name}. Picket is not running on this host. Run systemctl enable --now picket on every node`,
-      );
-      return 0;
-    }
-    await restartDaemons(olds, output, `run systemctl enable --now picket on ${fresh.name}, and `);
-    await runOnNode(fresh.shell, fresh.name, 'systemctl enable --now picket');
-    await membersAre(
-      { name: fresh.name, shell: fresh.shell },
-      [...olds.map(({ name }) => name), fresh.name],
-      `${fresh.name} did not join the cluster`,
-      `${fresh.name} joins as soon as the cause is fixed. To finish adding it, then run: picket config push ${CLUSTER_FILE}`,
-    );
-    output(`${fresh.name} joined the cluster`);
-    return push(client, edited.text, `node ${fresh.name} was added`, {
-      json: options.json === true,
-      details,
+    return applyChange(session, {
+      edited,
+      why: `node ${name} was added`,
+      hosts,
+      details: fencingSummary(grown, ports.notes),
+      async prepare() {
+        await applyBmcWatchdogs(watchdogs, ports.report);
+        if (secrets.length > 0) for (const one of hosts) await place(one, secrets);
+        const [first] = hosts;
+        const supportFiles = first === undefined ? [] : await fetchFiles(first.shell, supportingFiles(grown));
+        await place({ name, shell }, [...supportFiles, file]);
+      },
+      async start() {
+        await runOnNode({ name, shell }, 'systemctl enable --now picket');
+        await awaitJoin(
+          { name, shell },
+          grown.nodes.map((one) => one.name),
+        );
+        if (options.json !== true) print(`${name} joined the cluster`);
+      },
     });
   });
 }
 
 /** Returns exit code 0 once the node has left and the new file is active. */
-export async function nodeRemoveCommand(
+export function nodeRemoveCommand(
   client: ControlClient,
   name: string,
   options: ChangeOptions,
 ): Promise<number> {
-  return asRoot(options, async (ports) => {
-    const standing = await trueConfig(client);
-    const node = findNode(standing.config.nodes, name);
+  return inSession(client, `node remove ${name}`, options, async (session) => {
+    const { config, text, ports } = session;
+    const node = findNode(config.nodes, name);
     if (node === undefined)
       throw new CliError(
-        `unknown node ${name}. The cluster nodes are ${listed(standing.config.nodes.map((one) => one.name))}`,
+        `unknown node ${name}. The cluster nodes are ${listed(config.nodes.map((one) => one.name))}`,
       );
     if (isSameHost(node.name, await readHostname(createFiles())))
       throw new CliError(`${node.name} cannot remove itself. Run this command on another node`);
-    const edited = valid(removeNode(standing.text, node.name));
-    good(edited.text);
-    const staying = standing.config.nodes.filter((one) => one !== node).map((one) => one.name);
-    const stays = await hostsOf(standing.config, staying, ports);
+    const edited = valid(removeNode(text, node.name));
+    const hosts = await hostsOf(good(edited.text).nodes, ports);
     const leaving = await reachHost(ports.open, { reach: node.addresses[0]?.ip ?? node.name });
-    const isGone = await hasLeft(client, node.name);
-    if ('why' in leaving && !isGone)
+    if ('why' in leaving && !(await hasLeft(client, node.name)))
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
       );
-    if (!(await isAgreed(edited, options, ports))) return 0;
-    const output = options.json === true ? (): void => {} : print;
-    // A clean stop moves the node's services away and avoids a fence.
-    if ('shell' in leaving) await runOnNode(leaving.shell, node.name, 'systemctl disable --now picket');
-    await replaceEverywhere(stays, standing, edited, []);
-    if (standing.client === undefined) return 0;
-    output(`${node.name} left the cluster`);
-    await restartDaemons(stays, output);
-    return push(client, edited.text, `node ${node.name} was removed`, { json: options.json === true });
+    return applyChange(session, {
+      edited,
+      why: `node ${node.name} was removed`,
+      hosts,
+      async prepare() {
+        // A clean stop moves the node's services away and avoids a fence.
+        if ('shell' in leaving)
+          await runOnNode({ name: node.name, shell: leaving.shell }, 'systemctl disable --now picket');
+        if (options.json !== true) print(`${node.name} left the cluster`);
+      },
+    });
   });
 }
 
-function asRoot(options: ChangeOptions, work: (ports: SetupPorts) => Promise<number>): Promise<number> {
+function inSession(
+  client: ControlClient,
+  command: string,
+  options: ChangeOptions,
+  work: (session: Session) => Promise<number>,
+): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('only root can change the nodes of a cluster');
-  return withShells(createSetupPorts(options.json !== true), work);
+  return withShells(createSetupPorts(options.json !== true), async (ports) => {
+    const standing = await currentConfig(client);
+    if (standing.client === undefined) return work({ ...standing, ports, options });
+    return withOperation(client, { kind: 'node-change', command }, options, async (operation) => {
+      if (operation.fields.operation === undefined) throw new CliError(TOO_OLD);
+      await operation.enter(true);
+      // The new node receives the text directly, so it must include the secrets.
+      const { stored = CLUSTER_FILE, file, version, digest } = await client.config.show();
+      const text = await readConfig(createFiles(), stored);
+      const session = { ...standing, text, ports, options, operation, digest };
+      if (file === null || file.version <= version) return work(session);
+      const newer = await readConfig(createFiles(), file.path);
+      return work({ ...session, unfinished: { text: newer, diff: await compareTexts(text, newer) } });
+    });
+  });
 }
 
-/** Reads this host's file with its secrets. It must match the active version, because it is copied to all hosts. */
-async function trueConfig(client: ControlClient): Promise<Standing> {
-  const standing = await currentConfig(client);
-  if (standing.client === undefined) return standing;
-  const { file, digest } = await client.config.show();
-  if (file?.digest !== digest)
-    throw new CliError(
-      `${CLUSTER_FILE} on this host is not the active version. Run either picket config push ${CLUSTER_FILE} or picket config restore --file`,
-    );
-  return { ...standing, text: await readConfig(createFiles(), file.path) };
+async function applyChange(session: Session, change: NodeChange): Promise<number> {
+  const { client, operation, digest, options, ports } = session;
+  const { edited, why, hosts, details } = change;
+  const file = fileOf(edited.text, session.text);
+  const isConfirmed = (): Promise<boolean> =>
+    isAgreed({ diff: edited.diff.map(withoutSecrets) }, options, ports, details);
+  if (client === undefined || operation === undefined || digest === undefined) {
+    if (!(await isConfirmed())) return 0;
+    await change.prepare();
+    for (const host of hosts) await place(host, [file]);
+    const message =
+      'All files were copied. Picket is not running on this host. Run systemctl enable --now picket on every node';
+    print(options.json === true ? JSON.stringify({ ok: true, ...details }) : message);
+    return 0;
+  }
+  const who = `${user()} on ${(await client.status()).node}`;
+  const command = { text: edited.text, base: digest, who, why, ...operation.fields };
+  const planned = await runSteps(client, options, () =>
+    client.rolling.applyConfig({ ...command, dryRun: true }),
+  );
+  if (planned.state === 'refused') throw new CliError(refusalText(planned));
+  if (!(await isConfirmed())) return 0;
+  await operation.enter();
+  await change.prepare();
+  const handled = new Set<string>();
+  let isStarted = false;
+  const result = await runSteps(client, options, async () => {
+    const step = await client.rolling.applyConfig(command);
+    const { needsDaemon: name } = step;
+    if (name === undefined || handled.has(name)) return step;
+    handled.add(name);
+    // An existing node is named only if its release cannot perform this step itself.
+    const host = hosts.find((one) => one.name === name);
+    if (host === undefined) isStarted = true;
+    else await place(host, [file]);
+    await (host === undefined ? change.start?.() : runOnNode(host, 'picket restart-daemon'));
+    return { ...step, state: 'progress' as const, message: `picketd on ${name} uses the new node list` };
+  });
+  if (result.state === 'done' && !isStarted) await change.start?.();
+  return reportResult(result, options, { code: result.state === 'done' ? 'SUCCESS' : 'FAIL', ...details });
 }
 
 async function feedBmcWatchdogs(config: ClusterConfig, hosts: readonly DaemonHost[]): Promise<boolean> {
@@ -181,14 +245,10 @@ function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: Setu
 }
 
 /** Opens shells on the given nodes. If a login fails, it throws CliError before anything is changed. */
-async function hostsOf(
-  config: ClusterConfig,
-  names: readonly string[],
-  { open }: SetupPorts,
-): Promise<readonly DaemonHost[]> {
+async function hostsOf(nodes: ClusterConfig['nodes'], { open }: SetupPorts): Promise<readonly DaemonHost[]> {
   const hostname = await readHostname(createFiles());
   const hosts: DaemonHost[] = [];
-  for (const { name, addresses } of config.nodes.filter((node) => names.includes(node.name))) {
+  for (const { name, addresses } of nodes) {
     const found = isSameHost(name, hostname)
       ? { shell: open() }
       : await reachHost(open, { reach: addresses[0]?.ip ?? name });
@@ -211,48 +271,15 @@ function fileOf(text: string, instead?: string): HostFile {
   return { path: CLUSTER_FILE, text, mode: '600', ...(instead !== undefined && { instead }) };
 }
 
-async function replaceEverywhere(
-  hosts: readonly DaemonHost[],
-  { text: instead }: Standing,
-  { text }: EditedText,
-  more: readonly HostFile[],
-): Promise<void> {
-  for (const host of hosts) await place(host, [...more, fileOf(text, instead)]);
-}
-
 async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): Promise<void> {
   const placed = await placeFiles(shell, files);
   const other = [...placed].find(([, how]) => how === 'other');
   if (other !== undefined) throw new CliError(`${name} has a different ${other[0]}, which was not changed`);
 }
 
-/**
- * Restarts the daemons one at a time, so that they read the new node list. If a daemon does not rejoin, it throws
- * CliError without restarting the remaining ones. `then` is a further step for its advice.
- */
-async function restartDaemons(
-  hosts: readonly DaemonHost[],
-  output: (line: string) => void,
-  then = '',
-): Promise<void> {
-  for (const [index, host] of hosts.entries()) {
-    const rest = listed(hosts.slice(index + 1).map((one) => one.name));
-    const restart = rest === '' ? '' : `run picket restart-daemon on ${rest}, `;
-    const { name, shell } = host;
-    await runOnNode(shell, name, 'systemctl restart picket');
-    await membersAre(
-      host,
-      hosts.map((one) => one.name),
-      `${name} did not rejoin the cluster, so the remaining daemons were not restarted`,
-      `To finish after the cause is fixed, ${restart}${then}run: picket config push ${CLUSTER_FILE}`,
-    );
-    output(`${name}: picketd restarted with the new node list, and its services kept running`);
-  }
-}
-
 /** Runs a command on a node, and throws CliError if it fails. */
-async function runOnNode(shell: Shell, node: string, line: string): Promise<void> {
-  const failed = (why: string): CliError => new CliError(`${node}: ${line} failed: ${why}`);
+async function runOnNode({ name, shell }: DaemonHost, line: string): Promise<void> {
+  const failed = (why: string): CliError => new CliError(`${name}: ${line} failed: ${why}`);
   try {
     const { code, stdout } = await shell.run(`${PATH_LINE}${line} 2>&1`, RESTART_WITHIN);
     if (code !== 0) throw failed(stdout.trim().split('\n').at(-1) ?? '');
@@ -263,17 +290,14 @@ async function runOnNode(shell: Shell, node: string, line: string): Promise<void
 }
 
 /** Waits until the host's daemon is in a view with all of the given nodes. Otherwise throws CliError with the causes. */
-async function membersAre(
-  { shell }: DaemonHost,
-  names: readonly string[],
-  failure: string,
-  next: string,
-): Promise<void> {
+async function awaitJoin({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
   const { causes } = await awaitMembers(names, JOIN_TIMEOUT_MS, async () => {
     const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
     // Without a daemon, the command prints an error object.
     const status = parseJson<StatusDocument | null>(stdout);
     return status?.nodes === undefined ? undefined : status;
   });
-  if (causes !== undefined) throw new CliError([`${failure}.`, ...causes, next].join('\n'));
+  const next = `${name} joins as soon as the cause is fixed. To finish adding it, then run the same command again`;
+  if (causes !== undefined)
+    throw new CliError([`${name} did not join the cluster.`, ...causes, next].join('\n'));
 }

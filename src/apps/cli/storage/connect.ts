@@ -17,7 +17,7 @@ import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
 export type Access = 'list' | 'read' | 'change';
 
 const BUSY = '75';
-/** The wait allows the last program of an interrupted command to finish. */
+/** The operation record ends with a killed command, but this lock remains until its last program has finished. */
 const LOCK = ['flock', '--wait', '20', '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
 
 /** `current` returns the cluster with its active configuration, and throws if a required node is offline. */

@@ -13,7 +13,7 @@ import { CliError } from '../run.ts';
 import { type End, subcommand } from '../subcommand.ts';
 import type { Access } from './connect.ts';
 import type { ResolveOptions } from './resolve-command.ts';
-import type { Planner } from './run-plan.ts';
+import type { Planner, Session } from './run-plan.ts';
 
 type Run = (command: Command, planner: Planner, access?: Access) => Promise<void>;
 
@@ -53,9 +53,18 @@ function withPlacement(command: Command): Command {
 /** `guest`, `node` and `drbd` must already be declared. */
 export function declareStorage(program: Command, end: End): void {
   const parent = (name: string): Command => program.commands.find((one) => one.name() === name) ?? program;
-  const run: Run = async (command, planner, access) => {
-    const { storageCommand } = await import('./run-plan.ts');
-    await end(command, (client) => storageCommand(client, command.opts(), planner, access));
+  async function inSession(
+    command: Command,
+    access: Access,
+    work: (session: Session) => Promise<number>,
+  ): Promise<void> {
+    const { withStorage } = await import('./run-plan.ts');
+    const name = [command.parent?.name(), command.name(), ...command.args.slice(0, 1)].join(' ');
+    await end(command, (client) => withStorage(client, name, command.opts(), access, work));
+  }
+  const run: Run = async (command, planner, access = 'change') => {
+    const { runPlan } = await import('./run-plan.ts');
+    await inSession(command, access, (session) => runPlan(session, planner, command.opts()));
   };
   declareDisk(
     program
@@ -97,13 +106,8 @@ export function declareStorage(program: Command, end: End): void {
     .option('--discard <node>', 'node whose changes are discarded')
     .option('--no-snapshot', 'do not keep an LVM snapshot of the discarded copy')
     .action(async (name: string, options: ResolveOptions, command: Command) => {
-      const [{ withCluster }, { resolveSplitBrain }] = await Promise.all([
-        import('./connect.ts'),
-        import('./resolve-command.ts'),
-      ]);
-      await end(command, (client) =>
-        withCluster(client, 'change', (current) => resolveSplitBrain(current, name, options)),
-      );
+      const { resolveSplitBrain } = await import('./resolve-command.ts');
+      await inSession(command, 'change', (session) => resolveSplitBrain(session, name, options));
     });
 
   planned(

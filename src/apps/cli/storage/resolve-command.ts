@@ -1,5 +1,4 @@
 /** The dialog of `picket drbd resolve`. */
-import type { Cluster } from '#src/apps/storage/node.ts';
 import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { CliError } from '../run.ts';
@@ -7,7 +6,7 @@ import { agrees, askFor, terminalAsker } from '../setup/ask.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print } from '../terminal.ts';
 import { table } from './list-command.ts';
-import { runPlan } from './run-plan.ts';
+import { runPlan, type Session } from './run-plan.ts';
 
 export interface ResolveOptions extends ChangeOptions {
   readonly discard?: string;
@@ -15,12 +14,12 @@ export interface ResolveOptions extends ChangeOptions {
 }
 
 export async function resolveSplitBrain(
-  current: () => Promise<Cluster>,
+  session: Session,
   name: string,
   options: ResolveOptions,
 ): Promise<number> {
   const json = options.json === true;
-  const found = await inspectSplitBrain(await current(), name);
+  const found = await inspectSplitBrain(await session.current(), name);
   const connected = `DRBD ${name} is connected and has no split brain`;
   if (found === undefined) {
     print(json ? JSON.stringify({ ok: true, message: connected }) : connected);
@@ -59,9 +58,13 @@ export async function resolveSplitBrain(
   const snapshot =
     options.snapshot &&
     (asker === undefined || (await agrees(asker, `Keep a snapshot of the copy on ${discard}`, true)));
-  return runPlan(async () => {
-    const now = await inspectSplitBrain(await current(), name);
-    if (now === undefined) throw new CliError(connected);
-    return now.plan(discard, snapshot);
-  }, options);
+  return runPlan(
+    session,
+    async (cluster) => {
+      const now = await inspectSplitBrain(cluster, name);
+      if (now === undefined) throw new CliError(connected);
+      return now.plan(discard, snapshot);
+    },
+    options,
+  );
 }

@@ -5,6 +5,7 @@ import { execute, type Plan } from '#src/apps/storage/plan.ts';
 import { oneLine } from '#src/config/harmless.ts';
 import { sameJson } from '#src/host/json.ts';
 import { askToContinue, confirm } from '../node-commands.ts';
+import { withOperation } from '../rolling/operation.ts';
 import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
@@ -12,22 +13,38 @@ import { type Access, withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;
 
-export function storageCommand(
+export interface Session {
+  /** See `withCluster`. */
+  readonly current: () => Promise<Cluster>;
+  /** Throws if another operation, such as a shutdown, must stop the command. */
+  readonly beforeStep?: () => Promise<void>;
+}
+
+/** `command` is the name of the command, which the status shows while it changes something. */
+export function withStorage(
   client: ControlClient,
+  command: string,
   options: ChangeOptions,
-  planner: Planner,
-  access: Access = 'change',
+  access: Access,
+  work: (session: Session) => Promise<number>,
 ): Promise<number> {
-  return withCluster(client, options.dryRun === true ? 'read' : access, (current) =>
-    runPlan(async () => planner(await current()), options),
-  );
+  if (process.getuid?.() !== 0 || access !== 'change')
+    return withCluster(client, access, (current) => work({ current }));
+  return withOperation(client, { kind: 'storage', command }, options, async ({ enter }) => {
+    // The record is taken only with the first step, so that an open prompt does not block the cluster.
+    await enter(true);
+    return withCluster(client, options.dryRun === true ? 'read' : access, (current) =>
+      work({ current, beforeStep: enter }),
+    );
+  });
 }
 
 export async function runPlan(
-  makePlan: () => Promise<Plan>,
+  { current, beforeStep }: Session,
+  planner: Planner,
   { json, dryRun = false, yes }: ChangeOptions,
 ): Promise<number> {
-  let plan = await makePlan();
+  let plan = await planner(await current());
   const { warnings = [], destroys } = plan;
   const steps = textsOf(plan);
   const shown = [
@@ -46,13 +63,13 @@ export async function runPlan(
         ? askToContinue(shown, 'Continue?')
         : confirm(shown, `Type ${destroys} to continue: `, (answer) => answer === destroys));
       // The prompt may have been open for hours.
-      plan = await makePlan();
+      plan = await planner(await current());
       if (!sameJson(textsOf(plan), steps))
         throw new CliError(
           'the cluster has changed since the plan was shown, so nothing was done. Run the command again',
         );
     }
-    await execute(plan, (line) => printError(line));
+    await execute(plan, (line) => printError(line), beforeStep);
   }
   const result = plan.result();
   print(json === true ? JSON.stringify({ ...result, dryRun, steps, warnings }) : result.message);

@@ -29,6 +29,7 @@ import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
+import type { OperationTracker } from '../tracker.ts';
 
 export interface RebootCommandsDeps
   extends Omit<RebootExecutorDeps, 'refuse'>,
@@ -36,6 +37,7 @@ export interface RebootCommandsDeps
   readonly operators: () => Pick<ClusterControl, 'fence'> & { withdrawDrill(node: number): void };
   readonly coordinator: () => CoordinatorParts | undefined;
   readonly forward: ClusterRpc['forward'];
+  readonly operations: Pick<OperationTracker, 'objection' | 'verify'>;
 }
 
 export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalled'> {
@@ -44,6 +46,8 @@ export interface RebootCommands extends Pick<RebootExecutor, 'follow' | 'recalle
   /** Issues the directive. With `wait`, resolves when the node starts to reboot or the reboot fails. Never rejects. */
   issue(command: RestrictCommand): Promise<CommandResult>;
   handleAsCoordinator(step: RebootStep): Promise<CommandResult>;
+  /** Like `handleAsCoordinator`, but without the check for other operations. */
+  execute(step: RebootStep): Promise<CommandResult>;
   /**
    * Records why this node could not reboot as requested. Resolves when the reason is stored or storing it has failed.
    */
@@ -74,8 +78,6 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     // A reset that the kernel needs replaces one for a failed stop, which would end with the cleanup of the service.
     const replaces = reset !== undefined && before?.reboot?.failedStop !== undefined;
     const joins = !replaces && isRebootPending(before) && sameIncarnation(before.reboot.target, target);
-    if (joins && before.reboot.drill && reset === undefined)
-      return result('FAIL', `a drill of ${name} is in progress. To cancel it, run: picket online ${name}`);
     const last = lastReset(committedLedger(deps.membership().agreement), id);
     const noReset = reset === undefined ? undefined : resetObjection(node, last, clock.wall());
     if (noReset !== undefined) return noReset;
@@ -125,6 +127,16 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   }
 
   async function handleAsCoordinator(step: RebootStep): Promise<CommandResult> {
+    // A reset recovers from a failure, so no operation may delay it.
+    if (step.step !== 'begin' || step.reset !== undefined) return execute(step);
+    await deps.operations.verify();
+    const objection = deps.operations.objection('reboot');
+    return objection === undefined
+      ? execute(step)
+      : result('FAIL', `cannot reboot ${step.node}: ${objection}`);
+  }
+
+  async function execute(step: RebootStep): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
     const node = deps.config().nodes.find(({ name }) => name === step.node);
@@ -178,6 +190,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
 
   return {
     handleAsCoordinator,
+    execute,
     needsReset: resetRequest.needed,
     follow() {
       rebootExecutor.follow();

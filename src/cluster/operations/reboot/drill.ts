@@ -14,7 +14,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';
 
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, rollingObjection, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
+import { nodePlan, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 export async function beginDrill(
@@ -31,7 +31,7 @@ export async function beginDrill(
   });
   const objection = (): string | undefined =>
     whyNoDrill(node) ??
-    rollingObjection(context) ??
+    context.operations.objection('drill') ??
     strictObjection(context, id) ??
     (allowRestart === true ? undefined : restartObjection(nodePlan(context, id).restart));
   const before = objection();

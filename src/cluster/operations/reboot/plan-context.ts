@@ -5,6 +5,7 @@ import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import type { RebootCommands } from '#src/cluster/operations/reboot/commands.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
+import type { OperationTracker } from '../tracker.ts';
 
 export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly coordinator: CoordinatorParts;
@@ -13,7 +14,9 @@ export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'n
   /** Resolves with whether all members have stored the record in this coordinator's view. */
   readonly store: (key: string, value: unknown) => Promise<boolean>;
   readonly readiness: () => Readiness | undefined;
-  readonly reboot: RebootCommands['handleAsCoordinator'];
+  readonly operations: Pick<OperationTracker, 'objection' | 'verify'>;
+  /** The caller must have checked for other operations. */
+  readonly reboot: RebootCommands['execute'];
   readonly testFencing: FenceTests['run'];
   /** The time since this function was first called with that step in this view. */
   readonly elapsed: (step: string) => number;

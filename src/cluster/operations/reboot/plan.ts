@@ -1,8 +1,6 @@
 /** Predicts on the coordinator what taking a node down would do to its services, and finds the reasons to refuse it. */
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { isRebootPending } from '#src/cluster/ledger/directive-records.ts';
-import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
@@ -16,7 +14,7 @@ import type { RebootContext } from './plan-context.ts';
 export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
 export function planReboot(context: RebootContext, { id, name }: NodeConfig, stop: boolean): PlanResult {
-  const objection = rebootObjection(context, id, stop);
+  const objection = context.operations.objection('reboot') ?? rebootObjection(context, id, stop);
   return {
     ...(objection === undefined
       ? result('SUCCESS', `Would reboot ${name}`)
@@ -69,12 +67,9 @@ function targetFaults({ readiness, nodeName }: RebootContext, node: NodeId): rea
 /** Why the node must not be taken down for a rolling reboot or a drill, which require a healthy cluster. */
 export function strictObjection(context: RebootContext, node: NodeId): string | undefined {
   const { config, ledger, coordinator } = context;
-  const { view, directives, services } = coordinator;
-  for (const { id, name } of config().nodes) {
+  const { view, services } = coordinator;
+  for (const { id, name } of config().nodes)
     if (!view.members.some((member) => member.id === id)) return `${name} is offline; see picket why ${name}`;
-    if (isRebootPending(directives.reboot(id)))
-      return `a reboot or drill of ${name} is in progress; see picket status`;
-  }
   for (const { id } of services.index.services) {
     const entry = services.entry(id);
     if (entry !== undefined && needsCleanup(entry))
@@ -86,10 +81,4 @@ export function strictObjection(context: RebootContext, node: NodeId): string | 
     rebootObjection(context, node, false) ??
     targetFaults(context, node)[0]
   );
-}
-
-export function rollingObjection({ ledger }: RebootContext): string | undefined {
-  return rollingReboot(ledger())?.state === 'running'
-    ? 'a rolling reboot is in progress. To cancel it, run: picket reboot --cancel'
-    : undefined;
 }

@@ -22,7 +22,7 @@ import { advanceRollingReboot, beginRollingReboot, cancelRollingReboot } from '.
 
 export interface PlannedRebootsDeps
   extends NodeContext,
-    Pick<RebootContext, 'readiness' | 'reboot' | 'testFencing'> {
+    Pick<RebootContext, 'readiness' | 'operations' | 'reboot' | 'testFencing'> {
   readonly self: NodeId;
   readonly coordinator: () => CoordinatorParts | undefined;
 }
@@ -81,7 +81,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
             'INVAL',
             `This command requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`,
           )
-        : await onCoordinator(name, command, work);
+        : await onCoordinator(name, command, (context) => deps.operations.verify().then(() => work(context)));
     return { nodes: [], warnings: [], ...outcome };
   }
 

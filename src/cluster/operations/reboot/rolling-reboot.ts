@@ -16,7 +16,7 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, rollingObjection, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
+import { nodePlan, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -52,7 +52,7 @@ export async function beginRollingReboot(
   };
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   const objection =
-    rollingObjection(context) ??
+    context.operations.objection('rolling-reboot') ??
     order.flatMap(({ id }) => strictObjection(context, id) ?? [])[0] ??
     (obstacle?.kind === 'failed' ? obstacle.why : undefined);
   if (objection !== undefined) return { ...result('FAIL', `Cannot reboot all nodes: ${objection}`), ...plan };
@@ -108,7 +108,9 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
   if (context.clock.wall() - since > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS))
     return fail(`it was interrupted for too long to reboot ${node} automatically`);
-  const objection = strictObjection(context, next.id);
+  const objection =
+    context.operations.objection('rolling-reboot', ({ kind }) => kind === 'rolling-reboot') ??
+    strictObjection(context, next.id);
   const isUncertain = objection !== undefined || context.readiness()?.state === 'checking';
   if (begun > 0 && isUncertain && elapsed('checks') < FIRST_CHECKS_MS) return;
   if (objection !== undefined) return fail(`cannot reboot ${node}: ${objection}`);

@@ -2,6 +2,8 @@
 
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { applyStep, type ConfigApplyDeps } from './config-apply.ts';
 import { type ConfigParticipantDeps, createConfigParticipant } from './config-participant.ts';
 import { createKeyParticipant, type KeyParticipantDeps } from './key-participant.ts';
@@ -10,6 +12,7 @@ import { createMembers } from './members.ts';
 
 export interface RollingChanges extends HandlersOf<'rolling'> {
   readonly handlers: CallHandlers<'apply' | 'rotate'>;
+  warnings(): readonly Condition[];
 }
 
 export function createRollingChanges(
@@ -30,5 +33,9 @@ export function createRollingChanges(
     applyConfig: (command) => applyStep({ ...deps, members: config }, command),
     rotateKey: (command) => rotateStep({ ...deps, members: key }, command),
     handlers: { apply: config.answer, rotate: key.answer },
+    warnings: () =>
+      deps.keys().isRotating && !deps.operations.current().some(({ kind }) => kind === 'key-rotate')
+        ? [condition('key.rotation-unfinished', { node: deps.node.self.name })]
+        : [],
   };
 }

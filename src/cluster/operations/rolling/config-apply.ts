@@ -8,15 +8,18 @@ import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import { diffConfig } from '#src/cluster/config/diff.ts';
 import { OUTAGE } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import { withRunning } from '#src/cluster/config/restart-parts.ts';
+import { nodeChanges, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { Preview } from '#src/cluster/readiness/preview.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { OperationTracker } from '../tracker.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 
 export interface ConfigApplyDeps extends RollingDeps {
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
   readonly preview: Pick<Preview, 'of'>;
   readonly members: Members<ConfigRequest, ConfigState>;
+  readonly operations: Pick<OperationTracker, 'enter' | 'current'>;
 }
 
 export async function applyStep(
@@ -34,10 +37,20 @@ export async function applyStep(
       `${nameOf(current)} was applied in the meantime. Compare it with your change, and try again`,
     );
 
-  const survey = await deps.members.survey(next.text);
+  const { operation, dryRun } = command;
+  const changesNodes = operation?.kind === 'node-change';
+  const { added, removed, kept } = nodeChanges(current.config, changesNodes ? next.config : current.config);
+  const stopped =
+    operation && (await deps.operations.enter(operation.kind, dryRun === true ? undefined : operation));
+  if (stopped !== undefined) return stopped;
+  const survey = await deps.members.survey(next.text, changesNodes ? kept : undefined);
   if ('state' in survey) return survey;
   const { members, absences } = survey;
   const restarts = members.filter(({ needsRestart }) => needsRestart);
+  // A change without restarts may be an urgent repair, so no operation excludes it.
+  const excluded =
+    restarts.length > 0 && operation === undefined ? await deps.operations.enter('config-apply') : undefined;
+  if (excluded !== undefined) return excluded;
   if (restarts.length > 0 && absences.length > 0)
     return step('refused', 'this change requires a daemon restart on every node', absences);
   const foreign = members.filter(({ pending }) => pending !== undefined && pending !== next.digest);
@@ -61,20 +74,23 @@ export async function applyStep(
     agents,
   });
   if (!effects.ok) return step('refused', 'this version cannot be applied now', effects.objections);
-  const busy = restarts.length > 0 ? members.find((member) => member.busy !== undefined)?.busy : undefined;
+  // In a node change, the client updates and restarts the members that run an older release.
+  const capable = members.filter(({ canChangeNodes }) => canChangeNodes === true || !changesNodes);
+  const busy = restarts.length > 0 ? capable.find((member) => member.busy !== undefined)?.busy : undefined;
   if (busy !== undefined) return step('waiting', `waiting for ${busy}`);
 
   const send = async (action: ConfigRequest['action'], to: readonly MemberState<ConfigState>[]) => {
     for (const member of to) {
       const seen = { active: current.digest, pending: member.pending };
-      const obstacle = await deps.members.send([member], { action, text: next.text, seen });
+      const obstacle = await deps.members.send([member], { action, text: next.text, seen, changesNodes });
       if (obstacle !== undefined) return obstacle;
     }
     return undefined;
   };
-  const obstacle = await send('check', restarts.length > 0 ? members : []);
+  const obstacle = await send('check', restarts.length > 0 ? capable : []);
   if (obstacle !== undefined) return obstacle;
-  if (command.dryRun === true) {
+  if (dryRun === true) {
+    if (changesNodes) return step('planned', `${nameOf(next)} can be applied`, next.warnings);
     const text = maskSecrets(next.text, secretAttributes(agents));
     const { outage, ...preview } = await deps.preview.of(next, command.name ?? 'cluster.xml');
     if (outage.length > 0) return step('refused', OUTAGE, outage);
@@ -82,14 +98,30 @@ export async function applyStep(
     return { ...step('planned', `${nameOf(next)} can be applied`, next.warnings), plan };
   }
 
+  // The restarted daemons could no longer fence a removed node.
+  const active = removed.find(({ id }) =>
+    ['member', 'held', 'lost'].includes(nodeRecord(deps.ledger(), id).standing),
+  );
+  if (active !== undefined) return step('waiting', `waiting for ${active.name} to leave the cluster`);
+
   // A daemon takes its startup settings from a newer file, or else from the active version.
   const stale =
-    restarts.length > 0 && !isActive ? members.filter(({ pending }) => pending !== next.digest) : foreign;
+    restarts.length > 0 && !isActive ? capable.filter(({ pending }) => pending !== next.digest) : foreign;
   if (stale.length > 0)
     return (await send('store', stale)) ?? step('progress', `stored ${nameOf(next)} on ${namesOf(stale)}`);
   const [first] = restarts;
-  if (first !== undefined)
-    return (await send('restart', [first])) ?? step('progress', `restarting picketd on ${first.name}`);
+  if (first !== undefined) {
+    if (!capable.includes(first))
+      return { ...step('waiting', `waiting for picketd on ${first.name}`), needsDaemon: first.name };
+    // A single node forms no view after its restart until the added node runs.
+    const peer = kept.length === 1 && added[0] !== undefined && { needsDaemon: added[0].name };
+    return (
+      (await send('restart', [first])) ?? {
+        ...step('progress', `restarting picketd on ${first.name}`),
+        ...peer,
+      }
+    );
+  }
   const { who, why, name = 'cluster.xml' } = command;
   const { ok, code, message, problems } = await deps.configManager.push({ text: next.text, name, who, why });
   return step(ok ? 'done' : code === 'AGAIN' ? 'waiting' : 'refused', message, problems);

@@ -5,10 +5,11 @@ import type { StepResult } from '#src/api/types/rolling.ts';
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { LocalConfig } from '#src/cluster/config/local-config.ts';
-import { restartObjections } from '#src/cluster/config/restart-parts.ts';
+import { nodeChanges, restartObjections } from '#src/cluster/config/restart-parts.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { HostError } from '#src/host/ports.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import { type Participant, type RollingDeps, step } from './members.ts';
 import { mixedObjections } from './mixed-settings.ts';
 
@@ -27,11 +28,17 @@ export function createConfigParticipant(
   const { localConfig, membership } = deps;
   const { self, configuration: source, ports } = deps.node;
 
-  function busy(): string | undefined {
-    if (deps.leaving()) return `${self.name}, which is leaving the cluster`;
-    const peer = membership()
+  /** Excludes a node that is being added or removed, because it is down during the restarts. */
+  function peersOf(next: ClusterConfig): readonly PeerView[] {
+    const { kept } = nodeChanges(localConfig.current.config, next);
+    return membership()
       .peers()
-      .find(({ id, state }) => state !== 'up' || membership().held(id) !== undefined);
+      .filter((peer) => kept.some(({ id }) => id === peer.id));
+  }
+
+  function busy(next: ClusterConfig): string | undefined {
+    if (deps.leaving()) return `${self.name}, which is leaving the cluster`;
+    const peer = peersOf(next).find(({ id, state }) => state !== 'up' || membership().held(id) !== undefined);
     if (peer !== undefined) return `picketd on ${deps.nodeName(peer.id)}`;
     for (const { id } of localConfig.config.services) {
       const state = serviceEntry(membership().agreement.ledger, id)?.state ?? '';
@@ -46,13 +53,19 @@ export function createConfigParticipant(
     const isNewer = file !== undefined && file.config.version > current.config.version;
     const pending = isNewer ? file.digest : undefined;
     const needsRestart = next !== undefined && restartObjections(config, next.config).length > 0;
-    return { needsRestart, active: current.digest, pending, busy: busy() };
+    return {
+      needsRestart,
+      active: current.digest,
+      pending,
+      busy: busy(next?.config ?? config),
+      canChangeNodes: true,
+    };
   }
 
   /** A link is reported as up for a deadtime after it has failed, so this applies the shorter warntime. */
-  function linksUp(): readonly number[] {
+  function linksUp(next: ClusterConfig): readonly number[] {
     const { links: names, keepalive, warntime } = localConfig.config.heartbeat;
-    const peers = membership().peers();
+    const peers = peersOf(next);
     return [...names.keys()].filter((link) =>
       peers.every(
         ({ links }) => links[link]?.up === true && (links[link].silentFor ?? 0) < warntime + keepalive,
@@ -76,8 +89,8 @@ export function createConfigParticipant(
     return problems;
   }
 
-  async function objections(next: Configuration): Promise<readonly string[]> {
-    const mixed = mixedObjections(localConfig.config, next.config, linksUp());
+  async function objections(next: Configuration, changesNodes?: boolean): Promise<readonly string[]> {
+    const mixed = mixedObjections(localConfig.config, next.config, linksUp(next.config), changesNodes);
     if (mixed.length > 0) return mixed;
     const start = await deps.startObjection(next);
     return [
@@ -87,11 +100,16 @@ export function createConfigParticipant(
     ];
   }
 
-  async function execute({ action, text, seen }: ConfigRequest): Promise<StepResult | undefined> {
+  async function execute({
+    action,
+    text,
+    seen,
+    changesNodes,
+  }: ConfigRequest): Promise<StepResult | undefined> {
     const { configuration: next, problems } = await source.parse(text, 'cluster.xml');
     if (next === undefined) return step('refused', `${self.name} rejected the file`, problems);
     const needsRestart = restartObjections(localConfig.config, next.config).length > 0;
-    const found = needsRestart ? await objections(next) : [];
+    const found = needsRestart ? await objections(next, changesNodes) : [];
     const now = await state(next);
     if (now.active !== seen.active || now.pending !== seen.pending)
       return step('waiting', `waiting for a concurrent change on ${self.name}`);

@@ -5,7 +5,7 @@
 
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
-import { formatKeys, type Key, newKeyId, parseKeys } from '#src/config/key-file.ts';
+import { formatKeys, type Key, parseKeys } from '#src/config/key-file.ts';
 import { sameJson } from '#src/host/json.ts';
 import { HostError } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
@@ -36,16 +36,20 @@ export function createKeyParticipant(deps: KeyParticipantDeps): Participant<KeyR
         'EINVAL',
         `${path} differs from the keys in use. Restore the file, or run picket reload on ${self.name}`,
       );
-    return { keys, marked: keys.find(({ id }) => id === newKeyId(text)) };
+    return { keys, marked: keys.find(({ isNew }) => isNew) };
   }
 
-  async function use(keys: readonly Key[], marked?: Key): Promise<StepResult | undefined> {
+  async function use(given: readonly Key[], marked?: Key): Promise<StepResult | undefined> {
+    const keys = given.map((key) => ({ ...key, isNew: key === marked }));
     const derived = deriveKeys(config.name, keys);
     const [late] = peersCutOffBy(derived, keysOfPeers(deps.membership(), deps.nodeName));
     if (late !== undefined) return step('waiting', `waiting for ${late} to confirm the new key`);
-    await ports.files.writeDurably(path, new TextEncoder().encode(formatKeys(keys, marked?.id)), 0o600);
+    await ports.files.writeDurably(path, new TextEncoder().encode(formatKeys(keys)), 0o600);
     deps.useKeys(derived);
-    if (marked === undefined) deps.membership().renewSessions();
+    if (marked === undefined) {
+      deps.membership().renewSessions();
+      deps.emit({ name: 'key.rotated', message: `the cluster key was replaced on ${self.name}` });
+    }
     deps.log.info({ ids: keys.map(({ id }) => id) }, 'a key rotation updated the key file');
     return undefined;
   }

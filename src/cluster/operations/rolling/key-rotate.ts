@@ -5,18 +5,22 @@
 import type { KeyRotateCommand, KeyRotateResult, StepResult } from '#src/api/types/rolling.ts';
 import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
 import { randomKey } from '#src/config/key-file.ts';
+import type { OperationTracker } from '../tracker.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 
 export interface KeyRotateDeps extends RollingDeps {
   readonly members: Members<KeyRequest, KeyState>;
+  readonly operations: Pick<OperationTracker, 'enter'>;
 }
 
 type States = readonly MemberState<KeyState>[];
 
 export async function rotateStep(
   deps: KeyRotateDeps,
-  { dryRun, started }: KeyRotateCommand,
+  { dryRun, started, operation }: KeyRotateCommand,
 ): Promise<KeyRotateResult> {
+  const excluded = await deps.operations.enter('key-rotate', dryRun === true ? undefined : operation);
+  if (excluded !== undefined) return excluded;
   const survey = await deps.members.survey();
   if ('state' in survey) return survey;
   const { members, absences } = survey;

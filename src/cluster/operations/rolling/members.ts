@@ -6,13 +6,11 @@
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { directive, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
-import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
-import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { listed } from '#src/conditions/format.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
-import type { NodeId, View } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 
 export interface RollingDeps extends NodeContext {
   readonly node: NodeDeps;
@@ -45,7 +43,7 @@ export interface Survey<State> {
 export interface Members<Request, State> {
   /** Handles a message to this node. */
   answer(message: Message<Request>): Promise<MemberReply<State>>;
-  survey(subject?: string): Promise<Survey<State> | StepResult>;
+  survey(subject?: string, nodes?: readonly NodeConfig[]): Promise<Survey<State> | StepResult>;
   /** Sends the request to one node after the other, and returns the first obstacle. */
   send(to: readonly { readonly id: NodeId }[], request: Request): Promise<StepResult | undefined>;
 }
@@ -90,25 +88,14 @@ export function createMembers<Request, State>(
     return { obstacle: step('waiting', `waiting for picketd on ${deps.nodeName(id)}`) };
   }
 
-  /** A daemon restart would abort these operations, and a witness restart could cost quorum while a node is down. */
-  function plannedAbsences({ members }: View): readonly string[] {
-    const { ledger } = deps.membership().agreement;
-    if (shutdownOf(ledger, members) !== undefined) return ['the cluster is shutting down; see picket status'];
-    if (rollingReboot(ledger)?.state === 'running')
-      return ['a rolling reboot is in progress. Wait for it, or run: picket reboot --cancel'];
-    return members
-      .filter(({ id }) => isRebootPending(directive(ledger, rebootKey(id))))
-      .map(({ id }) => `a reboot or drill of ${deps.nodeName(id)} is in progress; see picket status`);
-  }
-
   return {
     answer,
-    async survey(subject = '') {
+    async survey(subject = '', nodes = deps.config().nodes) {
       const view = deps.membership().agreement.activeView;
       if (view === undefined) return step('waiting', `waiting for ${self.name} to join the cluster`);
       const members: MemberState<State>[] = [];
-      const absences = [...plannedAbsences(view)];
-      for (const { id, name } of deps.config().nodes.toSorted((a, b) => a.id - b.id)) {
+      const absences: string[] = [];
+      for (const { id, name } of nodes.toSorted((a, b) => a.id - b.id)) {
         if (!view.members.some((member) => member.id === id)) {
           absences.push(
             `${name} is offline. Start Picket on it, or remove it with: picket node remove ${name}`,

@@ -1,4 +1,5 @@
 /** Decides whether daemons with the old and the new startup settings can form one cluster during a rolling restart. */
+import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
@@ -14,10 +15,11 @@ export function mixedObjections(
   running: ClusterConfig,
   next: ClusterConfig,
   linksUp: readonly number[],
+  changesNodes = false,
 ): readonly string[] {
   if (running.name !== next.name) return [`to change the cluster name, ${WHILE_STOPPED}`];
   const names = ({ nodes }: ClusterConfig): unknown => nodes.map(({ id, name }) => `${id} ${name}`).sort();
-  if (!sameJson(names(running), names(next)))
+  if (!changesNodes && !sameJson(names(running), names(next)))
     return ['to add, remove, rename or renumber a node, use picket node add and picket node remove'];
   return [
     linkObjection(running, next, linksUp),
@@ -35,8 +37,12 @@ function linkObjection(
   next: ClusterConfig,
   linksUp: readonly number[],
 ): string | undefined {
+  const kept = nodeChanges(running, next).kept.map(({ id }) => id);
   const endpoints = ({ nodes }: ClusterConfig, link: number): unknown =>
-    nodes.map(({ id, addresses }) => `${id} ${addresses[link]?.ip} ${addresses[link]?.port}`).sort();
+    nodes
+      .filter(({ id }) => kept.includes(id))
+      .map(({ id, addresses }) => `${id} ${addresses[link]?.ip} ${addresses[link]?.port}`)
+      .sort();
   const isKept = (link: number): boolean => sameJson(endpoints(running, link), endpoints(next, link));
   if (next.nodes.length === 1 || linksUp.some(isKept)) return undefined;
   return (
