@@ -13,6 +13,8 @@ export const FORGOTTEN: Millis = 86_400_000;
 
 export interface Finding {
   readonly code: Code | keyof typeof FINDINGS;
+  /** With `host.check-failed`, the code of the host check. */
+  readonly check?: string;
   readonly area: Area;
   /** `error`: something is wrong now, or would be at the next failure. */
   readonly severity: 'error' | 'warning';

@@ -165,7 +165,8 @@ function clockFindings(
 /** A problem that `picket check` reports. `check` is the command that shows its place in the file. */
 export function problemFinding(node: string, problem: ConfigProblem, check: Step): Finding {
   const { area = 'cluster.xml', severity } = problem;
-  return { code: 'host.check-failed', area, severity, ...withRemedy(node, problem, check) };
+  const codes = { code: 'host.check-failed', ...(problem.check && { check: problem.check }) } as const;
+  return { ...codes, area, severity, ...withRemedy(node, problem, check) };
 }
 
 /** One line for each area. The caller omits the areas that have errors. */
