@@ -68,6 +68,7 @@ test('every response matches its schema', async () => {
   await check(409, '/v1/nodes/n1/confirm-down', { who });
   await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });
   await check(200, '/v1/config/check', { text: next });
+  await check(200, '/v1/config/recheck', {});
   await check(422, '/v1/config/push', { text: 'broken', who });
   await check(200, '/v1/config/push', { text: next, who });
   await check(422, '/v1/config/restore', { version: 7, who });
