@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { cached } from '#test/vm/image/cache.ts';
 import { moduleFiles, obtainKernel } from '#test/vm/image/debian.ts';
 import { makeInitrd } from '#test/vm/image/initrd.ts';
+import { ROUTER } from '../network.ts';
 import { must } from '../run.ts';
 
 /** The address of each guest on the switch. */
@@ -38,5 +39,5 @@ export async function installGuest(directory: string): Promise<void> {
 }
 
 export function kernelCommandLine(name: string): string {
-  return `${KERNEL_OPTIONS} address=${GUESTS[name]}`;
+  return `${KERNEL_OPTIONS} address=${GUESTS[name]} router=${ROUTER}`;
 }

@@ -49,6 +49,9 @@ static int listen_on(const char *address) {
   must(ioctl(listener, SIOCSIFFLAGS, &interface), "eth0");
   must(bind(listener, (struct sockaddr *)&own, sizeof own), "bind");
   must(listen(listener, 128), "listen");
+  /* A real guest contacts its router or its name server when it boots, so the switches learn where it runs. */
+  struct sockaddr_in router = {AF_INET, htons(9), {inet_addr(getenv("router"))}};
+  must(sendto(socket(AF_INET, SOCK_DGRAM, 0), "", 0, 0, (struct sockaddr *)&router, sizeof router), "router");
   return listener;
 }
 
