@@ -319,7 +319,8 @@ export class Membership {
   }
 
   peer(id: NodeId): PeerView | undefined {
-    return this.#detector.peer(id, this.#now());
+    const peer = this.#detector.peer(id, this.#now());
+    return peer && this.#heartbeats.explain([peer])[0];
   }
 
   hasSession(id: NodeId): boolean {

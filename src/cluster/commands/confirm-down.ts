@@ -109,10 +109,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
 
   /** Refuses the confirmation if the node sent a heartbeat while its power state was being read. */
   function heardSince(node: NodeConfig, since: Millis): CommandResult | undefined {
-    const peer = deps
-      .membership()
-      .peers()
-      .find(({ id }) => id === node.id);
+    const peer = deps.membership().peer(node.id);
     const silentFor = Math.min(peer?.silentFor ?? Infinity, peer?.unreadFor ?? Infinity);
     if (silentFor >= deps.clock.now() - since) return undefined;
     return result(
