@@ -10,7 +10,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
-  'conditions/derived/': [...BASE, 'api/types/', 'views/times.ts'],
+  'conditions/derived/': [...BASE, 'api/types/', 'conditions/times.ts'],
   'libvirt/': ['host/ports.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],

@@ -1,6 +1,6 @@
 /** Attribute helpers for agents. Parsing is lenient because the configuration has already been validated. */
 import { parseDuration } from '#src/config/duration.ts';
-import { shortened } from '#src/config/harmless.ts';
+import { shortened } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export type Attributes = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 /** Runs systemctl and describes its failures. */
-import { shortened } from '#src/config/harmless.ts';
+import { shortened } from '#src/config/safe-text.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';

@@ -1,5 +1,5 @@
 /** Quotes the journal of a failed unit, because systemd's own messages rarely name the cause. */
-import { shortened } from '#src/config/harmless.ts';
+import { shortened } from '#src/config/safe-text.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';

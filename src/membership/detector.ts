@@ -58,7 +58,7 @@ interface Peer {
   links: Link[];
   /** The peer reported a stall, so missing heartbeats are tolerated until this time. */
   excusedUntil: Millis;
-  stoodStill: { readonly for: Millis; readonly at: Millis } | undefined;
+  lastStall: { readonly for: Millis; readonly at: Millis } | undefined;
   /** When heartbeats last resumed after a gap on all links. */
   resumedAt: Millis;
   /** The peer is restarting its daemon and is not declared dead before this time. */
@@ -150,7 +150,7 @@ export class Detector {
     if (heartbeat.pausedMs > keepalive) {
       peer.excusedUntil = Math.max(peer.excusedUntil, at + Math.min(heartbeat.pausedMs, deadtime));
     }
-    if (heartbeat.pausedMs > this.#timing.warntime) peer.stoodStill = { for: heartbeat.pausedMs, at };
+    if (heartbeat.pausedMs > this.#timing.warntime) peer.lastStall = { for: heartbeat.pausedMs, at };
     const before = peer.state;
     const event = heartbeat.state === 'left' ? 'left' : this.#linkUp(state, at) ? 'heard' : undefined;
     if (event !== undefined) peer.state = nextPeerState(peer.state, event);
@@ -311,7 +311,7 @@ export class Detector {
       unheardFor: echoed === -Infinity ? undefined : now - echoed,
       ...(peer.candidate !== undefined && { restarted: true }),
       refusedFor: refused === -Infinity ? undefined : now - refused,
-      ...(peer.stoodStill && { stoodStill: { for: peer.stoodStill.for, ago: now - peer.stoodStill.at } }),
+      ...(peer.lastStall && { lastStall: { for: peer.lastStall.for, ago: now - peer.lastStall.at } }),
       links: peer.links.map((link, index) =>
         this.#showLink(link, now, () => this.#isHeardOn(peer, index, now)),
       ),
@@ -330,7 +330,7 @@ export class Detector {
     peer.candidate = undefined;
     peer.heartbeat = undefined;
     peer.excusedUntil = -Infinity;
-    peer.stoodStill = undefined;
+    peer.lastStall = undefined;
     peer.heldUntil = -Infinity;
     peer.links = newLinks(this.#linkCount);
   }
@@ -416,7 +416,7 @@ function newPeer(id: NodeId, linkCount: number): Peer {
     candidate: undefined,
     links,
     excusedUntil: -Infinity,
-    stoodStill: undefined,
+    lastStall: undefined,
     resumedAt: -Infinity,
     heldUntil: -Infinity,
     due: undefined,

@@ -15,7 +15,7 @@ import { isOfLaterFormat, keyIdOf, SEAL_BYTES, type Sealer } from '#src/wire/sea
 import type { Heartbeat } from '#src/wire/types.ts';
 import { sameIncarnation } from './epoch.ts';
 import { createPathMtu, type PathMtu } from './path-mtu.ts';
-import type { PeerView, RefusedFor, StoodStill } from './peer-view.ts';
+import type { PeerView, RefusedFor, Stall } from './peer-view.ts';
 import { createRefusals } from './refusals.ts';
 import type { HeartbeatLink, Member, NodeId } from './types.ts';
 
@@ -73,7 +73,7 @@ export interface HeartbeatExchange {
     readonly longestPause: Millis;
   };
   /** The last local stall longer than warntime, if any. */
-  readonly stoodStill: StoodStill | undefined;
+  readonly lastStall: Stall | undefined;
 }
 
 const GREET_GAP_MS = 20;
@@ -100,7 +100,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   let sequence = 0;
   let due = 0;
   let pausedMs = 0;
-  let stoodStill: { readonly for: Millis; readonly at: Millis } | undefined;
+  let lastStall: { readonly for: Millis; readonly at: Millis } | undefined;
   let failedSends = 0;
   let cancel: Cancel = () => {};
 
@@ -164,7 +164,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   function tick(): void {
     const now = clock.now();
     pausedMs = Math.max(pausedMs, Math.round(now - due));
-    if (now - due > deps.warntime) stoodStill = { for: now - due, at: now };
+    if (now - due > deps.warntime) lastStall = { for: now - due, at: now };
     counts.longestPause = Math.max(counts.longestPause, now - due);
     deps.turned();
     measure();
@@ -259,8 +259,8 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
       binding.stop();
     },
     counts,
-    get stoodStill() {
-      return stoodStill && { for: stoodStill.for, ago: clock.now() - stoodStill.at };
+    get lastStall() {
+      return lastStall && { for: lastStall.for, ago: clock.now() - lastStall.at };
     },
   };
 }

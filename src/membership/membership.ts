@@ -20,7 +20,7 @@ import type { LinkTiming } from './link-timing.ts';
 import type { MembershipDeps } from './membership-types.ts';
 import { createOwnHeartbeat } from './own-heartbeat.ts';
 import { isHeard } from './peer-machine.ts';
-import type { PeerView, StoodStill } from './peer-view.ts';
+import type { PeerView, Stall } from './peer-view.ts';
 import type { ProposalDecision } from './proposal-policy.ts';
 import { createProposer, type Proposer } from './proposer.ts';
 import { createRestarting, type Restarting } from './restart-announcement.ts';
@@ -295,8 +295,8 @@ export class Membership {
     return this.#heartbeats.counts;
   }
 
-  get stoodStill(): StoodStill | undefined {
-    return this.#heartbeats.stoodStill;
+  get lastStall(): Stall | undefined {
+    return this.#heartbeats.lastStall;
   }
 
   /** The links that this node cannot use yet, with the reason for each. */

@@ -33,11 +33,11 @@ export interface PeerView {
   /** Why the last unreadable datagram was rejected. */
   readonly unreadAs?: RefusedFor;
   /** The peer's last stall longer than warntime since its daemon started, if any. */
-  readonly stoodStill?: StoodStill;
+  readonly lastStall?: Stall;
   readonly links: readonly LinkView[];
 }
 
-export interface StoodStill {
+export interface Stall {
   readonly for: Millis;
   /** Milliseconds since the stall. */
   readonly ago: Millis;

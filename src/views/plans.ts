@@ -1,7 +1,7 @@
 /** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 
 export function rebootPlanText({ nodes, warnings }: PlanResult): string {
   return [...nodes.flatMap(nodeLines), ...warnings.map(oneLine)].join('\n');

@@ -1,9 +1,9 @@
 /** Formats the answer of `picket why`. */
 import type { Why } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { clockTime, since as sinceText } from '../conditions/times.ts';
 import { columns, type OutputStyle, wrap } from './columns.ts';
-import { clockTime, since as sinceText } from './times.ts';
 
 const INDENT = 2;
 

@@ -1,5 +1,5 @@
 /** Wraps the DRBD tools: `drbdsetup` for queries and `drbdadm` for changes. */
-import { oneLine, shortened } from '#src/config/harmless.ts';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import type {
   Command,

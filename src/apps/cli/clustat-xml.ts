@@ -1,6 +1,7 @@
 /** `clustat -x`. Agents and monitoring tools parse this output, so its structure and order must not change. */
-import { oneLine } from '#src/config/harmless.ts';
-import { ctime } from '#src/views/times.ts';
+
+import { ctime } from '#src/conditions/times.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { type ClustatMember, type ClustatService, type ClustatView, flagsOf } from './clustat-view.ts';
 
 /** The version of clustat's output, not Picket's. */

@@ -4,7 +4,7 @@ import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { matchNode, type Request, readRequest } from './clusvcadm-request.ts';
 import { resultText } from './result-texts.ts';

@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument, ConfigPushResult, ConfigVersion } from '#src/api/types/commands.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { since, stamp } from '#src/conditions/times.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { columns } from '#src/views/columns.ts';
-import { since, stamp } from '#src/views/times.ts';
 import { diffLines } from './config-diff-text.ts';
 import { readConfig } from './given-file.ts';
 import { withProgress } from './progress.ts';

@@ -2,8 +2,8 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/harmless.ts';
-import { stamp } from '#src/views/times.ts';
+import { stamp } from '#src/conditions/times.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { CliError } from './run.ts';
 import { print } from './terminal.ts';
 

@@ -3,7 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { inState } from '#src/conditions/format.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { palette, print, width } from './terminal.ts';
 

@@ -3,8 +3,8 @@
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterEvent, NodeHealth } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import { findNode } from '#src/config/node-names.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { getopt } from './getopt.ts';
 import { nodeAsNamed } from './given-node.ts';

@@ -4,9 +4,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { times } from '#src/conditions/format.ts';
+import { stamp } from '#src/conditions/times.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
-import { stamp } from '#src/views/times.ts';
 import { requireNode } from './given-node.ts';
 import { print } from './terminal.ts';
 

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { isConfirmed } from './node-commands.ts';

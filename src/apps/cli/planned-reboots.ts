@@ -6,7 +6,7 @@ import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { rebootPlanText } from '#src/views/plans.ts';

@@ -3,7 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { printError } from './terminal.ts';
 
 /** The exit code that a shell reports after Ctrl-C. */

@@ -1,7 +1,7 @@
 /** Writes to standard output and standard error, with the terminal's width and colors. */
 
 import { styleText } from 'node:util';
-import { harmless } from '#src/config/harmless.ts';
+import { escapeControls } from '#src/config/safe-text.ts';
 import type { Paint, Palette } from '#src/views/columns.ts';
 
 /** Colors are disabled if standard output is not a terminal or NO_COLOR is set. */
@@ -31,7 +31,7 @@ export function print(text: string): void {
 
 /** Prints without a newline. Control characters, which may come from agents or names, are escaped. */
 export function write(text: string): void {
-  process.stdout.write(harmless(text));
+  process.stdout.write(escapeControls(text));
 }
 
 /** Prints a file's content. It is escaped only on a terminal, where control characters would take effect. */
@@ -41,5 +41,5 @@ export function printFile(text: string): void {
 }
 
 export function printError(text: string): void {
-  process.stderr.write(`${harmless(text)}\n`);
+  process.stderr.write(`${escapeControls(text)}\n`);
 }

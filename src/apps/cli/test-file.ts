@@ -1,11 +1,11 @@
 /** Reads the services of a file for `picket test`, tolerating errors where possible. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import { loadServices, type ServicesOfFile } from '#src/config/load-services.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { serviceId, serviceNear } from '#src/config/no-service.ts';
 import { formatProblems } from '#src/config/report.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { Files } from '#src/host/ports.ts';
 import { readConfig } from './given-file.ts';

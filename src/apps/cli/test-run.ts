@@ -5,10 +5,10 @@
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';

@@ -1,7 +1,7 @@
 /** picketd: parses the command line, runs the daemon in the foreground, and handles signals. */
 
 import { flushCompileCache } from 'node:module';
-import { harmless } from '#src/config/harmless.ts';
+import { escapeControls } from '#src/config/safe-text.ts';
 import { flushLogs } from '#src/host/log-sink.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
@@ -29,7 +29,7 @@ const CUT_SHORT =
 
 function fail(lines: readonly string[], code: number): never {
   flushLogs();
-  for (const line of lines) process.stderr.write(harmless(`picketd: ${line}\n`));
+  for (const line of lines) process.stderr.write(escapeControls(`picketd: ${line}\n`));
   process.exit(code);
 }
 

@@ -2,7 +2,7 @@
  * Redacts the contents of a report: known secrets in any encoding, and any value that follows the name of a secret.
  * This is stricter than the daemon's own log, because a report is shared with third parties.
  */
-import { mapTexts } from '#src/config/harmless.ts';
+import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { isSecretName, type Part, replaceParts } from '#src/config/secrets/secret-parts.ts';
 import { MASK, maskSecrets } from '#src/config/secrets/secrets.ts';

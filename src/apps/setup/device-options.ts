@@ -1,5 +1,5 @@
 /** Parses and validates the device attributes in `--bmc-option` and `--pdu-option`. */
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { hintFor, invalidValue } from '#src/fencing/agents/attribute-check.ts';
 import { describeAgent } from '#src/fencing/agents/catalog.ts';

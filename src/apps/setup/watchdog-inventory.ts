@@ -1,5 +1,5 @@
 /** The part of a host's inventory that describes its watchdogs. No device is opened, because that would start it. */
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 
 export interface HostWatchdogs {

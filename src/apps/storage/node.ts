@@ -2,8 +2,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { listed } from '#src/conditions/format.ts';
 import { installCommand, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
-import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Clock, errorMessage, HostError, type Millis, type Random } from '#src/host/ports.ts';
 import {

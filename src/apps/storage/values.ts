@@ -1,5 +1,5 @@
 /** Names and sizes from the command line. */
-import { shortened } from '#src/config/harmless.ts';
+import { shortened } from '#src/config/safe-text.ts';
 import { fail } from './node.ts';
 
 export const MIB: number = 2 ** 20;

@@ -5,9 +5,9 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import { clockTime, since } from '#src/conditions/times.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { clockTime, since } from '#src/views/times.ts';
+import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
 import { commandOf, richTextOf } from '#src/views/web/rich-text.ts';
 import { resourceTree } from '#src/views/web/services.ts';

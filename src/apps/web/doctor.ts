@@ -2,9 +2,9 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { examine } from '#src/apps/cli/doctor/command.ts';
-import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import { clockTime, since as sinceText } from '#src/conditions/times.ts';
+import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import type { Clock } from '#src/host/ports.ts';
-import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { DoctorView } from '#src/views/web/model.ts';
 import { commandOf } from '#src/views/web/rich-text.ts';
 

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { webPlaces } from '#src/api/web-links.ts';
 import { versionLine } from '#src/apps/cli/version.ts';
-import { harmless } from '#src/config/harmless.ts';
+import { escapeControls } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import * as sockets from '#src/host/control-socket.ts';
@@ -57,7 +57,7 @@ interface Settings {
 }
 
 function fail(line: string, code: number): never {
-  process.stderr.write(harmless(`picket-web: ${line}\n`));
+  process.stderr.write(escapeControls(`picket-web: ${line}\n`));
   process.exit(code);
 }
 

@@ -10,7 +10,7 @@ import {
   everyFailureRows,
   everyFailureTitle,
 } from '#src/apps/cli/simulate/every-failure-text.ts';
-import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 import type { WhatIfView } from '#src/views/web/model.ts';
 import { TONES, tableOf } from '#src/views/web/tones.ts';

@@ -4,8 +4,8 @@
  */
 import { parseArgs } from 'node:util';
 import { versionLine } from '#src/apps/cli/version.ts';
-import { harmless } from '#src/config/harmless.ts';
 import { loadKey } from '#src/config/key-file.ts';
+import { escapeControls } from '#src/config/safe-text.ts';
 import type { DatagramSocket } from '#src/host/ports.ts';
 import { type Address, type Host, HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
@@ -38,7 +38,7 @@ interface Settings {
 }
 
 function fail(line: string, code: number): never {
-  process.stderr.write(harmless(`picket-witness: ${line}\n`));
+  process.stderr.write(escapeControls(`picket-witness: ${line}\n`));
   process.exit(code);
 }
 

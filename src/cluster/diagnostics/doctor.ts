@@ -24,7 +24,7 @@ import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { mapTexts } from '#src/config/harmless.ts';
+import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';

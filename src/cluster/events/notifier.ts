@@ -14,8 +14,8 @@ import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { harmless, oneLine } from '#src/config/harmless.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
+import { escapeControls, oneLine } from '#src/config/safe-text.ts';
 import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 
@@ -263,7 +263,7 @@ function matches(patterns: readonly string[], name: string): boolean {
 
 /** The notification as one line of JSON. */
 function bodyOf(notification: Notification): string {
-  return harmless(`${JSON.stringify(notification)}\n`);
+  return escapeControls(`${JSON.stringify(notification)}\n`);
 }
 
 /** The complete environment of a notification program. It omits the `data` of the event. */

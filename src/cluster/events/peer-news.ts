@@ -18,8 +18,8 @@ export function createPeerNews({ self, config, membership, nodeName, emit }: Nod
       if (deaf.has(id) && (isDeaf || (to === 'up' && !renewed && unheardFor >= warntime))) return;
       if (isDeaf) deaf.add(id);
       else deaf.delete(id);
-      const { stoodStill } = membership();
-      const stalledFor = (stoodStill?.ago ?? Infinity) < deadtime ? stoodStill?.for : undefined;
+      const { lastStall } = membership();
+      const stalledFor = (lastStall?.ago ?? Infinity) < deadtime ? lastStall?.for : undefined;
       emit(peerEvent(change, nodeName(id), nodeName(self), stalledFor));
     },
   };

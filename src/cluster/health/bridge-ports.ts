@@ -12,7 +12,7 @@ import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';

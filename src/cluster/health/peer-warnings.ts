@@ -36,12 +36,12 @@ export function stallWarnings({
   nodeName,
 }: NodeContext): readonly Condition[] {
   const { deadtime } = config().heartbeat;
-  const all = [{ id: self, stoodStill: membership().stoodStill }, ...membership().peers()];
+  const all = [{ id: self, lastStall: membership().lastStall }, ...membership().peers()];
   return all
     .toSorted((a, b) => a.id - b.id)
-    .flatMap(({ id, stoodStill }) => {
-      if (stoodStill === undefined || stoodStill.ago > STALL_WARNING_MS) return [];
-      const since = clock.wall() - stoodStill.ago;
-      return [condition('daemon.stalled', { node: nodeName(id), ms: stoodStill.for, deadtime, since })];
+    .flatMap(({ id, lastStall }) => {
+      if (lastStall === undefined || lastStall.ago > STALL_WARNING_MS) return [];
+      const since = clock.wall() - lastStall.ago;
+      return [condition('daemon.stalled', { node: nodeName(id), ms: lastStall.for, deadtime, since })];
     });
 }

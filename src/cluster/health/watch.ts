@@ -17,8 +17,8 @@ import {
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
-import { oneLine, shortened } from '#src/config/harmless.ts';
 import type { HealthCheck } from '#src/config/model.ts';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Commands, type Millis, pause } from '#src/host/ports.ts';

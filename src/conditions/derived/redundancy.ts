@@ -1,8 +1,8 @@
 /** Derives the state of the redundancy from the nodes that cannot accept services now. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { since } from '#src/conditions/times.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { since } from '#src/views/times.ts';
 import { type Advice, advise } from '../advise.ts';
 import { hasCode } from '../catalog.ts';
 import { by } from '../format.ts';

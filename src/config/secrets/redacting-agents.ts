@@ -4,7 +4,7 @@
  */
 import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import type { Log, LogFields } from '#src/host/ports.ts';
-import { oneLine } from '../harmless.ts';
+import { oneLine } from '../safe-text.ts';
 import { createRedactor, type Redactor, secretsAmong } from './redactor.ts';
 import { secretAttributes } from './secrets.ts';
 

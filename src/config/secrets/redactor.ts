@@ -7,8 +7,8 @@
  * name of a secret (`passwd=1`, `--token x`) is always redacted.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import { CUT } from '../harmless.ts';
 import type { ConfigProblem } from '../model.ts';
+import { CUT } from '../safe-text.ts';
 import { type Part, partsText, replaceParts } from './secret-parts.ts';
 import { MASK, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 

@@ -1,6 +1,6 @@
 /** Extracts the cause of a failure from the output of a program, as one line without secrets. */
 
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createRedactor, secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 

@@ -10,7 +10,7 @@ import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import { clockTime } from '../times.ts';
+import { clockTime } from '../../conditions/times.ts';
 import { asStep, bytes, type Finding, type HealthyArea, withRemedy } from './finding.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings } from './storage.ts';

@@ -3,8 +3,8 @@
 import { listed } from '#src/conditions/format.ts';
 import { conditionText } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { since as sinceText } from '../../conditions/times.ts';
 import { columns, type OutputStyle } from '../columns.ts';
-import { since as sinceText } from '../times.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';
 
 export function reportText(

@@ -11,7 +11,7 @@ import { firstOf, listed } from '#src/conditions/format.ts';
 import { waitsOf } from '#src/conditions/legacy.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { newWarnings } from './problems.ts';
 import { serviceCounts } from './services.ts';
 

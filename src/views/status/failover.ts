@@ -5,10 +5,10 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { clockTime } from '../../conditions/times.ts';
 import { wrap } from '../columns.ts';
-import { clockTime } from '../times.ts';
 
 /** Older failovers are only shown by `picket events --failover`. */
 const SHOWN_FOR: Millis = 86_400_000;

@@ -8,8 +8,8 @@ import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { took } from '#src/config/elapsed-time.ts';
+import { since } from '../../conditions/times.ts';
 import type { Cell, Palette } from '../columns.ts';
-import { since } from '../times.ts';
 
 type Rows = readonly (readonly Cell[])[];
 

@@ -1,8 +1,8 @@
 /** The lockspaces in `picket status`: their nodes and, if one is blocked, since when and why. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { since } from '../../conditions/times.ts';
 import type { Cell, Palette } from '../columns.ts';
-import { since } from '../times.ts';
 
 export function lockspaceRows(
   { lockspaces = [], at }: StatusDocument,

@@ -5,8 +5,8 @@ import { offlineReason, stateSince } from '#src/conditions/derived/redundancy.ts
 import { by } from '#src/conditions/format.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
-import { since } from '../times.ts';
 
 /** `node1 (this node), node2; all links up`; undefined if any node needs its own line. */
 export function healthyNodesLine({ nodes: all, view }: StatusDocument): string | undefined {

@@ -12,8 +12,8 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import { clockTime, since } from '../../conditions/times.ts';
 import { columns, type OutputStyle } from '../columns.ts';
-import { clockTime, since } from '../times.ts';
 
 /** The maximum number of problems to show without `--all`, so that the tables below still fit on the screen. */
 const MAX_PROBLEMS = 8;

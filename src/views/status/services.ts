@@ -8,8 +8,8 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
-import { since } from '../times.ts';
 
 /** With more services than this, only those that need attention are listed. */
 const FEW = 8;

@@ -2,9 +2,9 @@
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENTS } from '#src/conditions/events/catalog.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { clockTime } from '#src/conditions/times.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { clockTime } from '#src/views/times.ts';
 import type { EventFilter, EventList, EventView, FailoverDetails } from './model.ts';
 
 const DEFAULT_LIMIT = 200;

@@ -3,13 +3,13 @@
 import type { ReplicationResult } from '#src/api/types/doctor.ts';
 import type { ClusterEvent, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { mapTexts, oneLine } from '#src/config/harmless.ts';
+import { clockTime } from '#src/conditions/times.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import { check } from '#src/views/status/check.ts';
 import { fenceRows, fencingRows } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';
 import { withoutView } from '#src/views/status/text.ts';
-import { clockTime } from '#src/views/times.ts';
 import { failoversOf, standingFences } from './failovers.ts';
 import type { Cell, PageView, Tone, Trouble } from './model.ts';
 import { nodesOf } from './nodes.ts';

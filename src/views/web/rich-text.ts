@@ -1,6 +1,6 @@
 /** Splits a text at its commands, so that the page can make each command clickable. */
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Command, RichText } from './model.ts';
 import { isDangerous, readOrder } from './orders.ts';
 

@@ -1,6 +1,6 @@
 /** Converts the tables of `picket status` for the page, mapping each terminal color to a tone. */
 
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Paint, Palette, Cell as Printed } from '#src/views/columns.ts';
 import type { Cell, Table, Tone } from './model.ts';
 

@@ -10,6 +10,7 @@ import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { clockTime, since as sinceText } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { aftermath, failoverLine } from '#src/views/status/failover.ts';
@@ -23,7 +24,6 @@ import {
   untilTitle,
 } from '#src/views/status/problems.ts';
 import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
-import { clockTime, since as sinceText } from '#src/views/times.ts';
 import type { Tone, Trouble } from './model.ts';
 import { richTextOf } from './rich-text.ts';
 

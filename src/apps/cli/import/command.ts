@@ -1,12 +1,12 @@
 /** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
 import { basename, dirname, join } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import { formatRemark, type Remark } from '#src/config/import/findings.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
 import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';

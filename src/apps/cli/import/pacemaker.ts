@@ -1,9 +1,10 @@
 /** Reads and converts a Pacemaker cluster, from files or from the running cluster. */
-import { oneLine } from '#src/config/harmless.ts';
+
 import { formatRemark } from '#src/config/import/findings.ts';
 import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
 import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacemaker/import.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { CliError } from '../run.ts';

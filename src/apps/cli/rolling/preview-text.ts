@@ -1,8 +1,8 @@
 /** Describes what status would report after a change. */
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import { findingLines } from '#src/config/report.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 
 export function previewLines({
   hosts = [],

@@ -3,7 +3,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import { formatDuration } from '#src/config/duration.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { rejoinTimeout } from '../restart-daemon-command.ts';

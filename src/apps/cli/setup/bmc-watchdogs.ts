@@ -10,9 +10,9 @@ import {
   type WatchdogChange,
 } from '#src/apps/setup/bmc-watchdog.ts';
 import { listed } from '#src/conditions/format.ts';
-import { oneLine } from '#src/config/harmless.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { Shell } from '#src/host/ports.ts';
 import type { SetupHost } from './hosts.ts';
 

@@ -8,7 +8,7 @@ import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import { problemSections } from '#src/views/status/problems.ts';

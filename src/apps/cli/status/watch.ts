@@ -1,7 +1,7 @@
 /** `picket status --watch`: redraws the status periodically. On a terminal, the text can be scrolled. */
 import { emitKeypressEvents } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
-import { harmless } from '#src/config/harmless.ts';
+import { escapeControls } from '#src/config/safe-text.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { print } from '../terminal.ts';
 
@@ -35,7 +35,7 @@ function openScreen(): (render: Render) => void {
     const frame = frameOf(current().split('\n'), top, stdout.rows);
     top = frame.top;
     // Overwriting each line and clearing only the remainder avoids flicker.
-    const lines = frame.lines.map((line) => withClear(harmless(line), stdout.columns)).join('\r\n');
+    const lines = frame.lines.map((line) => withClear(escapeControls(line), stdout.columns)).join('\r\n');
     stdout.write(`\x1b[H${lines}${frame.lines.length < stdout.rows ? '\r\n\x1b[J' : ''}`);
   };
   const enter = (): void => {

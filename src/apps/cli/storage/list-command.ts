@@ -3,7 +3,7 @@ import { hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts
 import { takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { columns } from '#src/views/columns.ts';
 import { palette, print, width } from '../terminal.ts';
 

@@ -2,7 +2,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { execute, type Plan } from '#src/apps/storage/plan.ts';
-import { oneLine } from '#src/config/harmless.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { sameJson } from '#src/host/json.ts';
 import { askToContinue, confirm } from '../node-commands.ts';
 import { withOperation } from '../rolling/operation.ts';

@@ -1,11 +1,11 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
 import { askForLink, type Link, type LinkRequest, revokeLinks, webPlaces } from '#src/api/web-links.ts';
+import { clockTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { clockTime } from '#src/views/times.ts';
 import { readHostname } from '../hostname.ts';
 import { CliError } from '../run.ts';
 import { socketPath } from '../socket-path.ts';

@@ -2,7 +2,7 @@
  * Verifies that an image in a format such as qcow2 or VMDK is complete. QEMU reads zeros beyond the end of a file, so
  * it converts many truncated images without an error. `qemu-img check` misses a partial cluster, and any truncation of VDI.
  */
-import { oneLine, shortened } from '#src/config/harmless.ts';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { parseJson } from '#src/host/json.ts';
 import { fail, UNLIMITED } from '../node.ts';
 import { COPY_AGAIN, type ImageFile, requireSize } from './image-file.ts';

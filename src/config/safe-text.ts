@@ -37,7 +37,7 @@ export function shortened(text: string, longest: number): string {
  * Escapes control characters, for example as `\u202e`, in output for a terminal or another program. This is also a
  * valid JSON escape, so the function works for both text and JSON. Newlines and tabs are preserved.
  */
-export function harmless(text: string): string {
+export function escapeControls(text: string): string {
   return text.replace(ACTIVE_OR_COLOR, (found: string, color: string | undefined) =>
     color === undefined || !color.startsWith('\u001b') ? escaped(found) : color,
   );

@@ -1,6 +1,6 @@
 /** Control characters in agent output and names never affect the reader's terminal. */
 import { expect, test } from 'vitest';
-import { harmless, oneLine } from '#src/config/harmless.ts';
+import { escapeControls, oneLine } from '#src/config/safe-text.ts';
 
 test.each([
   ['a cleared screen', 'a\u001b[2Jb', 'a\\u001b[2Jb'],
@@ -12,12 +12,12 @@ test.each([
   ['colours, lines and tabs', '\u001b[31ma\u001b[39m\r\n\tb\n', '\u001b[31ma\u001b[39m\r\n\tb\n'],
   ['letters of any language', 'Größe 機 שלום é 👩‍🚒', 'Größe 機 שלום é 👩‍🚒'],
 ])('%s', (_, text, shown) => {
-  expect(harmless(text)).toBe(shown);
+  expect(escapeControls(text)).toBe(shown);
 });
 
 test('JSON keeps its meaning', () => {
   const value = { message: 'a\u202eb\u009bc\u0000\n"' };
-  const text = harmless(JSON.stringify(value));
+  const text = escapeControls(JSON.stringify(value));
   expect(text).toMatch(/^[\u0020-\u007e]+$/);
   expect(JSON.parse(text)).toEqual(value);
 });
