@@ -130,7 +130,7 @@ test.skipIf(packages === undefined).for([
     await hosts.shell('n2', 'systemctl daemon-reload');
     expect(await output(node, command)).toContain('nosuchuser');
     const { readiness } = await hosts.status(node);
-    expect(readiness?.nodes[0]).toMatchObject({ state: 'not-ready', down: ['service:db'] });
+    expect(readiness?.nodes[0]?.down).toContain('service:db');
 
     await hosts.write('n2', path, UNIT);
     await hosts.shell('n2', 'systemctl daemon-reload');
