@@ -138,7 +138,7 @@ export type Handlers<T, A extends Access = Access> = {
     infer Args,
     infer Result
   >
-    ? (...args: Args) => [Result] extends [undefined] ? void : Promise<Result>
+    ? (...args: Args) => [Result] extends [undefined] ? void | Promise<void> : Promise<Result>
     : Handlers<T[K], A>;
 };
 

@@ -59,7 +59,7 @@ const warning = (count: number, command: string): Promise<unknown> =>
   );
 
 test.skipIf(missing)(
-  'an interrupted command adds a third host without affecting running services',
+  'an interrupted command is reverted, or adds a third host, without affecting running services',
   async () => {
     const { lab } = hosts;
     const before = await work();
@@ -67,6 +67,14 @@ test.skipIf(missing)(
     const output = await interrupted(`${add} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`);
     expect(output).toMatch(/^\+ +<clusternode name="n3" nodeid="3">$/m);
     expect(output).toMatch(/exit 130.*run the same command again/s);
+    await warning(3, 'picket node add');
+    await run(
+      'n1',
+      'picket config show >/root/active.xml && picket config apply /root/active.xml --force --yes',
+    );
+    const { nodes, warnings } = await hosts.status('n1');
+    expect([nodes.length, warnings.filter((text) => text.includes('node add'))]).toEqual([2, []]);
+    await interrupted(`${add} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`);
     await warning(3, 'picket node add');
     expect(await run('n1', `${add} --yes`)).toContain('n3 joined the cluster');
     for (const node of lab.nodes) {

@@ -56,11 +56,16 @@ test.skipIf(missing)('a node is added and removed', async () => {
   await expectMembers('n1', 'n2');
 });
 
-test.skipIf(missing)('the cluster shrinks to one node, and grows again', async () => {
+test.skipIf(missing)('the cluster shrinks to one node, and grows again at the second attempt', async () => {
   const { lab } = hosts;
   await run('n2', 'picket node remove n1 --yes');
   await expectMembers('n2');
   await run('n3', 'rm -r /etc/picket/*');
-  await run('n2', `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`);
+  const add = `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`;
+  await run('n3', 'systemctl mask --runtime picket');
+  await expect(run('n2', add)).rejects.toThrow('systemctl enable --now picket failed');
+  await run('n3', 'systemctl unmask --runtime picket');
+  await hosts.statusWhen('n2', 'the wait for n3', ({ view, nodes }) => view === null && nodes.length === 2);
+  await run('n2', add);
   await expectMembers('n2', 'n3');
 });

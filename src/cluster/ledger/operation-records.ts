@@ -6,10 +6,12 @@ import type { OperationStatus } from '#src/api/types/in-progress.ts';
 import type { OperationRecord } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import { directive, isRebootPending, rebootKey } from './directive-records.ts';
 import { rollingReboot } from './planned-reboot-records.ts';
+import { expectedBackFor } from './reboot-records.ts';
 import { shutdownOf } from './shutdown-record.ts';
 
 /** An ended operation leaves an empty record, so that a returning node cannot bring it back. */
@@ -30,6 +32,7 @@ export function operationsInProgress(
   ledger: Ledger,
   members: readonly Member[],
   client: OperationRecord | undefined,
+  now: Millis,
 ): readonly OperationStatus[] {
   const found: OperationStatus[] = [];
   const add = (
@@ -50,6 +53,9 @@ export function operationsInProgress(
   for (const { id, name } of nodes) {
     const record = directive(ledger, rebootKey(id));
     if (!isRebootPending(record)) continue;
+    // A node that does not boot keeps its directive, which must not prevent its removal or replacement.
+    const isDown = record.reboot.told !== undefined && !members.some((member) => member.id === id);
+    if (isDown && expectedBackFor(record, now) === 0) continue;
     const kind = record.reboot.drill ? 'drill' : 'reboot';
     add(
       kind,

@@ -55,7 +55,7 @@ export function createOperationTracker(deps: NodeContext & { readonly node: Node
 
   function current(ledger: Ledger = deps.ledger()): readonly OperationStatus[] {
     const { members = [{ id: self.id, incarnation }] } = membership().agreement.activeView ?? {};
-    return operationsInProgress(deps.config(), ledger, members, recorded(ledger));
+    return operationsInProgress(deps.config(), ledger, members, recorded(ledger), clock.wall());
   }
 
   const objection: OperationTracker['objection'] = (kind, isOwn) =>
@@ -116,10 +116,11 @@ export function createOperationTracker(deps: NodeContext & { readonly node: Node
 
   function follow(): void {
     if (stopped || timer !== undefined || recorded() === undefined) return;
-    timer = clock.after(VERIFY_MS, async () => {
-      await verify();
-      timer = undefined;
-      follow();
+    timer = clock.after(VERIFY_MS, () => {
+      void verify().then(() => {
+        timer = undefined;
+        follow();
+      });
     });
   }
 

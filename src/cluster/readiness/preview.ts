@@ -102,9 +102,9 @@ export function createPreview(deps: PreviewDeps): Preview {
       const ids = members.map(({ id }) => id);
       const nodes = next.nodes.filter(({ id }) => ids.includes(id));
       const changed = changedDevices(active(), next);
-      const [hosts, known, replies] = await Promise.all([
+      const [hosts, known = [], replies] = await Promise.all([
         Promise.all(configManager.checkAll({ text, name }, nodes)),
-        tests.identities(changed.length > 0 ? members : []),
+        waitAtMost(clock, DEVICE_MS, tests.identities(changed.length > 0 ? members : [])),
         Promise.all(
           nodes.map(async (from) => ({ from, reply: await deps.rpc().ask(from.id, 'preview', { text }) })),
         ),

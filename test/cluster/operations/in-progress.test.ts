@@ -193,3 +193,18 @@ test('a shutdown stops the command that holds the record at its next step', asyn
     problems: [expect.stringContaining('shutting down')],
   });
 });
+
+test('a node that does not return from its reboot can be removed once it is overdue', async () => {
+  const world = await cluster(3);
+  const reboot = world
+    .host(1)
+    .daemon?.restrict({ verb: 'reboot', node: 'node3', who: 'alice', timeout: 120_000 });
+  await asked(world, reboot);
+  await world.until('node3 has left', () => statusOf(world, 1).nodes[2]?.standing === 'left');
+  world.apply({ kind: 'power-off', node: 3 });
+  expect(await asked(world, request(world, 'node-change', 1, true))).toContain(
+    'a reboot of node3 is in progress',
+  );
+  await world.run(120_000);
+  expect(await asked(world, request(world, 'node-change', 1, true))).toBe('');
+});

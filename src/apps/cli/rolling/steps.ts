@@ -20,7 +20,8 @@ export async function runSteps<Result extends StepResult>(
   { json }: ChangeOptions,
   request: (started: boolean) => Promise<Result>,
 ): Promise<Partial<Result> & StepResult> {
-  const { node, timing } = await client.status();
+  // The daemon may be restarting already.
+  const { node = 'this node', timing } = (await client.status().catch(() => undefined)) ?? {};
   const timeout = rejoinTimeout(timing?.deadtime);
   const clock = createClock();
   const shown = new Set<string>();

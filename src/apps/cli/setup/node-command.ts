@@ -76,7 +76,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     const { name, shell } = fresh;
     const isListed = findNode(config.nodes, name) !== undefined;
     // An interrupted command may have activated the new file without starting the new node.
-    if (isListed && (session.client === undefined || !(await hasLeft(client, name))))
+    if (isListed && (session.client === undefined || (await standingOf(client, name)) !== 'never'))
       throw new CliError(`${name} is already a cluster node`);
     let edited = isListed ? { text, diff: [] } : unfinished;
     let secrets: readonly HostFile[] = [];
@@ -143,7 +143,7 @@ export function nodeRemoveCommand(
     const edited = valid(removeNode(text, node.name));
     const hosts = await hostsOf(good(edited.text).nodes, ports);
     const leaving = await reachHost(ports.open, { reach: node.addresses[0]?.ip ?? node.name });
-    if ('why' in leaving && !(await hasLeft(client, node.name)))
+    if ('why' in leaving && ['member', 'held', 'lost'].includes((await standingOf(client, node.name)) ?? ''))
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
       );
@@ -200,17 +200,24 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     print(options.json === true ? JSON.stringify({ ok: true, ...details }) : message);
     return 0;
   }
-  const who = `${user()} on ${(await client.status()).node}`;
-  const command = { text: edited.text, base: digest, who, why, ...operation.fields };
-  const planned = await runSteps(client, options, () =>
-    client.rolling.applyConfig({ ...command, dryRun: true }),
-  );
-  if (planned.state === 'refused') throw new CliError(refusalText(planned));
+  const { node, view } = await client.status();
+  const command = { text: edited.text, base: digest, who: `${user()} on ${node}`, why, ...operation.fields };
+  // If the command was interrupted after restarting the only node, that node has no view until the added one runs.
+  const startsFirst = view === null && hosts.length === 1 && edited === session.unfinished;
+  const check = async (): Promise<void> => {
+    const planned = await runSteps(client, options, () =>
+      client.rolling.applyConfig({ ...command, dryRun: true }),
+    );
+    if (planned.state === 'refused') throw new CliError(refusalText(planned));
+  };
+  if (!startsFirst) await check();
   if (!(await isConfirmed())) return 0;
-  await operation.enter();
+  // The prompt may have been open for hours.
+  if (!startsFirst) await operation.enter().then(check);
   await change.prepare();
+  if (startsFirst) await change.start?.();
   const handled = new Set<string>();
-  let isStarted = false;
+  let isStarted = startsFirst;
   const result = await runSteps(client, options, async () => {
     const step = await client.rolling.applyConfig(command);
     const { needsDaemon: name } = step;
@@ -261,10 +268,9 @@ async function hostsOf(nodes: ClusterConfig['nodes'], { open }: SetupPorts): Pro
   return hosts;
 }
 
-async function hasLeft(client: ControlClient, node: string): Promise<boolean> {
+async function standingOf(client: ControlClient, node: string): Promise<string | undefined> {
   const status = await client.status().catch(() => undefined);
-  const standing = status?.nodes.find(({ name }) => name === node)?.standing;
-  return standing === undefined || standing === 'left' || standing === 'fenced' || standing === 'never';
+  return status?.nodes.find(({ name }) => name === node)?.standing;
 }
 
 function fileOf(text: string, instead?: string): HostFile {

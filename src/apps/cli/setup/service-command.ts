@@ -137,12 +137,16 @@ function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly str
   ];
 }
 
-/** Predicts the state of the new service. Without a daemon that can do so, only this host is checked. */
+/** Predicts the state of the new service. Without a daemon that can do so, only the hosts are checked. */
 async function previewOf({ client }: Standing, text: string, name: string): Promise<Partial<ConfigPreview>> {
   const file = 'cluster.xml';
   const request = { text, name: file, who: user(), why: '', dryRun: true, force: true };
   const preview = (await client?.rolling.applyConfig(request))?.plan?.preview;
-  const hosts = (preview?.hosts ?? (await checkThisHost(text, file))).map(({ problems, ...host }) => ({
+  const checked = preview?.hosts ?? [
+    ...(await checkThisHost(text, file)),
+    ...((await client?.config.check(text, file))?.nodes ?? []),
+  ];
+  const hosts = checked.map(({ problems, ...host }) => ({
     ...host,
     // Enabled units are not reported, because this command disables them.
     problems:

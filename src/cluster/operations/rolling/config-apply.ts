@@ -14,6 +14,7 @@ import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { OperationTracker } from '../tracker.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
+import { hasSameNodes } from './mixed-settings.ts';
 
 export interface ConfigApplyDeps extends RollingDeps {
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
@@ -40,10 +41,12 @@ export async function applyStep(
   const { operation, dryRun } = command;
   const changesNodes = operation?.kind === 'node-change';
   const { added, removed, kept } = nodeChanges(current.config, changesNodes ? next.config : current.config);
+  // After an interrupted node change, any other change restores the active list of nodes.
+  const mayDiffer = changesNodes || hasSameNodes(current.config, next.config);
   const stopped =
     operation && (await deps.operations.enter(operation.kind, dryRun === true ? undefined : operation));
   if (stopped !== undefined) return stopped;
-  const survey = await deps.members.survey(next.text, changesNodes ? kept : undefined);
+  const survey = await deps.members.survey(next.text, kept);
   if ('state' in survey) return survey;
   const { members, absences } = survey;
   const restarts = members.filter(({ needsRestart }) => needsRestart);
@@ -82,7 +85,12 @@ export async function applyStep(
   const send = async (action: ConfigRequest['action'], to: readonly MemberState<ConfigState>[]) => {
     for (const member of to) {
       const seen = { active: current.digest, pending: member.pending };
-      const obstacle = await deps.members.send([member], { action, text: next.text, seen, changesNodes });
+      const obstacle = await deps.members.send([member], {
+        action,
+        text: next.text,
+        seen,
+        changesNodes: mayDiffer,
+      });
       if (obstacle !== undefined) return obstacle;
     }
     return undefined;
@@ -99,7 +107,7 @@ export async function applyStep(
   }
 
   // The restarted daemons could no longer fence a removed node.
-  const active = removed.find(({ id }) =>
+  const active = [...removed, ...nodeChanges(running, next.config).removed].find(({ id }) =>
     ['member', 'held', 'lost'].includes(nodeRecord(deps.ledger(), id).standing),
   );
   if (active !== undefined) return step('waiting', `waiting for ${active.name} to leave the cluster`);

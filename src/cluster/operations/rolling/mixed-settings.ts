@@ -18,8 +18,7 @@ export function mixedObjections(
   changesNodes = false,
 ): readonly string[] {
   if (running.name !== next.name) return [`to change the cluster name, ${WHILE_STOPPED}`];
-  const names = ({ nodes }: ClusterConfig): unknown => nodes.map(({ id, name }) => `${id} ${name}`).sort();
-  if (!changesNodes && !sameJson(names(running), names(next)))
+  if (!changesNodes && !hasSameNodes(running, next))
     return ['to add, remove, rename or renumber a node, use picket node add and picket node remove'];
   return [
     linkObjection(running, next, linksUp),
@@ -29,6 +28,11 @@ export function mixedObjections(
     quorumObjection(next),
     watchdogObjection(running, next),
   ].filter((objection) => objection !== undefined);
+}
+
+export function hasSameNodes(one: ClusterConfig, other: ClusterConfig): boolean {
+  const names = ({ nodes }: ClusterConfig): unknown => nodes.map(({ id, name }) => `${id} ${name}`).sort();
+  return sameJson(names(one), names(other));
 }
 
 /** Heartbeats identify their link by its position, so a link that moves in the list is a different link. */
