@@ -140,7 +140,7 @@ test.skipIf(packages === undefined).for([
 );
 
 test.skipIf(packages === undefined)(
-  'a plan shows a mistyped guest and BMC password, and refuses a mistyped address',
+  'a plan shows a mistyped or copied guest and a wrong BMC password, and refuses a mistyped address',
   async () => {
     const apply = (edit: string, option: string): Promise<string> =>
       output(
@@ -148,6 +148,11 @@ test.skipIf(packages === undefined)(
         `picket config show | sed '${edit}' >/root/new.xml; picket config apply /root/new.xml ${option}`,
       );
     expect(await apply('s/vm name="web"/vm name="wbe"/', '--dry-run')).toContain('did you mean "web"?');
+    await hosts.shell(
+      'n1',
+      `virsh dumpxml --inactive web | sed '/<uuid>/d; s/<name>web/<name>copy/' | virsh define /dev/stdin`,
+    );
+    expect(await apply('s,</rm>,<vm name="copy"/>&,', '--dry-run')).toMatch(/warning: guest copy: .*\bweb\b/);
     expect(await apply('s/"\\*\\*\\*"/"wrong"/', '--dry-run')).toMatch(
       /n2: warning: \S+ of n1: .*After this change: If n1 fails, .* n1 cannot be fenced/s,
     );

@@ -33,6 +33,7 @@ export const configApplyFields = {
 export type ConfigPreview = Infer<typeof ConfigPreview>;
 export const ConfigPreview = object({
   hosts: list(ConfigNodeCheck, 'The host checks of the members'),
+  guests: list(text(), 'The errors that the check of the added guests found'),
   fencing: list(
     object({ node: text('Node that the device fences'), ...fencePathFields }),
     'The tests of the added and changed fence devices',

@@ -119,7 +119,10 @@ function missingAgents({ agents }: AddingDeps, { drbd }: GuestAddCommand): reado
 }
 
 /** The errors in the report, one line each, with their remedies. */
-function errorsIn({ findings, nodes }: GuestReport, eligibleNodes: readonly string[]): readonly string[] {
+export function errorsIn(
+  { findings, nodes }: GuestReport,
+  eligibleNodes: readonly string[],
+): readonly string[] {
   const errors = (list: readonly GuestFinding[], where: string): readonly string[] =>
     list
       .filter(({ severity }) => severity === 'error')

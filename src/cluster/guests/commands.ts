@@ -18,6 +18,8 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
 import type { Files, Host } from '#src/host/ports.ts';
@@ -31,7 +33,7 @@ import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/pref
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
-import { type AddingDeps, addGuestToCluster } from './add.ts';
+import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
@@ -45,6 +47,8 @@ export interface GuestCommandsDeps
 
 export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks'> {
   readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
+  /** The errors that `picket guest add` would report for the guests that `next` adds, one line each. */
+  errorsOfAdded(next: ClusterConfig): Promise<readonly string[]>;
   waits(): readonly Condition[];
 }
 
@@ -97,12 +101,16 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   /** `added` describes a guest that is not in cluster.xml yet. */
-  async function inspect(names: readonly string[], added?: GuestAddCommand): Promise<GuestsResult> {
+  async function inspect(
+    names: readonly string[],
+    added?: GuestAddCommand,
+    config = deps.config(),
+  ): Promise<GuestsResult> {
     const planned = plannedGuest(added);
     const empty: HostGuests = { problem: '', guests: [] };
     const replies = await askMembers(deps, 'guests-here', {}, empty);
     const hosts = replies.map((host) => ({ ...host, guests: [...host.guests, ...planned] }));
-    const services = guestsOf(deps.config());
+    const services = guestsOf(config);
     // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
     const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
@@ -162,6 +170,32 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
 
   return {
     look: (names) => tracked(undefined, inspect(names)),
+    async errorsOfAdded(next) {
+      const known = guestsOf(deps.config());
+      // A guest with its own definition file does not have to be defined in any libvirt yet.
+      const added = [...guestsOf(next)].filter(
+        ([
+          name,
+          {
+            resource: { attributes },
+          },
+        ]) => !known.has(name) && (attributes['xmlfile'] ?? attributes['path']) === undefined,
+      );
+      if (added.length === 0) return [];
+      const { guests } = await inspect(
+        added.map(([name]) => name),
+        undefined,
+        next,
+      );
+      return guests.flatMap((report) => {
+        const service = next.services.find(({ id }) => id === report.service);
+        const eligible = next.nodes.filter(({ id }) => service && mayRunOn(service, next, id));
+        return errorsIn(
+          report,
+          eligible.map(({ name }) => name),
+        ).map((error) => `guest ${report.name}: ${error}`);
+      });
+    },
     devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
     add: (command) =>
       tracked(

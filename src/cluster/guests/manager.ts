@@ -47,7 +47,7 @@ export interface GuestManagerDeps
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
-export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits'> {
+export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfAdded'> {
   readonly handlers: GuestCommands['handlers'] &
     CallHandlers<'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
   /** Hooks for the agents; see guarded-agents.ts. */
@@ -185,6 +185,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
+    errorsOfAdded: async (next) => mapTexts(await commands.errorsOfAdded(next), deps.configManager().redact),
     waits: commands.waits,
     async mayStart(guest, coming) {
       const context = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };

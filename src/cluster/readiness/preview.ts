@@ -22,6 +22,8 @@ import type { ReadinessWatch } from './watch.ts';
 export interface PreviewDeps extends NodeContext {
   readonly node: NodeDeps;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll'>;
+  /** See GuestCommands.errorsOfAdded. */
+  readonly guestErrors: (next: ClusterConfig) => Promise<readonly string[]>;
   readonly watches: () => {
     readonly fitness: Pick<FitnessWatch, 'predict'>;
     readonly readiness: Pick<ReadinessWatch, 'predict'>;
@@ -36,6 +38,7 @@ export interface Preview {
 }
 
 const DEVICE_MS: Millis = 15_000;
+const GUESTS_UNCHECKED = 'the check of the added guests timed out; run: picket guest list';
 const WITNESS_MS: Millis = 3_000;
 const WITNESS_RETRY_MS: Millis = 100;
 
@@ -102,8 +105,9 @@ export function createPreview(deps: PreviewDeps): Preview {
       const ids = members.map(({ id }) => id);
       const nodes = next.nodes.filter(({ id }) => ids.includes(id));
       const changed = changedDevices(active(), next);
-      const [hosts, known = [], replies] = await Promise.all([
+      const [hosts, guests = [GUESTS_UNCHECKED], known = [], replies] = await Promise.all([
         Promise.all(configManager.checkAll({ text, name }, nodes)),
+        waitAtMost(clock, DEVICE_MS, deps.guestErrors(next)),
         waitAtMost(clock, DEVICE_MS, tests.identities(changed.length > 0 ? members : [])),
         Promise.all(
           nodes.map(async (from) => ({ from, reply: await deps.rpc().ask(from.id, 'preview', { text }) })),
@@ -128,10 +132,12 @@ export function createPreview(deps: PreviewDeps): Preview {
       const witness = answers.flatMap(({ from, witness: ok }) =>
         ok === undefined ? [] : [{ from: from.name, ok }],
       );
-      const after = readiness.predict((now) => afterChange(now, next, answers, fencing));
+      // The prediction does not include the guests, so it must not contradict their errors.
+      const after =
+        guests.length > 0 ? undefined : readiness.predict((now) => afterChange(now, next, answers, fencing));
       const change = { active: active(), next, ledger: deps.ledger(), agents: node.agents, members: ids };
       const outage = await outageReasons(change, async () => hosts);
-      return { hosts, fencing, witness, ...(after && { readiness: after }), outage };
+      return { hosts, guests, fencing, witness, ...(after && { readiness: after }), outage };
     },
   };
 }

@@ -216,7 +216,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       quorum.useKeys(keys);
     },
   });
-  const preview: NodeParts['preview'] = createPreview({ ...shared, configManager, watches: () => watches });
+  const preview: NodeParts['preview'] = createPreview({
+    ...shared,
+    configManager,
+    watches: () => watches,
+    guestErrors: (next) => guests.errorsOfAdded(next),
+  });
   const rolling = createRollingChanges({
     preview,
     ...shared,
