@@ -21,7 +21,19 @@ interface Node extends v.GenericSchema {
 }
 
 /** Each strict schema accepts one of these. */
-const STRICT_VALUES = [1, 'stop', 'off', 'lock', 'check', 'switch', 'in', 'listen', 'look', 'a'.repeat(64)];
+const STRICT_VALUES = [
+  1,
+  'stop',
+  'off',
+  'lock',
+  'check',
+  'switch',
+  'in',
+  'listen',
+  'look',
+  'storage',
+  'a'.repeat(64),
+];
 
 /** Values of the schema as a newer version might send them, with unknown fields and enumerated values. */
 function valuesOf(schema: v.GenericSchema): fc.Arbitrary<unknown> {
