@@ -45,7 +45,14 @@ function proof({
   const how = { asked: false, lookFirst: false };
   const ledger = ledgerOf(
     record('node:2', { ...nodeEntry(standing, OLD), ...(byTime && { byTime }) }),
-    record('watchdog:2', { boot: OLD.boot, armed: true, patience: 1, timeout: 1, guardsDisks: guards }),
+    record('watchdog:2', {
+      boot: OLD.boot,
+      armed: true,
+      patience: 1,
+      timeout: 1,
+      strict: true,
+      ...(guards && { guardsDisks: true }),
+    }),
     record(fenceKey('7-2'), { ...newFence(2, 1, how, 0), state: fence, method: byTime ? 'self' : 'ipmi' }),
   );
   const peers = announcedLeave

@@ -213,7 +213,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
   if (!startsFirst) await check();
   if (!(await isConfirmed())) return 0;
   // The prompt may have been open for hours.
-  if (!startsFirst) await operation.enter().then(check);
+  if (!startsFirst) await check().then(() => operation.enter());
   await change.prepare();
   if (startsFirst) await change.start?.();
   const handled = new Set<string>();
