@@ -72,8 +72,11 @@ test.skipIf(missing)(
       'n1',
       'picket config show >/root/active.xml && picket config apply /root/active.xml --force --yes',
     );
-    const { nodes, warnings } = await hosts.status('n1');
-    expect([nodes.length, warnings.filter((text) => text.includes('node add'))]).toEqual([2, []]);
+    await hosts.statusWhen(
+      'n1',
+      'the previous node list',
+      ({ nodes, warnings }) => nodes.length === 2 && !warnings.some((text) => text.includes('node add')),
+    );
     await interrupted(`${add} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`);
     await warning(3, 'picket node add');
     expect(await run('n1', `${add} --yes`)).toContain('n3 joined the cluster');
