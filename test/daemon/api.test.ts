@@ -64,6 +64,9 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/shutdown/cancel', { who });
   await check(200, '/v1/config/apply', { text: next, who, dryRun: true });
   await check(200, '/v1/key/rotate', { dryRun: true });
+  const client = { kind: 'storage', command: 'picket disk grow', who, pid: process.pid, startTicks: 0 };
+  await check(200, '/v1/operation', { ...client, dryRun: true });
+  await check(200, '/v1/operation/end', { pid: process.pid });
   await check(200, '/v1/nodes/n1/fence-test', { who });
   await check(409, '/v1/nodes/n1/confirm-down', { who });
   await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });

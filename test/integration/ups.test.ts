@@ -64,8 +64,10 @@ ${await commandsOf('shutdown.md', 'Shut down on a low UPS battery')}`,
     expect(await readFile(log, 'utf8')).toBe('stop web n1\nstop db n2\nstart db n2\nstart web n1\n');
     expect(await hosts.shell('n1', 'picket events --json')).not.toMatch(/node\.lost|fence\.started/);
 
+    const duringRestart = 'systemctl restart --no-block picket; picket shutdown --yes';
+    expect(await hosts.shell('n2', duringRestart, { timeout: 60_000 })).toContain('have stopped');
+
     // The UPS command also powers off a host whose daemon is not running.
-    expect(await hosts.shell('n2', 'picket shutdown --yes', { timeout: 60_000 })).toContain('have stopped');
     await expect.poll(() => hosts.unit('n2', 'picket', 'ActiveState')).toEqual({ ActiveState: 'inactive' });
     await lab.exec('n2', ['picket', 'shutdown', '--poweroff', '--yes']);
     await off('n2');

@@ -33,7 +33,10 @@ export const configApplyFields = {
 export type ConfigPreview = Infer<typeof ConfigPreview>;
 export const ConfigPreview = object({
   hosts: list(ConfigNodeCheck, 'The host checks of the members'),
-  guests: list(text(), 'The errors that the check of the added guests found'),
+  warnings: list(
+    text(),
+    'The errors of the added guests, and the services that would stop for a new dependency',
+  ),
   fencing: list(
     object({ node: text('Node that the device fences'), ...fencePathFields }),
     'The tests of the added and changed fence devices',

@@ -3,10 +3,12 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { parseDuration } from '#src/config/duration.ts';
+import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { isActive, unitStates } from '#src/preflight/unit-states.ts';
 import { shutdownPlanText } from '#src/views/plans.ts';
 import { type AskOptions, askToContinue } from './node-commands.ts';
 import { withProgress } from './progress.ts';
@@ -24,6 +26,8 @@ export interface ShutdownOptions extends AskOptions {
 }
 
 const LONGEST_MS: Millis = 86_400_000;
+const RESTART_MS: Millis = 10_000;
+const POLL_MS: Millis = 200;
 
 /** `isOwnHost` is false for another socket than the default one, whose daemon may not belong to this host. */
 export async function shutdownCommand(
@@ -43,6 +47,7 @@ export async function shutdownCommand(
   }
   // A UPS monitor calls its command only once, so the host must be powered off even if picketd cannot do that.
   const mustPowerOff = poweroff && options.yes === true && isOwnHost;
+  if (isOwnHost) await awaitRestart(client);
   const result = await shutDown(client, options, within).catch((error: unknown): CommandResult => {
     if (!mustPowerOff || !(error instanceof ControlError) || error.kind === 'denied') throw error;
     return { code: 'AGAIN', message: error.summary, owner: null };
@@ -53,6 +58,19 @@ export async function shutdownCommand(
     ...result,
     message: `${result.message}; ${(await powerOffHere()) ?? 'powering off only this host'}`,
   });
+}
+
+/** A rolling change may be restarting the daemon, which must not make the shutdown fail or affect only this host. */
+async function awaitRestart(client: ControlClient): Promise<void> {
+  const clock = createClock();
+  const changedAt = 'StateChangeTimestampMonotonic';
+  for (const end = clock.now() + RESTART_MS; clock.now() < end; await pause(clock, POLL_MS)) {
+    const unit = (await unitStates({ commands: createCommands() }, ['picket'], [changedAt]))?.get('picket');
+    const age = clock.now() + (clock.origin ?? 0) - Number(unit?.[changedAt]) / 1_000;
+    const isRecent =
+      age < RESTART_MS && /^(active|activating|deactivating)$/.test(unit?.['ActiveState'] ?? '');
+    if (!isRecent || (isActive(unit) && (await client.status().catch(() => undefined))?.view)) return;
+  }
 }
 
 function readLimit(text: string | undefined): Millis | undefined {

@@ -4,6 +4,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -78,7 +79,10 @@ export async function outageReasons(
       ]),
   );
   return running.flatMap(({ delta, owner }) => {
-    const findings = startObstacles(delta, owner, next, checks);
+    const available = [...checks].filter(
+      ([id]) => id === owner || standbyDirective(ledger, id) === undefined,
+    );
+    const findings = startObstacles(delta, owner, next, new Map(available));
     const remedy = advise`${delta.service} is running, and no node could start its new definition. Correct the file or the hosts. To apply the change anyway, first run ${picket('disable', delta.service)}`;
     return findings.length === 0 ? [] : [...findings, remedy.text];
   });

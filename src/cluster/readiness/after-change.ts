@@ -3,10 +3,12 @@ import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import { type DeviceFault, deviceFaults, devicesKey } from '#src/cluster/ledger/device-records.ts';
 import { fitnessKey, fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, type ListedDevice } from '#src/fencing/agents/device-list.ts';
 import { sameJson } from '#src/host/json.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { VerdictInput } from './verdict.ts';
 
@@ -22,6 +24,25 @@ export function changedDevices(
     );
     return devices.length === 0 ? [] : [{ target, devices }];
   });
+}
+
+/** Describes each running service that would stop, because it gets a dependency on a disabled service. */
+export function stoppedDependents(
+  active: ClusterConfig,
+  next: ClusterConfig,
+  ledger: Ledger,
+): readonly string[] {
+  const isDisabled = (id: string): boolean =>
+    active.services.some((one) => one.id === id)
+      ? serviceEntry(ledger, id)?.state === 'disabled'
+      : next.services.some((one) => one.id === id && !one.autostart);
+  return next.services
+    .filter(({ id, dependMode }) => dependMode === 'hard' && serviceEntry(ledger, id)?.state === 'started')
+    .flatMap(({ id, depend }) =>
+      depend
+        .filter(isDisabled)
+        .map((other) => `${id} will be stopped, because it depends on ${other}, which is disabled`),
+    );
 }
 
 /** Replaces the members' records in a copy of the ledger with the results of their tests. */

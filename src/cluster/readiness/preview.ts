@@ -16,7 +16,7 @@ import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { ListedDevice } from '#src/fencing/agents/device-list.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/host/ports.ts';
 import { createWitnessClient } from '#src/membership/witness-client.ts';
-import { afterChange, changedDevices } from './after-change.ts';
+import { afterChange, changedDevices, stoppedDependents } from './after-change.ts';
 import type { ReadinessWatch } from './watch.ts';
 
 export interface PreviewDeps extends NodeContext {
@@ -132,12 +132,15 @@ export function createPreview(deps: PreviewDeps): Preview {
       const witness = answers.flatMap(({ from, witness: ok }) =>
         ok === undefined ? [] : [{ from: from.name, ok }],
       );
-      // The prediction does not include the guests, so it must not contradict their errors.
+      const warnings = [...guests, ...stoppedDependents(active(), next, deps.ledger())];
+      // The prediction assumes that these services run, so it would contradict the warnings.
       const after =
-        guests.length > 0 ? undefined : readiness.predict((now) => afterChange(now, next, answers, fencing));
+        warnings.length > 0
+          ? undefined
+          : readiness.predict((now) => afterChange(now, next, answers, fencing));
       const change = { active: active(), next, ledger: deps.ledger(), agents: node.agents, members: ids };
       const outage = await outageReasons(change, async () => hosts);
-      return { hosts, guests, fencing, witness, ...(after && { readiness: after }), outage };
+      return { hosts, warnings, fencing, witness, ...(after && { readiness: after }), outage };
     },
   };
 }

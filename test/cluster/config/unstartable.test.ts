@@ -38,6 +38,15 @@ function misspelled({ config }: World, disk = res('disk')): ClusterConfig {
   return nextVersion(config, 2, services);
 }
 
+test('a node in standby cannot take the service over', async () => {
+  const world = await lackingOn([1]);
+  await asked(world, world.host(1).daemon?.restrict({ verb: 'standby', node: 'node2', who: 'root' }));
+  expect(await push(world, 1, misspelled(world))).toMatchObject({
+    ok: false,
+    problems: [`node1: ${FINDING}`, expect.anything()],
+  });
+});
+
 test.each([1, 2])('a push on node %i is refused until the service is disabled', async (node) => {
   const world = await lackingOn([1, 2]);
   expect(await push(world, node, misspelled(world))).toMatchObject({

@@ -187,3 +187,14 @@ test.each<[string, ClusterConfig, ClusterConfig]>([
 ])('an unsafe combination of old and new settings is refused: %s', (text, running, next) => {
   expect(mixedObjections(running, next, [0, 1])).toEqual([expect.stringContaining(text)]);
 });
+
+test('a change waits for a restarting daemon that a new view has omitted', async () => {
+  const world = await runningCluster({ ...PAIR, nodes: 3 });
+  const next = changed({ nodes: 3, heartbeat: { deadtime: 8_000 } });
+  world.apply({ kind: 'restart-daemon', node: 2 });
+  await world.run(1_400);
+  world.apply({ kind: 'restart-daemon', node: 3 });
+  await world.until('node3 is held outside the view', () => statusOf(world, 1).view?.members.length === 2);
+  expect(await operate(world, [applies(1, next)])).toMatchObject([{ state: 'done' }]);
+  expectSettings(world, 2, 8_000);
+});

@@ -90,3 +90,17 @@ test('a fence device can be corrected while its node is down and cannot be fence
     eventsOf(world, 1).some(({ name }) => name === 'fence.succeeded'),
   );
 });
+
+test('a new dependency on a disabled service is shown as a stop, which then happens', async () => {
+  const world = await runningCluster(PAIR);
+  const services = [
+    { name: 'a', depend: ['service:off'] },
+    { name: 'off', autostart: false },
+  ];
+  const next = clusterConfig({ ...PAIR, services });
+  expect(await planned(world, next)).toEqual([
+    'warning: service:a will be stopped, because it depends on service:off, which is disabled',
+  ]);
+  await apply(world, next, false);
+  await world.until('a has stopped', () => world.where('service:a').length === 0);
+});

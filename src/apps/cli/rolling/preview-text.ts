@@ -6,7 +6,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 
 export function previewLines({
   hosts = [],
-  guests = [],
+  warnings = [],
   fencing = [],
   witness = [],
   readiness,
@@ -15,7 +15,7 @@ export function previewLines({
   return [
     ...findingLines(hosts),
     ...hosts.flatMap(({ node, reason }) => (reason === null ? [] : `${node}: not checked: ${reason}`)),
-    ...guests.map((error) => `warning: ${error}`),
+    ...warnings.map((warning) => `warning: ${warning}`),
     ...fencing.map(
       ({ from, ok, node, device, result }) =>
         `${from}: ${level(ok)}${device || 'fencing'} of ${node}: ${result}`,

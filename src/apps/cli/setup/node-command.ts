@@ -280,7 +280,10 @@ function fileOf(text: string, instead?: string): HostFile {
 async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): Promise<void> {
   const placed = await placeFiles(shell, files);
   const other = [...placed].find(([, how]) => how === 'other');
-  if (other !== undefined) throw new CliError(`${name} has a different ${other[0]}, which was not changed`);
+  if (other !== undefined)
+    throw new CliError(
+      `${name} has a different ${other[0]}. If it is obsolete, remove it there and run the command again`,
+    );
 }
 
 /** Runs a command on a node, and throws CliError if it fails. */

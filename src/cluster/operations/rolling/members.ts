@@ -10,6 +10,7 @@ import { listed } from '#src/conditions/format.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface RollingDeps extends NodeContext {
@@ -97,6 +98,10 @@ export function createMembers<Request, State>(
       const absences: string[] = [];
       for (const { id, name } of nodes.toSorted((a, b) => a.id - b.id)) {
         if (!view.members.some((member) => member.id === id)) {
+          // A view that forms while a daemon is restarting omits that node for a moment.
+          const { standing, unwritable } = nodeRecord(deps.ledger(), id);
+          if (standing === 'held' && unwritable !== true)
+            return step('waiting', `waiting for picketd on ${name}`);
           absences.push(
             `${name} is offline. Start Picket on it, or remove it with: picket node remove ${name}`,
           );
