@@ -87,6 +87,8 @@ export interface StatusInput
   readonly configFile?: string;
   readonly watchdog?: WatchdogStatus | undefined;
   readonly warnings: readonly Condition[];
+  /** Whether a command is changing cluster.xml or the key on one node after the other. */
+  readonly isChanging?: boolean;
   /** When the warning with this text first appeared; undefined if that is unknown. */
   readonly sinceOf?: (text: string) => Millis | undefined;
   /** The services that remain on a node in standby; undefined except on the coordinator. */
@@ -172,7 +174,7 @@ function withoutEarlyConfirmation(wait: Condition, { quorum }: StatusInput): Con
   return { ...wait, ends, steps: ends.flatMap(({ steps }) => steps) };
 }
 function allWarnings(input: StatusInput): readonly Condition[] {
-  return [
+  const all = [
     ...unstoredWarnings(input),
     ...(input.isContained === true ? [] : falseFenceWarnings(input)),
     ...(input.view === undefined ? [] : powerOnWarnings(input)),
@@ -182,10 +184,17 @@ function allWarnings(input: StatusInput): readonly Condition[] {
     ...input.warnings,
     ...publishedByPeers(input),
     ...versionWarnings(input),
-  ].map((warning) => {
-    const since = warning.since ?? input.sinceOf?.(warning.text);
-    return since === undefined ? warning : { ...warning, since };
-  });
+  ];
+  // These warnings advise finishing a change, which is wrong while its command is still running.
+  const isPremature = (one: Condition): boolean =>
+    input.isChanging === true &&
+    hasCode(one, 'config.file-newer', 'config.restart-pending', 'key.rotation-unfinished');
+  return all
+    .filter((one) => !isPremature(one))
+    .map((warning) => {
+      const since = warning.since ?? input.sinceOf?.(warning.text);
+      return since === undefined ? warning : { ...warning, since };
+    });
 }
 
 /** Warnings about nodes that are alive but cannot join. For a lost node, its wait reports this instead. */

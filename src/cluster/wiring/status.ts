@@ -34,7 +34,9 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   const view = agreement.activeView;
   const wallOf = (at: Millis): Millis => clock.wall() - (clock.now() - at);
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
+  const operations = parts.operations.current();
   const document = buildStatus({
+    isChanging: operations.some(({ kind }) => ['config-apply', 'key-rotate', 'node-change'].includes(kind)),
     version: node.version,
     config,
     self: node.self.id,
@@ -100,7 +102,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   let conditions: readonly Condition[] | undefined;
   return {
     ...document,
-    operations: parts.operations.current(),
+    operations,
     eventsAfter: node.events.earlier,
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),

@@ -176,6 +176,7 @@ test.each([1, 2])('config apply on node %i keeps its record across all daemon re
     await undisturbed();
     since.add(statusOf(world, 3).operations?.[0]?.since);
     expect(await asked(world, request(world, 'reboot', 3))).toContain('picket config-apply is running');
+    expect(statusOf(world, 3).warnings.filter((text) => text.includes('cluster.xml'))).toEqual([]);
   }
   expect([...since]).toEqual([expect.any(Number)]);
   expect(await operate(world, [operator])).toMatchObject([{ state: 'done' }]);
