@@ -33,7 +33,7 @@ test.skipIf(missing)('reports missing, enabled and masked units, and starts none
         /:4:16: warning: systemd "early": early\.service is enabled: .*systemctl disable early\.service/,
       ),
       expect.stringMatching(
-        /:5:16: warning: systemd "gone": gone\.service is masked .*systemctl unmask gone\.service/,
+        /:5:16: warning: systemd "gone": unit gone\.service is masked .*systemctl unmask gone\.service/,
       ),
       expect.stringMatching(/:6:16: warning: systemd "shop\.socket": unit shop\.socket does not exist/),
       '/etc/units.xml: 5 warnings (nodes: 1, services: 1)',
