@@ -179,6 +179,8 @@ export interface WatchdogConfig {
   readonly device: string;
   /** Whole seconds. */
   readonly timeout: Millis;
+  /** How long the feeder process continues after the last acknowledgment. If absent, the daemon feeds the device. */
+  readonly lease?: Millis;
 }
 
 export interface FailoverDomain {

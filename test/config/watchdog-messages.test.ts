@@ -54,7 +54,17 @@ describe('a watchdog', () => {
     ]);
   });
 
+  it('with a lease gives a restarting daemon the lease and the timeout', () => {
+    const rest = '<watchdog timeout="5s" lease="8s"/>';
+    expect(read({ rest }).watchdog).toEqual({ device: '/dev/watchdog', timeout: 5_000, lease: 8_000 });
+    expect(read({ rest }).heartbeat.restartHold).toBe(9_750);
+    expect(messagesFor({ rest, heartbeat: 'restart_hold="13s"' })).toEqual([
+      '2: warning: <heartbeat>: restart_hold is not shorter than the watchdog lease and timeout of 13s',
+    ]);
+  });
+
   it.each([
+    ['lease="0"', '3: error: <watchdog>: lease must be from 1s to 1h, not "0"'],
     ['device="watchdog"', '3: error: <watchdog>: device must be an absolute path, not "watchdog"'],
     ['timeout="1s"', '3: error: <watchdog>: timeout must be from 2s to 1h, not "1s"'],
     ['timeout="2500ms"', '3: error: <watchdog>: timeout must be a whole number of seconds, not 2.5s'],

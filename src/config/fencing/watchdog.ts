@@ -25,9 +25,10 @@ export function readWatchdog(
   const timeout = attributes.duration('timeout', DEFAULT_TIMEOUT);
   if (timeout % SECOND !== 0)
     attributes.error('timeout', `timeout must be a whole number of seconds, not ${formatDuration(timeout)}`);
+  const lease = attributes.duration('lease', 0);
   attributes.finish();
   expectNoChildren(element, problems);
-  return { device, timeout };
+  return { device, timeout, ...(lease > 0 && { lease }) };
 }
 
 /**
@@ -40,11 +41,14 @@ export function restartHoldWith(
   beat: XmlElement | undefined,
   problems: Problems,
 ): Millis {
-  if (watchdog === undefined || restartHold < watchdog.timeout) return restartHold;
+  if (watchdog === undefined) return restartHold;
+  const limit = watchdog.timeout + (watchdog.lease ?? 0);
+  if (restartHold < limit) return restartHold;
   const given = beat?.attributes.get('restart_hold');
   // Use only three quarters, because the new daemon also needs time to open the device.
-  if (beat === undefined || given === undefined) return Math.round((watchdog.timeout * 3) / 4);
-  const message = `<heartbeat>: restart_hold is not shorter than the watchdog timeout of ${formatDuration(watchdog.timeout)}`;
+  if (beat === undefined || given === undefined) return Math.round((limit * 3) / 4);
+  const terms = watchdog.lease === undefined ? 'timeout' : 'lease and timeout';
+  const message = `<heartbeat>: restart_hold is not shorter than the watchdog ${terms} of ${formatDuration(limit)}`;
   const hint =
     'the watchdog resets the node if the daemon is not back by then, so a longer wait has no benefit';
   problems.warning({ at: given.at, path: beat.path }, message, hint);

@@ -11,4 +11,9 @@ export const WATCHDOG = element({
     'The node is reset if its watchdog is not fed for this long. Must be a whole number of seconds.',
     '10s',
   ),
+  lease: may(
+    time(SECOND, HOUR),
+    'How long a separate process keeps feeding the watchdog after a majority last acknowledged the node. The node survives a daemon stall or a network outage of almost `lease` + `timeout`, and the method `self` takes `lease` + 3 × `timeout`.',
+    'none; the daemon itself feeds the watchdog, for `deadtime` + `no_quorum_grace`',
+  ),
 });
