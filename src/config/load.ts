@@ -7,6 +7,7 @@ import { readAddressLists } from './address-lists.ts';
 import { readAttributes } from './attributes.ts';
 import { readChildren, single, together } from './children.ts';
 import { formatDuration } from './duration.ts';
+import { readBmcTimer } from './fencing/bmc-timer.ts';
 import { type FenceDeviceTemplate, readFenceDaemon, readFenceDevices } from './fencing/fence-devices.ts';
 import type { FenceContext } from './fencing/fence-methods.ts';
 import type { FencePlaces } from './fencing/fence-places.ts';
@@ -108,6 +109,7 @@ function readCluster(
   const watchdog = readWatchdog(single(children.watchdog, problems), problems);
   const restartHold = restartHoldWith(watchdog, heartbeat, beat, problems);
   checkSelfFencing(cluster, { nodes, quorum, watchdog }, problems);
+  const bmcTimer = readBmcTimer(single(children.bmc_timer, problems), problems);
   const rm = readRm(together(children.rm, problems, RM), nodes, agents, readingOf(cluster), problems);
   const notify = readNotify(children.notify, problems);
   const used = { nodes, services: rm.services };
@@ -122,6 +124,7 @@ function readCluster(
     quorum,
     nodes,
     fencing,
+    ...(bmcTimer !== undefined && { bmcTimer }),
     ...rm,
     ...(notify.length > 0 && { notify }),
   };

@@ -22,6 +22,8 @@ export interface ClusterConfig {
   readonly fencing: FencingConfig;
   /** Absent without a `<watchdog>`. */
   readonly watchdog?: WatchdogConfig;
+  /** Absent without a `<bmc_timer>`. */
+  readonly bmcTimer?: BmcTimerConfig;
   readonly domains: readonly FailoverDomain[];
   /** Services and guests in file order. A service with `instances="all"` has one entry per node. */
   readonly services: readonly ServiceConfig[];
@@ -181,6 +183,12 @@ export interface WatchdogConfig {
   readonly timeout: Millis;
   /** How long the feeder process continues after the last acknowledgment. If absent, the daemon feeds the device. */
   readonly lease?: Millis;
+}
+
+/** The BMC's watchdog timer, which a node feeds only so that its peer can detect a crash. It never resets the host. */
+export interface BmcTimerConfig {
+  /** The kernel's IPMI device. */
+  readonly device: string;
 }
 
 export interface FailoverDomain {

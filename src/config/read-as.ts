@@ -27,7 +27,14 @@ export function readingOf(cluster: XmlElement): Reading {
 }
 
 /** Elements and attributes that no cluster.conf has. */
-const OWN_ELEMENTS: ReadonlySet<string> = new Set(['heartbeat', 'witness', 'watchdog', 'notify', 'health']);
+const OWN_ELEMENTS: ReadonlySet<string> = new Set([
+  'heartbeat',
+  'witness',
+  'watchdog',
+  'bmc_timer',
+  'notify',
+  'health',
+]);
 const OWN_ATTRIBUTES = [
   ...['auto_failback', 'failback_delay', 'max_parallel', 'instances', 'needs', 'weight'],
   ...['keep_apart', 'keep_together'],

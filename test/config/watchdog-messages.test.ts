@@ -109,3 +109,24 @@ describe('method self', () => {
 it('no_quorum_policy="self-fence" is accepted with a watchdog', () => {
   expect(read({ cman: '<cman no_quorum_policy="self-fence"/>' }).quorum.noQuorumPolicy).toBe('self-fence');
 });
+
+describe('<bmc_timer>', () => {
+  it('defaults to /dev/ipmi0, and can be combined with self-fencing', () => {
+    expect(read({}).bmcTimer).toBeUndefined();
+    const config = read({ rest: '<watchdog/><bmc_timer/>' });
+    expect(config).toMatchObject({
+      bmcTimer: { device: '/dev/ipmi0' },
+      watchdog: { device: '/dev/watchdog' },
+    });
+    expect(read({ fence: '', rest: '<bmc_timer device="/dev/ipmi1"/>' }).bmcTimer?.device).toBe('/dev/ipmi1');
+  });
+
+  it.each([
+    ['device="ipmi0"', 'device must be an absolute path, not "ipmi0"'],
+    ['device="/dev/watchdog0"', 'device must be an IPMI device, not the watchdog /dev/watchdog0'],
+  ])('rejects %s', (attribute, message) => {
+    expect(messagesFor({ rest: `<watchdog/><bmc_timer ${attribute}/>` })).toContain(
+      `3: error: <bmc_timer>: ${message}`,
+    );
+  });
+});

@@ -28,6 +28,7 @@ export function restartObjections(
   if (!sameJson(running.heartbeat, next.heartbeat)) objections.push(`<heartbeat> changed: ${restart}`);
   if (!sameJson(votes(running), votes(next))) objections.push(`votes or two_node changed: ${restart}`);
   if (!sameJson(running.watchdog, next.watchdog)) objections.push(`<watchdog> changed: ${restart}`);
+  if (!sameJson(running.bmcTimer, next.bmcTimer)) objections.push(`<bmc_timer> changed: ${restart}`);
   if (!sameJson(identities(running), identities(next)))
     objections.push(`nodes or their addresses changed: ${restart}`);
   return objections;
@@ -48,10 +49,11 @@ export function nodeChanges(
 /** Returns `next` with its startup-only settings replaced by those of `running`, which the daemon started with. */
 export function withRunning(next: ClusterConfig, running: ClusterConfig): ClusterConfig {
   const { noQuorumGrace, noQuorumPolicy } = next.quorum;
-  const { watchdog: _, ...rest } = next;
+  const { watchdog: _, bmcTimer: _timer, ...rest } = next;
   return {
     ...rest,
     ...(running.watchdog && { watchdog: running.watchdog }),
+    ...(running.bmcTimer && { bmcTimer: running.bmcTimer }),
     name: running.name,
     heartbeat: running.heartbeat,
     quorum: { ...running.quorum, noQuorumGrace, noQuorumPolicy },

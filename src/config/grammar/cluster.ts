@@ -1,4 +1,5 @@
 /** The grammar of the whole file, from `<cluster>` down. */
+import { BMC_TIMER } from './bmc-timer.ts';
 import { CMAN, HEARTBEAT, WITNESS } from './links.ts';
 import { CLUSTERNODES, FENCE_DAEMON, FENCEDEVICES } from './nodes.ts';
 import { NOTIFY } from './notify.ts';
@@ -25,6 +26,7 @@ export const CLUSTER = element(
       fence_daemon: stands('any', FENCE_DAEMON),
       notify: stands('any', NOTIFY),
       watchdog: stands('optional', WATCHDOG),
+      bmc_timer: stands('optional', BMC_TIMER),
       rm: stands('any', RM),
     },
     ignored: {

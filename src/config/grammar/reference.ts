@@ -1,5 +1,6 @@
 /** Generates the tables in docs/cluster-xml.md from the grammar, so that the reference matches the validation. */
 import { formatDuration } from '../duration.ts';
+import { BMC_TIMER } from './bmc-timer.ts';
 import { CLUSTER } from './cluster.ts';
 import { CMAN, HEARTBEAT, LINK, PING, WITNESS } from './links.ts';
 import {
@@ -44,6 +45,7 @@ const TABLES: Readonly<Record<string, Tabled>> = {
   fence_daemon: FENCE_DAEMON,
   notify: NOTIFY,
   watchdog: WATCHDOG,
+  bmc_timer: BMC_TIMER,
   rm: RM,
   failoverdomain: FAILOVERDOMAIN,
   failoverdomainnode: FAILOVERDOMAINNODE,
