@@ -59,6 +59,7 @@ test.each<[Quirks, string, readonly unknown[]]>([
   [{ strictHeaders: true }, 'ForceOff', [406]],
   [{ trailingSlash: 'required' }, 'ForceOff', [404]],
   [{ framing: 'chunked' }, 'read', ['On']],
+  [{ latency: { connectionMs: 80, requestMs: 10 } }, 'ForceOff read', [204, 'Off']],
 ])('%j: %s', async (quirks, names, expected) => {
   const { steps } = await start(quirks);
   expect(await steps(...names.split(' '))).toEqual(expected);
@@ -100,6 +101,7 @@ test.each<[Quirks, number]>([
   [{ damage: { kind: 'not-http' } }, 1],
   [{ damage: { kind: 'hang-up' } }, 52],
   [{ slow: { ms: 60_000 } }, 28],
+  [{ latency: { connectionMs: 60_000, requestMs: 0 } }, 28],
   [{ redirect: { status: 308, loop: true } }, 47],
 ])('%j fails with exit code %i', async (quirks, code) => {
   const { curl } = await start(quirks);

@@ -57,6 +57,11 @@ interface AllQuirks {
   strictHeaders: boolean;
   /** How the end of a body is marked. The default is Content-Length. */
   framing: 'chunked' | 'close';
+  /**
+   * The time until a response, for the first request of a connection and for each further one. The difference delays the TLS
+   * handshake. A request takes effect after its delay.
+   */
+  latency: { readonly connectionMs: number; readonly requestMs: number };
   /** Delays responses. The request itself takes effect immediately. */
   slow: Scope & { readonly ms: number };
   /** The next requests return this status and have no effect. */

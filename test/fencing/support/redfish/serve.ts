@@ -1,7 +1,7 @@
 /** A Redfish service (DMTF DSP0266) over TLS. It loads nothing from src, so that it starts quickly as a lab BMC. */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { createServer } from 'node:https';
+import { createServer, type Server } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Chassis } from '#test/lab/small-bmc/chassis.ts';
@@ -65,6 +65,19 @@ export function fingerprintOf({ cert }: Certificate): string {
   return new X509Certificate(cert).fingerprint256;
 }
 
+function delayHandshakes(server: Server, quirks: Quirks): void {
+  const handlers = server.listeners('connection');
+  server.removeAllListeners('connection').on('connection', (socket) => {
+    const accept = (): void => {
+      for (const handler of socket.destroyed ? [] : handlers) handler.call(server, socket);
+    };
+    const { latency } = quirks;
+    socket.on('error', () => undefined);
+    if (latency === undefined) accept();
+    else setTimeout(accept, latency.connectionMs - latency.requestMs).unref();
+  });
+}
+
 export async function serveRedfish(tls: Certificate, options: RedfishOptions = {}): Promise<RedfishService> {
   const { tree = smallTree(), account = { user: CONTROLLER_USER, password: CONTROLLER_PASSWORD } } = options;
   const quirks = structuredClone(options.quirks ?? {});
@@ -92,6 +105,7 @@ export async function serveRedfish(tls: Certificate, options: RedfishOptions = {
     const request = { method, path, headers, body: body ?? '' };
     requests.push(request);
     if (body === undefined || machine.mood === 'silent') return;
+    if (quirks.latency !== undefined) await delay(quirks.latency.requestMs, undefined, { ref: false });
     const reply = intercept(quirks, request) ?? (await route(request));
     const [slow, damage] = [applying(quirks.slow, request), applying(quirks.damage, request)];
     if (slow !== undefined) await delay(slow.ms, undefined, { ref: false });
@@ -99,6 +113,7 @@ export async function serveRedfish(tls: Certificate, options: RedfishOptions = {
     else sendDamaged(response, reply, damage.kind);
   };
   const server = createServer(tls, (message, response) => void handle(message, response));
+  delayHandshakes(server, quirks);
   return {
     ...(await listen(server, options.address)),
     machine,
