@@ -5,12 +5,12 @@ import { BMC_USER } from '#test/lab/bmc.ts';
 import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
 import { nodeAddress } from '#test/lab/network.ts';
 import { HOSTS } from '#test/lab/pair/pair.ts';
-import { hostLines, ipBatch, wireSwitch } from '#test/lab/pair/wiring.ts';
+import { bridgeLines, hostLines, ipBatch, wireSwitch } from '#test/lab/pair/wiring.ts';
 import { until } from '#test/lab/until.ts';
 import { boot, lastConsoles, PASSWORD, together, WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS } from './guest-kinds.ts';
 import { moduleFiles, obtainKernel } from './image/debian.ts';
-import { createVmLab, type VmLab } from './lab.ts';
+import { createVmLab, type VmLab, WITNESS } from './lab.ts';
 
 export const DEVICE = '/dev/vdc';
 /** The counting guest of test/lab. */
@@ -28,13 +28,15 @@ const FILES = {
 /** The test reaches each host through its third network card. Picket ignores that card, because it has only a host address. */
 const TEST_ADDRESS = '10.77.2.254';
 
-function interfaces(index: number): string {
+function interfaces(machine: string): string {
+  const index = [...HOSTS, WITNESS].indexOf(machine);
   const access = [
     `addr add ${nodeAddress('bmc', index)}/32 dev eth2`,
     'link set eth2 up',
     `route add ${TEST_ADDRESS} dev eth2`,
   ];
-  return `${[...hostLines(index), ...access].join('\n')}\n`;
+  const cables = machine === WITNESS ? bridgeLines(index) : hostLines(index);
+  return `${[...cables, ...access].join('\n')}\n`;
 }
 
 /** The emulated CPU has AMD's virtualization extensions. With them, a Linux guest boots in about 10 s. */
@@ -43,30 +45,42 @@ async function provideKvm(lab: VmLab): Promise<void> {
   for (const [index, file] of files.entries()) await cp(file, `${lab.shared}/kvm/${index}-${basename(file)}`);
 }
 
-export async function createBareHosts({ kvm = false } = {}): Promise<VmLab> {
+/** Boots the third host, with Picket's package installed but not configured. */
+async function bootWitness(lab: VmLab): Promise<void> {
+  await lab.powerOn(WITNESS);
+  await lab.reach(WITNESS);
+  await shell(lab, WITNESS, 'cp /usr/lib/picket/packaging/picket-witness.service /etc/systemd/system');
+}
+
+/** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. */
+export async function createBareHosts({ kvm = false, recommended = false } = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
     memory: 2_048,
     disks: [DISK_MIB],
-    files: (node) => ({ ...FILES, interfaces: interfaces(HOSTS.indexOf(node)) }),
+    localBmc: recommended,
+    witness: recommended,
+    files: (node) => ({ ...FILES, interfaces: interfaces(node) }),
   });
+  const machines = recommended ? [...HOSTS, WITNESS] : HOSTS;
   await wireSwitch(lab.prefix, lab.nodes);
   await ipBatch(`${lab.prefix}sw`, [
     `addr add ${TEST_ADDRESS}/32 dev bmc`,
-    ...lab.nodes.map((node) => `route add ${lab.address(node, 'bmc')} dev bmc`),
+    ...machines.map((node) => `route add ${lab.address(node, 'bmc')} dev bmc`),
   ]);
   if (kvm) await provideKvm(lab);
   await writeFile(`${lab.shared}/tick.raw`, await GUEST_KINDS.qemu.disk(lab.shared));
   await writeFile(`${lab.shared}/bmc-password`, PASSWORD);
   await cp(`${lab.directory}/user`, `${lab.shared}/operator`);
-  await boot(lab);
+  await Promise.all([boot(lab), recommended && bootWitness(lab)]);
   // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
   await Promise.all(lab.nodes.map((node) => shell(lab, node, 'virsh domcapabilities')));
+  const others = recommended ? `n2 ${lab.address(WITNESS, 'lan0')}` : 'n2';
   await shell(
     lab,
     'n1',
-    `qemu-img convert -O qcow2 /shared/tick.raw ${IMAGE}; ssh-keyscan -T 60 n2 >/root/.ssh/known_hosts`,
+    `qemu-img convert -O qcow2 /shared/tick.raw ${IMAGE}; ssh-keyscan -T 60 ${others} >/root/.ssh/known_hosts`,
   );
   return lab;
 }
@@ -82,11 +96,11 @@ export function asOperator(lab: VmLab, command: string): Promise<string> {
   });
 }
 
-export async function initCluster(lab: VmLab): Promise<void> {
+export async function initCluster(lab: VmLab, options = ''): Promise<void> {
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
   await asOperator(
     lab,
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password --start --yes`,
+    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --start --yes`,
   );
   await together(lab);
 }

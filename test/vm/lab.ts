@@ -14,7 +14,7 @@ import { bmcAddress, type NetworkName, nodeAddress } from '#test/lab/network.ts'
 import { must, type RunOptions, type RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 import { obtainImage } from './image/image.ts';
-import { bmcSocket, type Hardware, makeMachine } from './machine.ts';
+import { bmcSocket, type Hardware, makeMachine, reachesBmc } from './machine.ts';
 import { buildVmNetwork, cable } from './network.ts';
 import { executeQmp, followQmp, type QmpEvents } from './qmp.ts';
 import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
@@ -23,6 +23,7 @@ export interface VmLab {
   readonly directory: string;
   /** The prefix of its network namespaces. */
   readonly prefix: string;
+  /** The two hosts, without the witness. */
   readonly nodes: readonly string[];
   /** A directory shared with the hosts, which see it as /shared. It survives a host crash. */
   readonly shared: string;
@@ -72,17 +73,21 @@ export interface VmLab {
 export interface VmLabOptions extends Hardware {
   /** The BMC password. */
   readonly password: string;
+  /** Adds the small host WITNESS, which has no BMC. */
+  readonly witness?: boolean;
   /** Files of each host's own disk, by path below /disk: `picket.conf/...` is its /etc/picket, `drbd.d/...` its /etc/drbd.d. */
   readonly files: (node: string) => Readonly<Record<string, string>>;
 }
 
 const NODES = ['n1', 'n2'];
+export const WITNESS = 'w';
 const CONTROL_SOCKET = '/run/picket/control.sock';
 /** A boot takes 15 s on an idle machine, and minutes on a loaded one. */
 const BOOT_MS = 900_000;
 
 /** Builds the network, disks and BMCs, without powering on any host. Cleans up on failure. */
-export async function createVmLab({ password, files, ...hardware }: VmLabOptions): Promise<VmLab> {
+export async function createVmLab({ password, files, witness, ...hardware }: VmLabOptions): Promise<VmLab> {
+  const machines = witness ? [...NODES, WITNESS] : NODES;
   const image = await obtainImage(console.log);
   const directory = await mkdtemp(join(tmpdir(), 'picket-vm-'));
   await chmod(directory, 0o755);
@@ -95,11 +100,11 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
   }
   await cp(join(import.meta.dirname, 'power.sh'), `${directory}/bin/power.sh`);
   await writeFile(`${directory}/prefix`, prefix);
-  for (const node of NODES) {
+  for (const node of machines) {
     await mkdir(`${directory}/nodes/${node}`, { recursive: true });
     await writeFile(`${directory}/nodes/${node}/power`, '0\n');
   }
-  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...NODES], {
+  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...machines], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
@@ -109,10 +114,10 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     await gone;
     await rm(directory, { recursive: true, force: true });
   };
-  const places = placesOf(directory, prefix);
-  const names = NODES.map((node, index) => `${nodeAddress('lan0', index)} ${node}\n`);
+  const places = placesOf(directory, prefix, machines);
+  const names = machines.map((node, index) => `${nodeAddress('lan0', index)} ${node}\n`);
   try {
-    await buildVmNetwork(prefix, NODES);
+    await buildVmNetwork(prefix, machines);
     await installPicket(`${directory}/picket`);
     for (const key of ['user', 'host']) {
       await must(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', key, '-f', `${directory}/${key}`]);
@@ -124,9 +129,11 @@ export async function createVmLab({ password, files, ...hardware }: VmLabOptions
     };
     for (const place of places.values()) {
       const own = { ...keys, ...files(place.node) };
-      await makeMachine(place, { image, program: `${directory}/picket`, files: own, hardware });
-      const small = hardware.bmcWatchdog ? { hostSocket: bmcSocket(place) } : undefined;
-      await startBmc({ ...place, small }, password);
+      const isNode = place.node !== WITNESS;
+      const program = `${directory}/picket`;
+      await makeMachine(place, { image, program, files: own, hardware: isNode ? hardware : {} });
+      const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place) } : undefined;
+      if (isNode) await startBmc({ ...place, small }, password);
     }
   } catch (error) {
     await destroy();
@@ -143,13 +150,13 @@ export async function attachVmLab(directory: string, password: string): Promise<
     directory,
     prefix,
     password,
-    places: placesOf(directory, prefix),
+    places: placesOf(directory, prefix, NODES),
     destroy: async () => {},
   });
 }
 
-function placesOf(directory: string, prefix: string): ReadonlyMap<string, BmcPlace> {
-  return new Map(NODES.map((node, index) => [node, { lab: directory, prefix, node, index }]));
+function placesOf(directory: string, prefix: string, machines: readonly string[]): ReadonlyMap<string, BmcPlace> {
+  return new Map(machines.map((node, index) => [node, { lab: directory, prefix, node, index }]));
 }
 
 interface Parts {
@@ -181,7 +188,7 @@ function assemble({ directory, prefix, password, places, destroy }: Parts): VmLa
   const lab: VmLab = {
     directory,
     prefix,
-    nodes: [...places.keys()],
+    nodes: NODES,
     shared: `${directory}/shared`,
     address: (node, network) => nodeAddress(network, place(node).index),
     bmcAddress: (node) => bmcAddress(place(node).index),

@@ -33,6 +33,8 @@ export interface Hardware {
   readonly xen?: boolean;
   /** Whether the host uses its BMC's watchdog through KCS. By default it has a watchdog chip and no access to the BMC. */
   readonly bmcWatchdog?: boolean;
+  /** Whether the host has /dev/ipmi0 in addition to its watchdog chip, as most servers do. */
+  readonly localBmc?: boolean;
 }
 
 const DISK_MIB = 64;
@@ -43,7 +45,9 @@ const TRANSLATIONS_MIB = 768;
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
 
-/** Where the host's BMC listens for it; see Hardware.bmcWatchdog. */
+export const reachesBmc = ({ bmcWatchdog, localBmc }: Hardware): boolean => Boolean(bmcWatchdog || localBmc);
+
+/** Where the host's BMC listens for it; see `reachesBmc`. */
 export const bmcSocket = (place: MachinePlace): string => own(place, 'bmc.sock');
 
 const disksOf = ({ disks = [64] }: Hardware) => disks.map((size, index) => ({ name: `drbd${index}`, size }));
@@ -53,7 +57,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const { lab, node, index } = place;
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
-  const bmc = hardware.bmcWatchdog ? ' systemd.wants=lab-bmc.service' : '';
+  const bmc = reachesBmc(hardware) ? ' systemd.wants=lab-bmc.service' : '';
   // With randomized addresses, QEMU would translate the same libraries again for every process.
   const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off norandmaps net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
   const drive = (id: string, file: string, more = ''): readonly string[] => [
@@ -83,7 +87,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
       ...['-device', `virtio-net-pci,netdev=${name},mac=${macAddress(name, index)},romfile=`],
     ]),
     ...['-device', 'virtio-rng-pci'],
-    ...(hardware.bmcWatchdog ? bmcOnBoard(place) : ['-device', 'i6300esb', '-action', 'watchdog=reset']),
+    ...(reachesBmc(hardware) ? bmcOnBoard(place) : []),
+    ...(hardware.bmcWatchdog ? [] : ['-device', 'i6300esb', '-action', 'watchdog=reset']),
   ];
 }
 
