@@ -1,4 +1,5 @@
 /** Configures lab hosts with the files that `picket init` writes, so that tests and benchmarks follow its defaults. */
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { CONFIG_DIRECTORY } from '#src/apps/setup/inventory.ts';
@@ -7,7 +8,8 @@ import { IPMI, REDFISH } from '#src/apps/setup/protocols.ts';
 import { RECOMMENDED } from '#src/config/recommended.ts';
 import { BMC_USER } from './bmc.ts';
 import { DAEMON_PID } from './disturbances.ts';
-import type { Lab, LabOptions } from './lab.ts';
+import { PICKET_HOME } from './install.ts';
+import { type Lab, type LabOptions, WITNESS } from './lab.ts';
 import { clusterFile, PASSWORD, picketd, writeKey } from './picket.ts';
 
 export interface Initialized {
@@ -15,6 +17,8 @@ export interface Initialized {
   readonly services: string;
   /** Whether init found a watchdog in the BMCs. */
   readonly bmcWatchdog?: boolean;
+  /** Whether init was given a witness, and therefore also set up self-fencing with the chipset's watchdog. */
+  readonly witness?: boolean;
   /** Whether the BMCs have only Redfish. */
   readonly redfish?: boolean;
   /** Additional attributes of <heartbeat>. */
@@ -26,13 +30,17 @@ export interface Initialized {
 const LINKS = ['lan0', 'lan1'] as const;
 
 /** The options for `createLab`. The small BMC is used because the watchdog of ipmi_sim does not work. */
-export function bmcsFor({ redfish }: Partial<Initialized>): LabOptions {
-  return redfish ? { protocols: 'redfish' } : { smallBmc: { watchdogMs: RECOMMENDED.bmcWatchdogTimeout } };
+export function bmcsFor({ redfish, witness }: Partial<Initialized>): LabOptions {
+  return {
+    ...(redfish ? { protocols: 'redfish' } : { smallBmc: { watchdogMs: RECOMMENDED.bmcWatchdogTimeout } }),
+    ...(witness && { witness, chipsetWatchdogMs: 10_000 }),
+  };
 }
 
 /** Writes cluster.xml, the key and the password files. They are in the lab's shared directory instead of /etc/picket. */
 export async function initialize(lab: Lab, options: Initialized): Promise<void> {
   const { services, bmcWatchdog = false, redfish = false, heartbeat = '', fenceDaemon = '' } = options;
+  const { witness = false } = options;
   const nodes = lab.nodes.map((name): NodeAnswers => {
     const method = redfish
       ? { agent: REDFISH.agent, attributes: { ssl_fingerprint: lab.fingerprint(name) } }
@@ -42,7 +50,7 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
       ips: LINKS.map((link) => lab.address(name, link)),
       bmc: { ip: lab.bmcAddress(name), user: BMC_USER, password: PASSWORD, methods: [method] },
       outlets: [],
-      self: false,
+      self: witness,
     };
   });
   const ping = await lab.addRouter();
@@ -51,8 +59,8 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
     links: LINKS,
     nodes,
     ping,
-    witness: undefined,
-    watchdog: false,
+    witness: witness ? lab.address(WITNESS, 'lan0') : undefined,
+    watchdog: witness,
     bmcWatchdog,
   })
     .replace('<heartbeat', `<heartbeat auth="${CONFIG_DIRECTORY}/authkey" ${heartbeat}`)
@@ -64,7 +72,16 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
   for (const file of passwordFiles(nodes)) await writeFile(inLab(file.path), file.text, { mode: 0o600 });
 }
 
+/** Boots the witness of a cluster that `initialize` has configured. */
+export async function bootWitness(lab: Lab, home = PICKET_HOME): Promise<void> {
+  const options = `--cluster lab --key ${lab.shared}/authkey --state ${lab.disk(WITNESS)}`;
+  await lab.install(WITNESS, `exec ${home}/bin/picket-witness ${options}\n`);
+  await lab.boot(WITNESS);
+}
+
 /** The boot script of a node. The daemon uses the watchdog only if cluster.xml has one. */
 export function bootScript(lab: Lab, node: string, home?: string): string {
-  return `echo $$ >${DAEMON_PID}\nexec ${picketd(lab, node, home)} --watchdog ${lab.watchdogFile(node)}\n`;
+  const chipset = lab.chipsetWatchdog(node);
+  const watchdog = existsSync(chipset) ? chipset : lab.watchdogFile(node);
+  return `echo $$ >${DAEMON_PID}\nexec ${picketd(lab, node, home)} --watchdog ${watchdog}\n`;
 }

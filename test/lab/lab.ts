@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type Audit, registerAudit } from '#test/deadline.ts';
 import { selfSigned } from '#test/fencing/support/management.ts';
+import type { Quirks } from '#test/fencing/support/redfish/quirks.ts';
 import { fingerprintOf } from '#test/fencing/support/redfish/serve.ts';
 import { auditLog, auditPower } from './audit.ts';
 import {
@@ -27,6 +28,7 @@ import {
   stopBmc,
   watchdogFile,
 } from './bmc.ts';
+import { addChipsetWatchdog } from './chipset-watchdog.ts';
 import { applyFaults, type Fault, silence } from './faults.ts';
 import { ROOT } from './install.ts';
 import {
@@ -42,6 +44,9 @@ import {
 } from './network.ts';
 import { must, type RunOptions, type RunResult, run } from './run.ts';
 import { until } from './until.ts';
+
+/** The host that `LabOptions.witness` adds. */
+export const WITNESS = 'w';
 
 export interface PowerEvent {
   /** ms since 1970. */
@@ -69,6 +74,8 @@ export interface Lab {
   bootIdFile(node: string): string;
   /** With `smallBmc`: the file through which the node feeds the watchdog of its BMC, for `picketd --watchdog`. */
   watchdogFile(node: string): string;
+  /** With `chipsetWatchdogMs`: the same for the watchdog of its chipset. */
+  chipsetWatchdog(node: string): string;
   /** A path of the node (such as /run/picket/control.sock) as the test reaches it; valid until the node dies. */
   inside(node: string, path: string): Promise<string>;
   /** The shell script that every boot of the node runs. */
@@ -83,6 +90,8 @@ export interface Lab {
   kill(node: string): Promise<number>;
   /** As `kill`, with the power off. */
   powerOff(node: string): Promise<number>;
+  /** Resets the node without its BMC. */
+  reset(node: string): Promise<unknown>;
   /**
    * Pulls the power cords at the host. The node and its BMC go silent, its outlets keep their state, and nothing can power it
    * on. Resolves with the time in ms.
@@ -152,6 +161,11 @@ export interface LabOptions {
   readonly smallBmc?: SmallBmcChoice;
   /** Default `ipmi`. Redfish is on port 443, with the same account and a self-signed certificate for each BMC. */
   readonly protocols?: 'ipmi' | 'redfish' | 'both';
+  readonly redfishQuirks?: Quirks;
+  /** Adds the host WITNESS, which has no BMC and is not listed in `nodes`. */
+  readonly witness?: boolean;
+  /** Gives each node a chipset watchdog with this timeout, which must match <watchdog> in cluster.xml. */
+  readonly chipsetWatchdogMs?: number;
 }
 
 /** Builds the network and the BMCs, without powering on any node. Cleans up on failure. */
@@ -160,7 +174,11 @@ export async function createLab({
   password = 's3cret',
   smallBmc,
   protocols = 'ipmi',
+  redfishQuirks: quirks = {},
+  witness = false,
+  chipsetWatchdogMs,
 }: LabOptions = {}): Promise<Lab> {
+  const hosts = witness ? [...nodes, WITNESS] : nodes;
   const directory = await mkdtemp(join(tmpdir(), 'picket-lab-'));
   await chmod(directory, 0o755);
   const prefix = `pk${basename(directory).slice(-6)}`;
@@ -170,18 +188,20 @@ export async function createLab({
   });
   await writeFile(`${directory}/prefix`, prefix);
   await mkdir(`${directory}/shared`);
-  for (const [index, node] of nodes.entries()) {
+  for (const [index, node] of hosts.entries()) {
     await mkdir(`${directory}/nodes/${node}/disk`, { recursive: true });
     await writeFile(`${directory}/nodes/${node}/interfaces`, `${bootLines(index).join('\n')}\n`);
     await writeFile(`${directory}/nodes/${node}/power`, '0\n');
     await writeFile(`${directory}/nodes/${node}/boot-delay`, '0\n');
   }
-  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...nodes], {
+  const guard = spawn(`${directory}/bin/guard.sh`, [directory, ...hosts], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
   const gone = new Promise<void>((resolve) => guard.once('exit', () => resolve()));
+  const watchdogs: (() => void)[] = [];
   const destroy = async (): Promise<void> => {
+    for (const remove of watchdogs.splice(0)) remove();
     guard.stdin.end();
     await gone;
     await rm(directory, { recursive: true, force: true, maxRetries: 10 });
@@ -192,18 +212,21 @@ export async function createLab({
     // `ip netns exec` hides the cgroup file system, so the nodes and BMCs reach it through the mounts of the guard.
     await writeFile(`${directory}/cgroup`, `/proc/${guard.pid}/root${await cgroupMount()}/${prefix}`);
     await writeFile(`${directory}/checkout`, ROOT);
-    await buildNetwork(prefix, nodes);
+    await buildNetwork(prefix, hosts);
     for (const [index, node] of nodes.entries()) {
-      const redfish = protocols === 'ipmi' ? undefined : { tls: await selfSigned() };
+      const redfish = protocols === 'ipmi' ? undefined : { tls: await selfSigned(), quirks };
       const withoutIpmi = protocols === 'redfish';
       places.set(node, { lab: directory, prefix, node, index, small: smallBmc, withoutIpmi, redfish });
     }
     await Promise.all([...places.values()].map((place) => startBmc(place, password)));
+    if (witness) places.set(WITNESS, { lab: directory, prefix, node: WITNESS, index: nodes.length });
   } catch (error) {
     await destroy();
     throw error;
   }
   const lab = assemble({ directory, prefix, nodes, places, passwords, destroy });
+  if (chipsetWatchdogMs !== undefined)
+    watchdogs.push(...nodes.map((node) => addChipsetWatchdog(lab, node, chipsetWatchdogMs)));
   for (const node of nodes) lab.audit(async () => auditLog(node, await lab.output(node)));
   lab.audit(async () => auditPower(await Promise.all(nodes.map((node) => lab.powerLog(node)))));
   return lab;
@@ -266,6 +289,7 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     disk: (node) => own(node, 'disk'),
     bootIdFile: (node) => own(node, 'boot-id'),
     watchdogFile: (node) => watchdogFile(place(node)),
+    chipsetWatchdog: (node) => own(node, 'chipset-watchdog'),
     inside: async (node, path) => `/proc/${await running(node)}/root${path}`,
     install: (node, script) => writeFile(own(node, 'rc'), script),
     output: (node) => readFile(own(node, 'rc.log'), 'utf8').catch(() => ''),
@@ -276,6 +300,7 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     setBootDelay: (node, seconds) => writeFile(own(node, 'boot-delay'), `${seconds}\n`),
     kill: async (node) => Number(await mains(node, 'crash')),
     powerOff: async (node) => Number(await mains(node, 'off')),
+    reset: (node) => mains(node, 'reset'),
     async pullCords(node) {
       await setFile(own(node, 'unplugged'), '');
       // The BMC goes first, so that it never reports off.

@@ -48,9 +48,14 @@ export function monitor(id: string): string {
   return `<operations><op id="${id}-m" name="monitor" interval="60s"/></operations>`;
 }
 
+/** The parameters that each agent requires for the lab's BMCs. */
+const AGENTS = { fence_ipmilan: { lanplus: '1', cipher: '3' }, fence_redfish: { ssl_insecure: '1' } };
+
 export interface CibParts {
   readonly resources: string;
   readonly constraints: string;
+  /** The default is fence_ipmilan. */
+  readonly agent?: keyof typeof AGENTS;
   /** Settings that differ from the defaults. */
   readonly device?: Values;
   readonly properties?: Values;
@@ -59,17 +64,17 @@ export interface CibParts {
 
 /** The initial configuration on both nodes, with one fence device per node. */
 export function cibOf(lab: Lab, setup: CibParts): string {
+  const { agent = 'fence_ipmilan' } = setup;
   const devices = lab.nodes.map((node) => {
     const values = {
       ip: lab.bmcAddress(node),
       username: BMC_USER,
       password: PASSWORD,
-      lanplus: '1',
-      cipher: '3',
+      ...AGENTS[agent],
       pcmk_host_list: node,
       ...setup.device,
     };
-    return `<primitive id="f-${node}" class="stonith" type="fence_ipmilan"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes>${monitor(`f-${node}`)}</primitive>`;
+    return `<primitive id="f-${node}" class="stonith" type="${agent}"><instance_attributes id="f-${node}-a">${pairs(`f-${node}`, values)}</instance_attributes>${monitor(`f-${node}`)}</primitive>`;
   });
   const bans = lab.nodes.map(
     (node) => `<rsc_location id="l-${node}" rsc="f-${node}" node="${node}" score="-INFINITY"/>`,

@@ -3,6 +3,7 @@ import { cp, readFile, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
+import { WITNESS } from '#test/lab/lab.ts';
 import { nodeAddress } from '#test/lab/network.ts';
 import { HOSTS } from '#test/lab/pair/pair.ts';
 import { bridgeLines, hostLines, ipBatch, wireSwitch } from '#test/lab/pair/wiring.ts';
@@ -10,7 +11,7 @@ import { until } from '#test/lab/until.ts';
 import { boot, lastConsoles, PASSWORD, together, WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS } from './guest-kinds.ts';
 import { moduleFiles, obtainKernel } from './image/debian.ts';
-import { createVmLab, type VmLab, WITNESS } from './lab.ts';
+import { createVmLab, type VmLab } from './lab.ts';
 
 export const DEVICE = '/dev/vdc';
 /** The counting guest of test/lab. */

@@ -10,6 +10,7 @@ import { basename, join } from 'node:path';
 import { type BmcPlace, ipmitool, startBmc, stopBmc } from '#test/lab/bmc.ts';
 import { applyFaults, type Fault } from '#test/lab/faults.ts';
 import { installPicket } from '#test/lab/install.ts';
+import { WITNESS } from '#test/lab/lab.ts';
 import { bmcAddress, type NetworkName, nodeAddress } from '#test/lab/network.ts';
 import { must, type RunOptions, type RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
@@ -80,7 +81,6 @@ export interface VmLabOptions extends Hardware {
 }
 
 const NODES = ['n1', 'n2'];
-export const WITNESS = 'w';
 const CONTROL_SOCKET = '/run/picket/control.sock';
 /** A boot takes 15 s on an idle machine, and minutes on a loaded one. */
 const BOOT_MS = 900_000;
@@ -155,7 +155,11 @@ export async function attachVmLab(directory: string, password: string): Promise<
   });
 }
 
-function placesOf(directory: string, prefix: string, machines: readonly string[]): ReadonlyMap<string, BmcPlace> {
+function placesOf(
+  directory: string,
+  prefix: string,
+  machines: readonly string[],
+): ReadonlyMap<string, BmcPlace> {
   return new Map(machines.map((node, index) => [node, { lab: directory, prefix, node, index }]));
 }
 
